@@ -1,5 +1,5 @@
-// Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate. docs/guides/performance.md explains the
-// workloads.
+// Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate.
+// docs/guides/performance.md explains the workloads.
 
 import { join } from 'node:path'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'

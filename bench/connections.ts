@@ -1,11 +1,11 @@
 // Measures how much slower `quorate` commits while pages are open and clients are connected.
 //
-// Two figures have goals. `p50_vs_alone` is the latency of a commit at a moderate rate, divided by the latency
-// without pages and clients. `load_percent` is the part of a processor that each node spends on the pages and
-// clients, and therefore not on commits.
+// Two figures have goals. `p50_vs_alone` is the latency of a commit at a moderate rate, divided by the
+// latency without pages and clients. `load_percent` is the part of a processor that each node spends on the
+// pages and clients, and therefore not on commits.
 //
-// `commits_vs_alone` compares the highest rates of commits, but exaggerates the difference: here, the pages and clients
-// use the same processors as the three nodes. Real pages and clients run on other hosts.
+// `commits_vs_alone` compares the highest rates of commits, but exaggerates the difference: here, the pages
+// and clients use the same processors as the three nodes. Real pages and clients run on other hosts.
 
 import { join } from 'node:path'
 import type { Bench, Efforts, Row } from '../scripts/bench/bench.ts'

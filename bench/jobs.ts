@@ -1,12 +1,13 @@
-// Measures how late jobs start if many are due in the same minute or second, and how long a page waits meanwhile.
+// Measures how late jobs start if many are due in the same minute or second, and how long a page waits
+// meanwhile.
 //
 // Each job's command appends its start time to a file. `start_last_s` is how late the last command starts.
-// `start_vs_bare` divides this by the time that plain shells need to run the same commands. `page_p99_ms` is the 99th
-// percentile of the time that a page waits for an answer while the jobs start.
+// `start_vs_bare` divides this by the time that plain shells need to run the same commands. `page_p99_ms` is
+// the 99th percentile of the time that a page waits for an answer while the jobs start.
 //
-// In the rows `minute_…`, the jobs are spread over one minute. In the other rows, they are due in the same second. The
-// three nodes of this bench share the processors of one host. On three hosts, each host would start only a third of the
-// jobs. So the rows `third_…` measure a third of the jobs.
+// In the rows `minute_…`, the jobs are spread over one minute. In the other rows, they are due in the same
+// second. The three nodes of this bench share the processors of one host. On three hosts, each host would
+// start only a third of the jobs. So the rows `third_…` measure a third of the jobs.
 
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -34,7 +35,9 @@ interface Effort {
   readonly due: number
   /** Number of seconds over which the jobs of `minute_…` are spread. */
   readonly spreadS: number
-  /** Time between two starts of a job. The jobs of `third_…` are due halfway between the starts of the others. */
+  /**
+   * Time between two starts of a job. The jobs of `third_…` are due halfway between the starts of the others.
+   */
   readonly everyMs: number
   /** Duration of one measurement of the page. All jobs that are due should start within this time. */
   readonly measureMs: number
@@ -72,7 +75,9 @@ export const bench: Bench = {
       await sleep(atMs - Date.now())
       return (await client.call<Measured>(`measurePage ${forMs}`)).p99Us / 1000
     }
-    /** Waits until `count` jobs have started that were due at one of these times. Returns how late they were. */
+    /**
+     * Waits until `count` jobs have started that were due at one of these times. Returns how late they were.
+     */
     const untilStarted = async (count: number, dueMs: readonly number[]): Promise<number[]> => {
       const look = async (): Promise<number[]> => {
         const startsS = dueMs.flatMap((eachMs) => startsIn(record, eachMs))
@@ -90,7 +95,8 @@ export const bench: Bench = {
     progress('Waiting for the minute in which jobs are due ...')
     const minuteMs = Math.ceil(Date.now() / 1000) * 1000 + 10_000
     await client.call(`spread ${due} ${minuteMs} ${spreadS}`)
-    // These jobs must be rescheduled before the minute begins. A job that misses its time is next due an hour later.
+    // These jobs must be rescheduled before the minute begins. A job that misses its time is next due an hour
+    // later.
     if (Date.now() >= minuteMs) {
       throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the benchmark')
     }
@@ -99,7 +105,9 @@ export const bench: Bench = {
     const minuteStartsS = await untilStarted(due, secondsMs)
 
     await client.call(`gather ${due} ${third} ${everyMs / 1000}`)
-    /** Waits until `count` jobs have started. Measures the page before the jobs are due, and while they start. */
+    /**
+     * Waits until `count` jobs have started. Measures the page before the jobs are due, and while they start.
+     */
     const measure = async (count: number, delayMs: number): Promise<Burst> => {
       const dueMs = Math.ceil((Date.now() + 2 * measureMs - delayMs) / everyMs) * everyMs + delayMs
       const calmMs = await measurePage(dueMs - 2 * measureMs)
@@ -172,7 +180,10 @@ async function startClient(cluster: BenchCluster, command: string, socket: strin
 /** Real-time priority of the commands, below that of the nodes. */
 const lowPriority = '1'
 
-/** Lowers the priority of the nodes' helper processes. The commands inherit it, and would otherwise delay the nodes. */
+/**
+ * Lowers the priority of the nodes' helper processes. The commands inherit it, and would otherwise delay the
+ * nodes.
+ */
 function lowerPriority(nodes: readonly LineProgram[]): void {
   for (const { pid } of nodes) {
     const helpers = `${spawnSync('pgrep', ['-P', `${pid}`]).stdout}`.split('\n').filter(Boolean)
@@ -199,7 +210,8 @@ async function startBare(cluster: BenchCluster, command: string, due: number): P
 
 /** Returns how late each job that was due at `dueMs` has started, in seconds. */
 function startsIn(record: string, dueMs: number): number[] {
-  // The commands record the time since the host was started, because a shell can read it without another process.
+  // The commands record the time since the host was started, because a shell can read it without another
+  // process.
   const bootMs = Date.now() - 1000 * Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
   const time = new Date(dueMs).toISOString()
   const starts = readFileSync(record, 'utf8')

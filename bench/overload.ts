@@ -1,6 +1,6 @@
-// Measures how long a well-behaved client waits while another one attacks each route of a node with a large state.
-// The attacks are those of the sweep in services/quorate. The well-behaved client has its own token, and opens a new
-// connection for each request.
+// Measures how long a well-behaved client waits while another one attacks each route of a node with a large
+// state. The attacks are those of the sweep in services/quorate. The well-behaved client has its own token,
+// and opens a new connection for each request.
 
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { fronts, OverloadTest } from '../test/support/overload/overload.ts'

@@ -1,5 +1,5 @@
-// Measures replicas on three real nodes: commits, the interruption after a crash, the transfer of state to a joiner,
-// and reads.
+// Measures replicas on three real nodes: commits, the interruption after a crash, the transfer of state to a
+// joiner, and reads.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'
@@ -53,7 +53,10 @@ const stateMegabytes = 200
 const tokenMs = 1000
 /** Corosync's consensus timeout, by default 1.2 times the token timeout. */
 const consensusMs = 1200
-/** Minimum size of a snapshot, in bytes per megabyte of state. A joiner that receives less has replayed entries. */
+/**
+ * Minimum size of a snapshot, in bytes per megabyte of state. A joiner that receives less has replayed
+ * entries.
+ */
 const snapshotBytesPerMegabyteMin = 900_000
 const afterCrashMs = tokenMs + consensusMs + 1500
 
@@ -161,7 +164,9 @@ async function gapAround(members: Members, afterMs: number, crash: () => Promise
   return (await load).gapMs
 }
 
-/** Measures how fast an empty replica receives the state, and how much that delays a client of another node. */
+/**
+ * Measures how fast an empty replica receives the state, and how much that delays a client of another node.
+ */
 async function transfers(
   cluster: CorosyncCluster,
   members: Members,

@@ -1,5 +1,5 @@
-// Measures replicas with storages: the cost of durable commits, restarts with a long log, and a table of a million
-// entries on disk and in transfer.
+// Measures replicas with storages: the cost of durable commits, restarts with a long log, and a table of a
+// million entries on disk and in transfer.
 
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -78,8 +78,8 @@ export const bench: Bench = {
 }
 
 /**
- * Measures replicas with storages, replicas without, and the disk alone. They take turns, so that whatever slows the
- * host slows all of them.
+ * Measures replicas with storages, replicas without, and the disk alone. They take turns, so that whatever
+ * slows the host slows all of them.
  */
 async function commits(
   cluster: CorosyncCluster,
@@ -173,8 +173,8 @@ function rowsOf(
 }
 
 /**
- * Measures how long the only replica of a group takes to open a long log again. All restarts open nearly the same log,
- * because each adds just one entry.
+ * Measures how long the only replica of a group takes to open a long log again. All restarts open nearly the
+ * same log, because each adds just one entry.
  */
 async function restarts(
   kind: LogKind,
@@ -208,7 +208,10 @@ async function restart<T>(order: 'fill' | 'open', path: string, entries: number,
   return JSON.parse(stdout) as T
 }
 
-/** Measures storing a large table, restoring it after a restart, and sending it to a replica that has lost its disk. */
+/**
+ * Measures storing a large table, restoring it after a restart, and sending it to a replica that has lost its
+ * disk.
+ */
 async function table(
   cluster: CorosyncCluster,
   folder: string,

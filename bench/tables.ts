@@ -1,5 +1,5 @@
-// Measures a table of a million entries in a replicated state: reads, writes, snapshots, and how long these block the
-// event loop.
+// Measures a table of a million entries in a replicated state: reads, writes, snapshots, and how long these
+// block the event loop.
 
 import { closeSync, openSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
@@ -91,9 +91,9 @@ function accessTimes(office: BoxOffice, entries: number): Row[] {
  * Takes a snapshot while commands are applied. For comparison, it then measures the same number of turns with
  * commands alone.
  *
- * Both measurements include garbage collections. No collection is forced first, because that would discard compiled
- * code. The first snapshot is slower: V8 has not optimised the code yet, and the garbage of earlier measurements is
- * still being collected.
+ * Both measurements include garbage collections. No collection is forced first, because that would discard
+ * compiled code. The first snapshot is slower: V8 has not optimised the code yet, and the garbage of earlier
+ * measurements is still being collected.
  */
 async function takeSnapshot(name: string, office: BoxOffice, entries: number): Promise<Row[]> {
   let at = 0
@@ -123,7 +123,10 @@ async function takeSnapshot(name: string, office: BoxOffice, entries: number): P
   ]
 }
 
-/** Restores the snapshot from a file, since its bytes in memory would be additional work for the garbage collector. */
+/**
+ * Restores the snapshot from a file, since its bytes in memory would be additional work for the garbage
+ * collector.
+ */
 async function restore(office: BoxOffice): Promise<Row[]> {
   const file = openSync(join(temporaryFolder('bench'), 'snapshot'), 'w+')
   try {

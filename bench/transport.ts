@@ -30,9 +30,14 @@ const efforts: Efforts<Effort> = {
   quick: { trials: 3, warmUpMs: 500, throughputMs: 500, roundTripMs: 300 },
   smoke: { trials: 1, warmUpMs: 50, throughputMs: 50, roundTripMs: 50 },
 }
-/** Messages of at least this size are never packed, so they are not measured again with packing turned off. */
+/**
+ * Messages of at least this size are never packed, so they are not measured again with packing turned off.
+ */
 const unpackedBytesMin = 16 * 1024
-/** About 8 s and 17 s after a program starts, V8 collects garbage for 30 to 100 ms. The measurement avoids this. */
+/**
+ * About 8 s and 17 s after a program starts, V8 collects garbage for 30 to 100 ms. The measurement avoids
+ * this.
+ */
 const idleWarmUpMs = { thorough: 20_000, quick: 11_000, smoke: 0 }
 const idleMs = { thorough: 20_000, quick: 5000, smoke: 100 }
 
@@ -109,7 +114,10 @@ function roundTripRows(bytes: number, results: readonly Result<RoundTrips>[]): R
   ])
 }
 
-/** Returns a row that compares a figure with the C program's. Returns none for the C program, or if it did not run. */
+/**
+ * Returns a row that compares a figure with the C program's. Returns none for the C program, or if it did not
+ * run.
+ */
 function ratioRow(name: string, kind: Kind, ratio: number | undefined, better: Row['better']): Row[] {
   return ratio === undefined || kind === 'c' ? [] : [row(name, ratio, '×', better)]
 }

@@ -54,7 +54,8 @@ async function upgrade(count: number, { progress }: BenchContext): Promise<Row[]
     await client.call('start')
     await member(nodeid).end()
     await start(nodeid, 2)
-    // The switch follows some rounds after the last restart. Without this wait, the client could miss its pause.
+    // The switch follows some rounds after the last restart. Without this wait, the client could miss its
+    // pause.
     if (nodeid === nodeids.at(-1)) await client.call('untilSwitched')
     await sleep(afterRestartMs)
     steps.push(await client.call<Observed>('stop'))

@@ -1,7 +1,8 @@
 // Measures what open watches cost the commands, and how soon a change arrives.
 //
-// The table has 200,000 rows. 1,000 watches select 200 rows each, and 10,000 watches select 20. Each command changes a random
-// row, so it concerns exactly one watch. All callers and watchers use the same node, and share its host's cores.
+// The table has 200,000 rows. 1,000 watches select 200 rows each, and 10,000 watches select 20. Each command
+// changes a random row, so it concerns exactly one watch. All callers and watchers use the same node, and
+// share its host's cores.
 
 import { join } from 'node:path'
 import { totemSettings } from 'quorate'

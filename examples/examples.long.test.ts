@@ -153,7 +153,10 @@ onDaemons('config-store: an empty node fetches the state, and corosync-cmapctl c
   equal(await terminal(1).exit, [0, null])
 })
 
-/** Returns the arguments of a webhook that prints its requests. `first` is the code that handles the first one. */
+/**
+ * Returns the arguments of a webhook that prints its requests. `first` is the code that handles the first
+ * one.
+ */
 const webhook = (first: string) => [
   '--eval',
   `let count = 0

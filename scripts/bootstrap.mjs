@@ -1,5 +1,5 @@
-// Installs the dependencies if they are missing, or older than the lockfile or a manifest. Needs nothing but Node.js and
-// npm, because it runs first in a fresh clone.
+// Installs the dependencies if they are missing, or older than the lockfile or a manifest. Needs nothing but
+// Node.js and npm, because it runs first in a fresh clone.
 
 import { spawnSync } from 'node:child_process'
 import {
@@ -75,7 +75,8 @@ function requireNode() {
 function exclusively(command) {
   const flock = '/usr/bin/flock'
   if (!existsSync(flock)) return command
-  // Everybody who can read a file can lock it. So the file is private, and lies where no other user can create it.
+  // Everybody who can read a file can lock it. So the file is private, and lies where no other user can
+  // create it.
   const cache = process.env.npm_config_cache ?? join(homedir(), '.npm')
   const lock = join(cache, 'quorate-install.lock')
   mkdirSync(cache, { recursive: true })
@@ -110,7 +111,8 @@ export function bootstrap() {
     explainFailure(command, result)
     process.exit(1)
   }
-  // If pnpm had nothing to do, it does not update .modules.yaml, and the next run would install again. So set the file's
-  // time here: to the start of the installation, because changes made since then may not be installed.
+  // If pnpm had nothing to do, it does not update .modules.yaml, and the next run would install again. So set
+  // the file's time here: to the start of the installation, because changes made since then may not be
+  // installed.
   utimesSync(join(root, installed), startedAt, startedAt)
 }

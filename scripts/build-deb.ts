@@ -1,4 +1,5 @@
-// Builds the Debian package of the program `quorate`. The folder debian/ describes it, and Debian's tools build it.
+// Builds the Debian package of the program `quorate`. The folder debian/ describes it, and Debian's tools
+// build it.
 
 import {
   copyFileSync,
@@ -20,7 +21,9 @@ import { createManPages } from './docs/man-pages.ts'
 
 const program = join(root, 'services/quorate')
 
-/** Files of koffi that the program does not need: sources, documentation, and binaries for the C library musl. */
+/**
+ * Files of koffi that the program does not need: sources, documentation, and binaries for the C library musl.
+ */
 const unneeded =
   /\/(abi|doc|lib|vendor|musl_.*|(CMakeLists|cnoke|trampolines)\..*|.*\.(cc|def|hh|inc|md|d\.ts))$/
 
@@ -46,7 +49,10 @@ export async function buildDeb(folder: string): Promise<string> {
   return join(folder, name)
 }
 
-/** Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the program in build/quorate. */
+/**
+ * Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the program in
+ * build/quorate.
+ */
 export async function buildProgram(source: string): Promise<void> {
   await installNode(source)
 
@@ -62,9 +68,9 @@ export async function installNode(source: string): Promise<void> {
 }
 
 /**
- * Writes the program, with all dependencies, into a few files in `folder`. The program then starts in half the time,
- * because Node.js does not have to find and read a thousand modules. koffi remains a package, so that its native code
- * needs no temporary file.
+ * Writes the program, with all dependencies, into a few files in `folder`. The program then starts in half
+ * the time, because Node.js does not have to find and read a thousand modules. koffi remains a package, so
+ * that its native code needs no temporary file.
  */
 async function bundle(folder: string): Promise<void> {
   await run(tool('vite'), ['build', 'packages/page'])
@@ -95,8 +101,8 @@ async function bundle(folder: string): Promise<void> {
 }
 
 /**
- * Replaces `import` by `process.getBuiltinModule`. An `import` reads all exports of a built-in module, and so loads the
- * parts that Node.js would load only on demand. That is a sixth of the time of a short command.
+ * Replaces `import` by `process.getBuiltinModule`. An `import` reads all exports of a built-in module, and so
+ * loads the parts that Node.js would load only on demand. That is a sixth of the time of a short command.
  */
 const replaceBuiltinImports = (code: string): string =>
   code.replaceAll(/^import (?:([\w$]+),? )?(\{[^}]*\} )?from ("node:[\w/]+");$/gm, (_, whole, names, id) =>
@@ -106,7 +112,10 @@ const replaceBuiltinImports = (code: string): string =>
       .join(' '),
   )
 
-/** Copies the documentation with its paths, because messages name pages by path, and the pages link to each other. */
+/**
+ * Copies the documentation with its paths, because messages name pages by path, and the pages link to each
+ * other.
+ */
 function copyPages(folder: string): void {
   const pages = ['docs', 'packages', 'services'].flatMap((parent) => pathsBelow(parent, '.md'))
   for (const page of ['README.md', 'SECURITY.md', ...pages]) {

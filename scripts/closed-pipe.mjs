@@ -1,6 +1,10 @@
-// Loaded before each npm script. Ends the program quietly when the reader of its output, such as `head`, has exited.
+// Loaded before each npm script. Ends the program quietly when the reader of its output, such as `head`, has
+// exited.
 
-/** True in tests and in the programs that they start. These programs must handle a closed pipe without this module. */
+/**
+ * True in tests and in the programs that they start. These programs must handle a closed pipe without this
+ * module.
+ */
 const isTest = process.env.QUORATE_TEST_RUN !== undefined
 
 function end(error) {

@@ -1,5 +1,5 @@
-// `npm run coverage`: runs tests and reports which code they have reached. V8 records the coverage, and c8 writes the
-// reports.
+// `npm run coverage`: runs tests and reports which code they have reached. V8 records the coverage, and c8
+// writes the reports.
 
 import { join } from 'node:path'
 import { createCli, main, UsageError } from '@quorate/server/internal/command-line'

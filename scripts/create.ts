@@ -1,5 +1,5 @@
-// `npm run create`: a new project with a service. It gets the packages as tarballs. Links into the clone would break at
-// each `git pull`, would be missing in CI, and would not share the project's zod.
+// `npm run create`: a new project with a service. It gets the packages as tarballs. Links into the clone
+// would break at each `git pull`, would be missing in CI, and would not share the project's zod.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'

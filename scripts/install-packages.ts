@@ -1,10 +1,10 @@
-// Installs Debian's packages on the host. Only the long tests, the benchmarks and the build of our package may do that.
-// All other commands use test/support/unpack-corosync.ts.
+// Installs Debian's packages on the host. Only the long tests, the benchmarks and the build of our package
+// may do that. All other commands use test/support/unpack-corosync.ts.
 //
 // Debian starts a service when it is installed, but a test run must not turn the host into a cluster node. So
 // apt-get runs with SYSTEMD_OFFLINE=1, which makes systemctl ignore "start", and with RUNLEVEL=1, which makes
-// invoke-rc.d start nothing under sysvinit. Unlike policy-rc.d or a mask, these variables leave nothing behind, and two
-// runs cannot disturb each other.
+// invoke-rc.d start nothing under sysvinit. Unlike policy-rc.d or a mask, these variables leave nothing
+// behind, and two runs cannot disturb each other.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
@@ -94,7 +94,8 @@ export const hostTools: readonly string[] = ['mmdebstrap', 'systemd-container']
 /**
  * Installs the tools that build the Debian package.
  *
- * @throws {Error} tools are missing and this process is not root, or apt-get failed; the message names the packages
+ * @throws {Error} tools are missing and this process is not root, or apt-get failed; the message names the
+ * packages
  */
 export function installBuildTools(): void {
   const missing = missingPackages(buildTools)
@@ -102,8 +103,8 @@ export function installBuildTools(): void {
 }
 
 /**
- * Takes promtool out of Debian's package `prometheus`, as root on Debian. Elsewhere it does nothing. Installing the
- * package would also enable its daemon.
+ * Takes promtool out of Debian's package `prometheus`, as root on Debian. Elsewhere it does nothing.
+ * Installing the package would also enable its daemon.
  *
  * @throws {Error} the package cannot be downloaded
  */

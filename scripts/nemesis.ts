@@ -118,7 +118,8 @@ async function requireCluster(hasBalancer: boolean): Promise<void> {
   }
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
-  // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's processes.
+  // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's
+  // processes.
   for (const [signal, code] of [
     ['SIGINT', 130],
     ['SIGTERM', 143],

@@ -1,4 +1,5 @@
-// The project that `npm run create` makes: its scripts, and the tools that users bring. It needs the npm registry.
+// The project that `npm run create` makes: its scripts, and the tools that users bring. It needs the npm
+// registry.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -168,7 +169,8 @@ test('with linked packages, --dev can write into a pipe', async () => {
   await dev.started()
 })
 
-// The pool `vmForks` runs tests as jest does: in a realm of their own, where `require` cannot load an ES module.
+// The pool `vmForks` runs tests as jest does: in a realm of their own, where `require` cannot load an ES
+// module.
 for (const pool of ['forks', 'vmForks']) {
   test(`the project's tests pass under vitest with the pool ${pool}`, async () => {
     cpSync(join(root, 'scripts/own-project'), folder, { recursive: true })
@@ -178,7 +180,10 @@ for (const pool of ['forks', 'vmForks']) {
   })
 }
 
-/** Writes the two files that the testkit's README shows for a service with its clients, and the example that they use. */
+/**
+ * Writes the two files that the testkit's README shows for a service with its clients, and the example that
+ * they use.
+ */
 async function writeSimulation(): Promise<string> {
   const readme = readFileSync(join(root, 'packages/testkit/README.md'), 'utf8')
   const section = readme.slice(readme.indexOf('## Services with their clients'))

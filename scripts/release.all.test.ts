@@ -24,11 +24,12 @@ test('a release has all tarballs, the Debian package, and a checksum of each', a
 
 test('a folder with files is refused, so that releases do not mix', async () => is((await release()).end, 2))
 
-// light-my-request 6.8, which Fastify would choose, needs a `cookie` for Node.js 22. So each package that depends on
-// Fastify also depends on light-my-request 6.6. Overrides would not help: npm ignores those of dependencies.
+// light-my-request 6.8, which Fastify would choose, needs a `cookie` for Node.js 22. So each package that
+// depends on Fastify also depends on light-my-request 6.6. Overrides would not help: npm ignores those of
+// dependencies.
 //
-// The server has ranges for @peculiar/asn1-schema and asn1js. They are peers of packages whose versions we do not
-// choose, so an exact version would conflict with the next release of those.
+// The server has ranges for @peculiar/asn1-schema and asn1js. They are peers of packages whose versions we do
+// not choose, so an exact version would conflict with the next release of those.
 for (const place of ['--no-global', '--global']) {
   test(`npm install ${place} gives no warning on the oldest supported Node.js`, async () => {
     // npm compares `engines` with process.version, so this test does not need that Node.js itself.

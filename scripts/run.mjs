@@ -1,6 +1,6 @@
-// Runs the npm scripts: installs missing dependencies, and then starts a tool or a program. Most programs run from
-// their sources. Benches use the built packages, because loading sources makes them a tenth slower. Tests run on the
-// files that `test/compile.mjs` has compiled.
+// Runs the npm scripts: installs missing dependencies, and then starts a tool or a program. Most programs run
+// from their sources. Benches use the built packages, because loading sources makes them a tenth slower.
+// Tests run on the files that `test/compile.mjs` has compiled.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -51,7 +51,10 @@ if (name === 'example') {
 const options = { cwd: root, stdio: 'inherit' }
 const fromSources = ['--import', 'tsx', '--conditions=@quorate/source']
 
-/** Runs tools of the workspace, and ends this process if one fails. `rest` has more arguments for the first tool. */
+/**
+ * Runs tools of the workspace, and ends this process if one fails. `rest` has more arguments for the first
+ * tool.
+ */
 function runTools([[tool, ...args], ...others], rest = []) {
   const { status } = spawnSync(join(root, 'node_modules/.bin', tool), [...args, ...rest], options)
   if (status !== 0) process.exit(status ?? 1)

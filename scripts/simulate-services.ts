@@ -1,4 +1,5 @@
-// Plays seeds of services/quorate/simulation. It takes the options of `quorate-simulate`, and `--seeded-fault NAME`.
+// Plays seeds of services/quorate/simulation. It takes the options of `quorate-simulate`, and
+// `--seeded-fault NAME`.
 
 import { simulateFile } from '@quorate/testkit/internal/simulation'
 import { bundleWithFault } from './simulate/faulty-bundle.ts'

@@ -1,4 +1,5 @@
-// The command line of `npm run simulate`: each mode prints one JSON object, and no argument is silently ignored.
+// The command line of `npm run simulate`: each mode prints one JSON object, and no argument is silently
+// ignored.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// `npm run simulate`: plays the protocol in simulated clusters with faults. Design: docs/internals/simulation.md.
+// `npm run simulate`: plays the protocol in simulated clusters with faults. Design:
+// docs/internals/simulation.md.
 
 import { availableParallelism } from 'node:os'
 import { createCli, main, Option, UsageError, wholeNumber } from '@quorate/server/internal/command-line'

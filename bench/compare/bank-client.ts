@@ -1,4 +1,5 @@
-// The client of bank.ts, with the same commands as go-client/. Arguments: the URL of a node, and an access token.
+// The client of bank.ts, with the same commands as go-client/. Arguments: the URL of a node, and an access
+// token.
 
 import { connect } from '@quorate/client'
 import { measureCalls } from '../support/callers.ts'

@@ -1,4 +1,5 @@
-// An application with a replica inside. Arguments: its data directory, and `driver` if it also makes the calls.
+// An application with a replica inside. Arguments: its data directory, and `driver` if it also makes the
+// calls.
 
 import { openReplica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'

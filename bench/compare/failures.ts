@@ -1,4 +1,5 @@
-// Measures fail-over, catching up and restarts when a node is killed. Each system is newly started for each trial.
+// Measures fail-over, catching up and restarts when a node is killed. Each system is newly started for each
+// trial.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

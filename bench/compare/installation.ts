@@ -1,5 +1,5 @@
-// One of the compared systems while it runs: its nodes, its servers and a client. All have the priority that Debian's
-// units give them.
+// One of the compared systems while it runs: its nodes, its servers and a client. All have the priority that
+// Debian's units give them.
 
 import { readFileSync } from 'node:fs'
 import type { ClusterNode } from '@quorate/testkit'

@@ -8,7 +8,10 @@ import { readCpuMs } from '../support/line-program.ts'
 import { Installation } from './installation.ts'
 import type { Run } from './run.ts'
 
-/** Both groups get the same load: bursts of 64 writes, at a rate that nine nodes on two processors can keep up. */
+/**
+ * Both groups get the same load: bursts of 64 writes, at a rate that nine nodes on two processors can keep
+ * up.
+ */
 const inFlight = 64
 const burstsPerSecond = 25
 

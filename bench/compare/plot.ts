@@ -1,10 +1,13 @@
-// Draws the factors relative to etcd, with vega-lite and without a browser. On the logarithmic axis, a win and a loss by
-// the same factor are equally far from the black line.
+// Draws the factors relative to etcd, with vega-lite and without a browser. On the logarithmic axis, a win
+// and a loss by the same factor are equally far from the black line.
 
 import * as vega from 'vega'
 import { compile, type TopLevelSpec } from 'vega-lite'
 
-/** The factors of a comparison's trials. They are above 1 if Quorate is better, also where a lower value is better. */
+/**
+ * The factors of a comparison's trials. They are above 1 if Quorate is better, also where a lower value is
+ * better.
+ */
 export interface Factor {
   readonly median: number
   readonly low: number
@@ -22,7 +25,8 @@ interface TextMetrics {
   width(item: { readonly fontSize: number }, text: string): number
 }
 
-// Without a browser, vega assumes 0.8 em for each character. A quarter of the image would be empty. Its types omit this export.
+// Without a browser, vega assumes 0.8 em for each character. A quarter of the image would be empty. Its types
+// omit this export.
 const textMetrics: TextMetrics = Reflect.get(vega, 'textMetrics')
 textMetrics.width = (item, text) => 0.55 * item.fontSize * text.length
 

@@ -1,5 +1,5 @@
-// Writes the results into docs/guides/performance.md and README.md, between two marks, and draws their plot. Each factor is
-// relative to etcd, and is above 1 if Quorate is better.
+// Writes the results into docs/guides/performance.md and README.md, between two marks, and draws their plot.
+// Each factor is relative to etcd, and is above 1 if Quorate is better.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

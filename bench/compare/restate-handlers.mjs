@@ -18,8 +18,8 @@ const account = restate.object({
   handlers: {
     add,
     node: async () => Number(process.argv[3]),
-    // Restate has no transaction across objects. This is its cheapest transfer: the credit is applied exactly once,
-    // but the caller does not wait for it.
+    // Restate has no transaction across objects. This is its cheapest transfer: the credit is applied exactly
+    // once, but the caller does not wait for it.
     transfer(ctx, to) {
       ctx.objectSendClient(account, `${to}`).add(1)
       return add(ctx, -1)

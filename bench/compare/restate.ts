@@ -1,4 +1,5 @@
-// Restate, as scripts/install-peers.sh installs it. Each node runs all roles, and has a process with the handlers.
+// Restate, as scripts/install-peers.sh installs it. Each node runs all roles, and has a process with the
+// handlers.
 
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

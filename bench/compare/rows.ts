@@ -1,4 +1,5 @@
-// Collects the measurements, and makes the rows of the benchmark: each system's results, and our ratios to the peers.
+// Collects the measurements, and makes the rows of the benchmark: each system's results, and our ratios to
+// the peers.
 
 import type { Row } from '../../scripts/bench/bench.ts'
 import { figure, ratio } from '../support/figures.ts'

@@ -1,4 +1,5 @@
-// Builds `quorate` as the Debian package has it: the bundle, the package's Node.js, and the script that starts both.
+// Builds `quorate` as the Debian package has it: the bundle, the package's Node.js, and the script that
+// starts both.
 
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -78,7 +79,10 @@ export function onShippedNode(shipped: Pick<Shipped, 'node'>, file: string): Com
 export const embedded = (shipped: Pick<Shipped, 'node'>): ServerSystem =>
   withCallersInside(onShippedNode(shipped, 'embedded.ts'))
 
-/** A program whose process on node 1 is also the client. Its arguments are the path of its data, and `driver` there. */
+/**
+ * A program whose process on node 1 is also the client. Its arguments are the path of its data, and `driver`
+ * there.
+ */
 export function withCallersInside(program: Command): ServerSystem {
   let driver: Command
   return {

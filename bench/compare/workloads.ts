@@ -1,6 +1,9 @@
 // The systems that are compared, their workloads, and the results that the benchmark reports.
 
-/** Title of each system in tables and plots. The names of its rows start with its key, as in `etcd_write_1_ms`. */
+/**
+ * Title of each system in tables and plots. The names of its rows start with its key, as in
+ * `etcd_write_1_ms`.
+ */
 export const systems = {
   client: 'Quorate, own client',
   grpc: 'Quorate, gRPC',
@@ -14,7 +17,10 @@ export const systems = {
 
 export type SystemName = keyof typeof systems
 
-/** Each caller makes one call after the other. A name with `_ms` reports the median latency, and `_per_s` the rate. */
+/**
+ * Each caller makes one call after the other. A name with `_ms` reports the median latency, and `_per_s` the
+ * rate.
+ */
 export interface Workload {
   readonly title: string
   /** Command of the client processes. */
@@ -27,11 +33,16 @@ export interface Workload {
   readonly isAfterRest?: boolean
   /** Name of a further result: the CPU time of all servers for one call. */
   readonly cpu?: string
-  /** Name of a further result: the CPU time of one server that has no callers, without Corosync, for one call. */
+  /**
+   * Name of a further result: the CPU time of one server that has no callers, without Corosync, for one call.
+   */
   readonly followerCpu?: string
   /** Name of a further result: the 99th percentile of the latency. */
   readonly tail?: string
-  /** Name of a further result. If given, another process offers `backgroundPutsPerSecond`, and this is its rate. */
+  /**
+   * Name of a further result. If given, another process offers `backgroundPutsPerSecond`, and this is its
+   * rate.
+   */
   readonly backgroundPuts?: string
   /** Delay between the servers, in each direction. */
   readonly delayMs?: number
@@ -118,7 +129,10 @@ export const floorWorkloads: Workloads = {
   floor_64_per_s: workload('puts/s, 64 in flight', 'write', 64, floors),
 }
 
-/** Corosync has its default `seqno_unchanged_const`, as in a cluster that `quorate cluster init` has not created. */
+/**
+ * Corosync has its default `seqno_unchanged_const`, as in a cluster that `quorate cluster init` has not
+ * created.
+ */
 export const untunedWorkloads: Workloads = {
   untuned_64_per_s: workload('puts/s, 64 in flight, untuned Corosync', 'write', 64, withEmbedded),
   untuned_1_ms: workload('a single put, untuned Corosync, ms', 'write', 1, withEmbedded),

@@ -1,5 +1,5 @@
-// Simulates open web pages and clients, which are connected to all nodes. They send real requests, but do not parse
-// the answers. Parsing would take processor time from the nodes, which run on the same host.
+// Simulates open web pages and clients, which are connected to all nodes. They send real requests, but do not
+// parse the answers. Parsing would take processor time from the nodes, which run on the same host.
 //
 // Arguments: the URLs of the nodes.
 
@@ -36,7 +36,9 @@ const tabs: readonly Tab[] = [
 const listMs = 500
 /** Interval at which each client renews its session, in ms. Real clients use the same interval by default. */
 const renewalMs = 3000
-/** Time to live of our sessions. It is long, because nobody renews them while the clients are disconnected. */
+/**
+ * Time to live of our sessions. It is long, because nobody renews them while the clients are disconnected.
+ */
 const ttlMs = 60_000
 const openedAtOnce = 16
 
@@ -94,7 +96,10 @@ function openPage(node: Node, { stream, list }: Tab): void {
   openConnection(node, heard)(stream)
 }
 
-/** Opens the pages, and connects the clients. These renew their sessions and watch for the loss of their locks. */
+/**
+ * Opens the pages, and connects the clients. These renew their sessions and watch for the loss of their
+ * locks.
+ */
 function join(pages: number): void {
   for (let place = 0; place < pages; place++) openPage(nodeOf(place), tabs[place % tabs.length] as Tab)
   const renew = sessions.map((session, place) => {

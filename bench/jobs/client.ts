@@ -1,5 +1,5 @@
-// Adds the jobs, and sends the requests of a page that shows them. Arguments: the command of the jobs, the URL of the
-// operator's socket, and the URLs of the nodes.
+// Adds the jobs, and sends the requests of a page that shows them. Arguments: the command of the jobs, the
+// URL of the operator's socket, and the URLs of the nodes.
 
 import { JobClient } from '@quorate/client'
 import { inParallel, measureCalls } from '../support/callers.ts'
@@ -51,7 +51,10 @@ const spread = (count = 0, fromMs = 0, seconds = 0): Promise<void> =>
     return `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * * *`
   })
 
-/** Schedules the first `count` jobs every `everyS` seconds, and the next `shifted` jobs halfway between these times. */
+/**
+ * Schedules the first `count` jobs every `everyS` seconds, and the next `shifted` jobs halfway between these
+ * times.
+ */
 const gather = (count = 0, shifted = 0, everyS = 0): Promise<void> =>
   put(count + shifted, (place) => `${place < count ? '*' : `${everyS / 2}-59`}/${everyS} * * * * *`)
 

@@ -7,7 +7,10 @@ import type { Members } from '../support/replicas/members.ts'
 import type { MemoryUse } from '../support/replicas/memory-use.ts'
 import { Series } from './series.ts'
 
-/** This node's replica is never forced to collect garbage. A forced collection could hide a leak outside V8's heap. */
+/**
+ * This node's replica is never forced to collect garbage. A forced collection could hide a leak outside V8's
+ * heap.
+ */
 const uncollected = 3
 
 export class Samples {

@@ -53,8 +53,8 @@ export interface Point {
 }
 
 /**
- * Returns how much the value grows per minute. This is the Theil-Sen estimator, the median of the slopes between all
- * pairs of points: a garbage collection or a jump has little influence on it.
+ * Returns how much the value grows per minute. This is the Theil-Sen estimator, the median of the slopes
+ * between all pairs of points: a garbage collection or a jump has little influence on it.
  *
  * @throws {RangeError} there are no two points at different instants
  */

@@ -1,5 +1,5 @@
-// Measures linearizable reads: normally, while a host dies, and while the direct channel is blocked. The baseline is a
-// second group on the same nodes, whose transport has no direct channel.
+// Measures linearizable reads: normally, while a host dies, and while the direct channel is blocked. The
+// baseline is a second group on the same nodes, whose transport has no direct channel.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,6 @@
-// A single voter with a storage, on the in-memory network. It fills a log, or opens it again, and prints a line of
-// JSON. Arguments: `fill` or `open`, the path of the storage, the number of commands, and the kind of log.
+// A single voter with a storage, on the in-memory network. It fills a log, or opens it again, and prints a
+// line of JSON. Arguments: `fill` or `open`, the path of the storage, the number of commands, and the kind of
+// log.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { MemoryNetwork, openReplica, type Storage } from '@quorate/core'
@@ -9,8 +10,9 @@ import { type BenchReplica, text } from '../support/replicas/loads.ts'
 import { machineOf } from '../support/replicas/machine.ts'
 
 /**
- * `default` uses a replica's default limits. With `entries`, each command is an entry of its own, and all entries are
- * retained. `replayed` is like `entries`, but without snapshots, so a restart applies all entries again.
+ * `default` uses a replica's default limits. With `entries`, each command is an entry of its own, and all
+ * entries are retained. `replayed` is like `entries`, but without snapshots, so a restart applies all entries
+ * again.
  */
 export type LogKind = 'default' | 'entries' | 'replayed'
 

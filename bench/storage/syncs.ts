@@ -1,5 +1,6 @@
-// Measures the fastest possible durable write: 4 KiB into a file of constant length, and fdatasync. Argument: a
-// folder. Each line of input is a time in ms. The program measures for this time, and prints the median in µs.
+// Measures the fastest possible durable write: 4 KiB into a file of constant length, and fdatasync. Argument:
+// a folder. Each line of input is a time in ms. The program measures for this time, and prints the median in
+// µs.
 
 import { fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'

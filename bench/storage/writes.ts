@@ -1,5 +1,5 @@
-// Writes to a storage without a replica. The argument is the storage's path. Each line `writes IN_FLIGHT MILLISECONDS`
-// on standard input starts a measurement.
+// Writes to a storage without a replica. The argument is the storage's path. Each line
+// `writes IN_FLIGHT MILLISECONDS` on standard input starts a measurement.
 
 import type { Position, StorageRecord, StorageWrite } from '@quorate/core/ports'
 import { beginning, chainAfter } from '@quorate/core/ports'

@@ -1,4 +1,5 @@
-// A node of the configuration store, which puts keys through its own replica. Argument: the folder of the storage.
+// A node of the configuration store, which puts keys through its own replica. Argument: the folder of the
+// storage.
 
 import { randomBytes } from 'node:crypto'
 import { limitGarbage } from '@quorate/server'

@@ -1,5 +1,5 @@
-// The nodes of a benchmark: by default three for the servers that it measures, and one more on the same network for the
-// clients. Corosync runs on the servers' nodes if they need it.
+// The nodes of a benchmark: by default three for the servers that it measures, and one more on the same
+// network for the clients. Corosync runs on the servers' nodes if they need it.
 
 import type { CorosyncConf } from '@quorate/testkit'
 import { type ClusterNode, type ClusterOptions, CorosyncCluster, type ImpairOptions } from '@quorate/testkit'

@@ -1,4 +1,5 @@
-// A temporary folder on a real disk. In memory (tmpfs) a sync costs nothing, so measuring it would say nothing.
+// A temporary folder on a real disk. In memory (tmpfs) a sync costs nothing, so measuring it would say
+// nothing.
 
 import { statfsSync } from 'node:fs'
 import { temporaryFolder } from '@quorate/test-support/temporary-folder'

@@ -1,4 +1,5 @@
-// Makes the rows of a benchmark's results. A figure that was measured several times gets its median and range.
+// Makes the rows of a benchmark's results. A figure that was measured several times gets its median and
+// range.
 
 import type { Row } from '../../scripts/bench/bench.ts'
 
@@ -21,8 +22,8 @@ export function figure(
 }
 
 /**
- * A row with the ratio of two figures. Each of `values` is divided by the value at the same place in `others`. If the
- * host was slow while both were measured, their ratio hardly changes.
+ * A row with the ratio of two figures. Each of `values` is divided by the value at the same place in
+ * `others`. If the host was slow while both were measured, their ratio hardly changes.
  */
 export function ratio(
   name: string,

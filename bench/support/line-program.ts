@@ -1,5 +1,5 @@
-// Runs programs that execute commands on a node of a cluster: one line in, one line out. `LineProgram` starts a program
-// and sends it commands. The program itself calls `serveCommands`.
+// Runs programs that execute commands on a node of a cluster: one line in, one line out. `LineProgram` starts
+// a program and sends it commands. The program itself calls `serveCommands`.
 
 import { type ChildProcessWithoutNullStreams, spawnSync } from 'node:child_process'
 import { on, once } from 'node:events'
@@ -10,9 +10,9 @@ import type { ClusterNode } from '@quorate/testkit'
 
 const scheduling = ['chrt', '--rr', '99'] as const
 /**
- * Command that starts a program with the real-time priority of corosync's daemons, so that neither the daemons nor
- * other work take its processor time. Empty if this process may not use real-time priorities. Also empty in
- * `npm run test:all`, where the programs would starve the other tests.
+ * Command that starts a program with the real-time priority of corosync's daemons, so that neither the
+ * daemons nor other work take its processor time. Empty if this process may not use real-time priorities.
+ * Also empty in `npm run test:all`, where the programs would starve the other tests.
  */
 export const realTime: readonly string[] =
   process.env['QUORATE_TEST_ALL'] !== '1' && spawnSync('chrt', [...scheduling.slice(1), 'true']).status === 0
@@ -41,7 +41,9 @@ export function sourceCommand(source: URL, ...args: readonly string[]): Command 
   return [process.execPath, ...process.execArgv, fileURLToPath(source), ...args]
 }
 
-/** Returns the command that runs `quorate`: the built program, or its source if this program uses the sources. */
+/**
+ * Returns the command that runs `quorate`: the built program, or its source if this program uses the sources.
+ */
 export function quorateCommand(...args: readonly string[]): Command {
   const main = process.execArgv.includes('--conditions=@quorate/source') ? 'src/main.ts' : 'dist/main.js'
   return sourceCommand(new URL(`../../services/quorate/${main}`, import.meta.url), ...args)
@@ -58,7 +60,8 @@ export class LineProgram {
   constructor(node: ClusterNode, command: Command, scheduling: readonly string[] = realTime) {
     const [program, ...args] = [...scheduling, ...command] as unknown as Command
     this.#child = node.spawn(program, args)
-    // Unlike the iterator of `readline`, this never pauses the pipe. A node would stop if nobody read its log.
+    // Unlike the iterator of `readline`, this never pauses the pipe. A node would stop if nobody read its
+    // log.
     this.#lines = on(createInterface(this.#child.stdout), 'line', { close: ['close'] })
     this.#ended = once(this.#child, 'close')
     this.#child.stderr.on('data', (text: Buffer) => {

@@ -49,7 +49,9 @@ function cpuMs(): number {
 
 const schedstat = `/proc/self/task/${process.pid}/schedstat`
 
-/** Returns the processor time of the main thread. The call of `process.cpuUsage` makes Linux update this time. */
+/**
+ * Returns the processor time of the main thread. The call of `process.cpuUsage` makes Linux update this time.
+ */
 function threadCpuMs(): number {
   process.cpuUsage()
   return Number(readFileSync(schedstat, 'latin1').split(' ')[0]) / 1e6

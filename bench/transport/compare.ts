@@ -1,12 +1,12 @@
-// Measures our transport and the C program in turn, for several trials. Their speeds are compared within each trial, so
-// it hardly matters if the host is slow for some time.
+// Measures our transport and the C program in turn, for several trials. Their speeds are compared within each
+// trial, so it hardly matters if the host is slow for some time.
 
 import { median, quantile } from '../support/figures.ts'
 import type { Peers } from './peers.ts'
 
 /**
- * `node` is our transport with its defaults. `unpacked` sends each message as a CPG message of its own, like the peers
- * in C.
+ * `node` is our transport with its defaults. `unpacked` sends each message as a CPG message of its own, like
+ * the peers in C.
  */
 export type Kind = 'node' | 'unpacked' | 'c'
 
@@ -33,8 +33,8 @@ export interface Result<Figure> {
   /** Median of all trials. */
   readonly figure: Figure
   /**
-   * The figure (for round trips, the p50) divided by that of the peers in C, as the median of all trials. `undefined`
-   * without peers in C.
+   * The figure (for round trips, the p50) divided by that of the peers in C, as the median of all trials.
+   * `undefined` without peers in C.
    */
   readonly ratio: number | undefined
 }

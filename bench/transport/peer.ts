@@ -11,9 +11,14 @@ const nsPerMs = 1e6
 let sent = 0
 /** Number of our own messages that were delivered. */
 let delivered = 0
-/** Number of delivered messages. The next one must contain this number: only one member sends, and counts from 0. */
+/**
+ * Number of delivered messages. The next one must contain this number: only one member sends, and counts
+ * from 0.
+ */
 let received = 0
-/** Callback of the current command. Called when our own message was delivered, or there may be room to send. */
+/**
+ * Callback of the current command. Called when our own message was delivered, or there may be room to send.
+ */
 let onProgress = (): void => {}
 let progressPending = false
 let ready = (): void => {}
@@ -41,8 +46,8 @@ function deliver({ from, bytes }: Delivery): void {
 }
 
 /**
- * Continues after all events of this turn of the event loop. The peer in C also handles all waiting messages before it
- * sends again.
+ * Continues after all events of this turn of the event loop. The peer in C also handles all waiting messages
+ * before it sends again.
  */
 function progressSoon(): void {
   if (progressPending) return

@@ -1,4 +1,5 @@
-// Runs the same program on three nodes. These three peers form a group of their own, in which the first one sends.
+// Runs the same program on three nodes. These three peers form a group of their own, in which the first one
+// sends.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'

@@ -1,4 +1,5 @@
-// One replica of the benchmark `upgrade`. Arguments: the folder of its storage, and the version of its program.
+// One replica of the benchmark `upgrade`. Arguments: the folder of its storage, and the version of its
+// program.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { defineMachine, openReplica, Table } from '@quorate/core'

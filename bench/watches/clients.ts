@@ -1,4 +1,5 @@
-// The callers or the watchers of the benchmark `watches`. Its arguments are a node's URL, and the number of teams.
+// The callers or the watchers of the benchmark `watches`. Its arguments are a node's URL, and the number of
+// teams.
 
 import { randomInt } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
@@ -42,7 +43,9 @@ function forEach(count: number, act: (number: number) => Promise<unknown>): Prom
   return inParallel(16, async () => next < count && act(next++).then(() => true))
 }
 
-/** Returns the CPU time in milliseconds that this process spends to change one row, and to see that change. */
+/**
+ * Returns the CPU time in milliseconds that this process spends to change one row, and to see that change.
+ */
 async function measureChange(nextChange: () => Promise<unknown>): Promise<number> {
   const changes = 50
   await nextChange()

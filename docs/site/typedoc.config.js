@@ -1,4 +1,5 @@
-// The API reference. It reads the built declarations, because TypeDoc cannot use the workspace's TypeScript 7.
+// The API reference. It reads the built declarations, because TypeDoc cannot use the workspace's
+// TypeScript 7.
 
 import { readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// An ordinary web application with a replica inside. It has no access control, so it listens only on 127.0.0.1.
+// An ordinary web application with a replica inside. It has no access control, so it listens only on
+// 127.0.0.1.
 
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'

@@ -1,5 +1,6 @@
-// A configuration store with compare-and-set. Every write gives its key a new revision. A command with `ifRevision`
-// succeeds only if the key still has that revision, where 0 stands for a key that does not exist.
+// A configuration store with compare-and-set. Every write gives its key a new revision. A command with
+// `ifRevision` succeeds only if the key still has that revision, where 0 stands for a key that does not
+// exist.
 
 import { defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'
@@ -31,7 +32,8 @@ export const machine = defineMachine({
   reducers: {
     /** Returns the key's new revision. */
     put({ entries, settings }, { key, value, ifRevision }, ctx) {
-      // Only a reducer can enforce the limit, because the node that received the request may still have an old setting.
+      // Only a reducer can enforce the limit, because the node that received the request may still have an
+      // old setting.
       if (Buffer.byteLength(value) > settings.valueBytesMax) {
         throw ctx.rejection('too-large', `The limit is ${settings.valueBytesMax} bytes`)
       }

@@ -102,7 +102,8 @@ test('on three daemons, it continues through a SIGKILL and a partition', async (
   const restarted = start(one)
   await untilGreeting(one, 'Welcome')
 
-  // Another process of node 3 holds the lock. So the others get it only when the sessions of that host expire.
+  // Another process of node 3 holds the lock. So the others get it only when the sessions of that host
+  // expire.
   await using locks = new LockClient({ urls: [`unix:${three.path(socket)}`], deadlineMs: hangLimitMs })
   const held = await locks.acquire('report')
   await cluster.partition([[1, 2], [3]])

@@ -1,5 +1,5 @@
-// A web application with a lock, a live configuration value and a cron job. docs/guides/application.md explains it.
-// npm run example -- hono --dev
+// A web application with a lock, a live configuration value and a cron job. docs/guides/application.md
+// explains it. npm run example -- hono --dev
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '@hono/node-server'

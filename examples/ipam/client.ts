@@ -1,4 +1,5 @@
-// A program that uses the allocator. It needs only @quorate/client: of the service, it imports nothing but the types.
+// A program that uses the allocator. It needs only @quorate/client: of the service, it imports nothing but
+// the types.
 
 import { connect } from '@quorate/client'
 import type { service } from './v2.ts'

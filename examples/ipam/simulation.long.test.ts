@@ -1,4 +1,5 @@
-// Plays the allocator in simulated clusters with faults. Every other run begins with version 1, and is upgraded.
+// Plays the allocator in simulated clusters with faults. Every other run begins with version 1, and is
+// upgraded.
 
 import { simulate } from '@quorate/testkit'
 import { test } from 'uvu'

@@ -1,5 +1,6 @@
-// Version 1 of an IP address allocator: pools of addresses, and leases that expire unless their owner renews them.
-// A running group has applied these reducers, so this file must not change any more. v2.ts continues it.
+// Version 1 of an IP address allocator: pools of addresses, and leases that expire unless their owner renews
+// them. A running group has applied these reducers, so this file must not change any more. v2.ts continues
+// it.
 
 import type { StateOf } from '@quorate/core'
 import { type Context, declareEvents, defineMachine, type EffectOutcome, Table } from '@quorate/core'
@@ -119,7 +120,10 @@ export const machine = defineMachine({
   },
 })
 
-/** Tells a pool's webhook that a lease has expired. If this throws, the group tries again, if possible on another node. */
+/**
+ * Tells a pool's webhook that a lease has expired. If this throws, the group tries again, if possible on
+ * another node.
+ */
 async function notify(
   { webhook, expired }: { webhook: string; expired: Lease },
   { signal }: { signal: AbortSignal },

@@ -1,5 +1,5 @@
-// Version 2 of the allocator: a pool can grow by further ranges. This file knows only the new shape of the state. Until
-// all nodes have this program, the group runs v1.ts.
+// Version 2 of the allocator: a pool can grow by further ranges. This file knows only the new shape of the
+// state. Until all nodes have this program, the group runs v1.ts.
 
 import { defineMachine, Table } from '@quorate/core'
 import { defineService } from '@quorate/server'

@@ -1,5 +1,5 @@
-// A job scheduler: a timer starts each job, and an effect calls its webhook from one node. If the call fails or the node
-// dies, the group tries again.
+// A job scheduler: a timer starts each job, and an effect calls its webhook from one node. If the call fails
+// or the node dies, the group tries again.
 
 import { defineMachine, type EffectOutcome, isCron, Table } from '@quorate/core'
 import { z } from 'zod'

@@ -1,5 +1,6 @@
-// A service that sells a limited number of tickets. The limit is a setting of the group, and part of the replicated
-// state. A reducer must not read settings from anywhere else, because only the state is the same on every replica.
+// A service that sells a limited number of tickets. The limit is a setting of the group, and part of the
+// replicated state. A reducer must not read settings from anywhere else, because only the state is the same
+// on every replica.
 
 import { defineMachine } from '@quorate/core'
 import { defineService } from '@quorate/server'

@@ -1,6 +1,6 @@
-// Fair locks with leases and fencing tokens. Each lock is a queue of requests: the first request holds the lock, and the
-// others wait in the order of their arrival. Holders and waiters must both renew their requests, so a crashed client
-// cannot block the queue for longer than its TTL.
+// Fair locks with leases and fencing tokens. Each lock is a queue of requests: the first request holds the
+// lock, and the others wait in the order of their arrival. Holders and waiters must both renew their
+// requests, so a crashed client cannot block the queue for longer than its TTL.
 
 import { defineMachine, type ReadonlyTable, Table } from '@quorate/core'
 import { z } from 'zod'

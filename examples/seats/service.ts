@@ -1,5 +1,5 @@
-// Sells seats. A user holds a seat for ten minutes, and buys it meanwhile. The service charges the user through a payment
-// provider. Users prove their identity with a JWT, so they need no token of the group.
+// Sells seats. A user holds a seat for ten minutes, and buys it meanwhile. The service charges the user
+// through a payment provider. Users prove their identity with a JWT, so they need no token of the group.
 
 import { type Caller, defineMachine, type EffectOutcome, Rejection, Table } from '@quorate/core'
 import { defineService, query, type User } from '@quorate/server'
@@ -46,7 +46,8 @@ export const machine = defineMachine({
   effects: {
     charge: {
       done({ seats }, { seat, holder }: Order, outcome: EffectOutcome<boolean>) {
-        // Without a response, the user may have paid. The seat then stays reserved until somebody has checked.
+        // Without a response, the user may have paid. The seat then stays reserved until somebody has
+        // checked.
         if (outcome.status !== 'done') return
         seats.set(seat, outcome.result ? { holder, status: 'sold' } : free)
       },

@@ -20,9 +20,9 @@ export interface Row {
 }
 
 /**
- * How long a bench measures. `quick` gives rougher figures than `thorough`. `smoke` takes each step once, as briefly as
- * possible, and its figures mean nothing. Where it can, it keeps the sizes that could exceed a limit of a
- * service.
+ * How long a bench measures. `quick` gives rougher figures than `thorough`. `smoke` takes each step once, as
+ * briefly as possible, and its figures mean nothing. Where it can, it keeps the sizes that could exceed a
+ * limit of a service.
  */
 type EffortName = 'thorough' | 'quick' | 'smoke'
 
@@ -49,7 +49,10 @@ export interface BenchResult {
 export interface Bench {
   /** One line for `--list`. */
   readonly description: string
-  /** True if the bench needs real Corosync daemons. If root runs it on Debian, missing packages are installed first. */
+  /**
+   * True if the bench needs real Corosync daemons. If root runs it on Debian, missing packages are installed
+   * first.
+   */
   readonly needsCluster?: boolean
   /** Whether `--minutes` determines how long it measures. */
   readonly takesMinutes?: boolean
@@ -100,7 +103,10 @@ export function reaches({ value, better }: Row, goal: number): boolean {
   return better === 'higher' ? value >= goal : value <= goal
 }
 
-/** Returns a sentence for each row that misses its goal or was measured twice, and for each goal without a row. */
+/**
+ * Returns a sentence for each row that misses its goal or was measured twice, and for each goal without a
+ * row.
+ */
 export function missedGoals(rows: readonly Row[], goals: Goals): string[] {
   const names = rows.map(({ name }) => name)
   const missed = withGoals(rows, goals).flatMap(({ goal, ...row }) => {

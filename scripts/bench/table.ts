@@ -23,7 +23,9 @@ function cells(row: JudgedRow): string[] {
   return [...start, goal, reaches(row, row.goal) ? 'ok' : 'MISSED']
 }
 
-/** Returns an aligned table with the goals and whether they are reached. Leaves out an empty column of ranges. */
+/**
+ * Returns an aligned table with the goals and whether they are reached. Leaves out an empty column of ranges.
+ */
 export function formatTable(rows: readonly JudgedRow[]): string {
   const all = [headings, ...rows.map(cells)]
   const lines = rows.some(({ range }) => range) ? all : all.map((line) => line.toSpliced(rangeColumn, 1))

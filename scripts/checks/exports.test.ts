@@ -1,4 +1,5 @@
-// The public API must be small enough to learn. What only our own packages need belongs in an internal entry point.
+// The public API must be small enough to learn. What only our own packages need belongs in an internal entry
+// point.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// Checks the rules about imports that the linter cannot express briefly: the size of circles, the order of the server's
-// layers, and that packages stay independent of our scripts.
+// Checks the rules about imports that the linter cannot express briefly: the size of circles, the order of
+// the server's layers, and that packages stay independent of our scripts.
 
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -10,7 +10,10 @@ import { equal } from 'uvu/assert'
 /** The layers of `packages/server/src`. Each may import only the layers after it. */
 const serverLayers = ['cli', 'node', 'admin', 'adapters', 'dispatch', 'service', 'access', 'overload']
 
-/** The files of a circle can only be understood together. The linter forbids circles of values, and this counts types, too. */
+/**
+ * The files of a circle can only be understood together. The linter forbids circles of values, and this
+ * counts types, too.
+ */
 const filesMax = 3
 
 /** The module in `import … from`, `export … from`, `import '…'` or `import('…')`. */
@@ -78,7 +81,9 @@ test("packages, services, examples and the tests' support import nothing from sc
   equal(found, [], 'Move what they need to test/support')
 })
 
-/** Returns each group of more than `filesMax` files in which every file imports all others, directly or not. */
+/**
+ * Returns each group of more than `filesMax` files in which every file imports all others, directly or not.
+ */
 function findLargeCircles(texts: ReadonlyMap<string, string>): string[][] {
   const imports = new Map([...texts].map(([path, text]) => [path, listImports(path, text)]))
   const reachable = new Map([...texts.keys()].map((path) => [path, findReachable(path, imports)]))

@@ -1,4 +1,5 @@
-// Tests the rules of biome.json about imports and globals: the linter must report each offence, and no innocent line.
+// Tests the rules of biome.json about imports and globals: the linter must report each offence, and no
+// innocent line.
 
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Checks that every package can be published: it builds and packs, and its tarball holds the right files. After an
-// installation, its modules load in plain Node.js, and its programs start.
+// Checks that every package can be published: it builds and packs, and its tarball holds the right files.
+// After an installation, its modules load in plain Node.js, and its programs start.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -54,7 +54,8 @@ async function checkTarballs(tarballs: readonly string[]): Promise<void> {
   equal((await Promise.all(tarballs.map(contentProblems))).flat(), [])
   for (const tarball of tarballs) {
     await run(tool('publint'), ['run', tarball, '--strict'])
-    // `tsc --init` of TypeScript 5.8 ignores `exports`, and needs `types` and `typesVersions`. Node.js can require ES modules.
+    // `tsc --init` of TypeScript 5.8 ignores `exports`, and needs `types` and `typesVersions`. Node.js can
+    // require ES modules.
     await run(tool('attw'), [tarball, '--ignore-rules', 'cjs-resolves-to-esm'])
   }
 }

@@ -1,4 +1,5 @@
-// Tests wait with `waitUntil` of test/support/wait-until.ts. Other loops and helpers tend to lack a timeout, or to hide it.
+// Tests wait with `waitUntil` of test/support/wait-until.ts. Other loops and helpers tend to lack a timeout,
+// or to hide it.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// Writes the types of `@quorate/client` from the OpenAPI document. The client cannot import the services' schemas,
-// because it must not depend on them or on zod. Each schema with a `title` becomes a named type.
+// Writes the types of `@quorate/client` from the OpenAPI document. The client cannot import the services'
+// schemas, because it must not depend on them or on zod. Each schema with a `title` becomes a named type.
 
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -45,7 +45,10 @@ function omitDescriptions(schema: Schema): Schema {
   return { ...schema, properties: Object.fromEntries(fields) }
 }
 
-/** These watches yield changes of rows. The OpenAPI document describes one row, and cannot tell it from a value. */
+/**
+ * These watches yield changes of rows. The OpenAPI document describes one row, and cannot tell it from a
+ * value.
+ */
 const rowWatches = ['/watches/locks/locks']
 
 export async function generateClientTypes(url: string): Promise<string> {

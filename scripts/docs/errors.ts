@@ -1,4 +1,5 @@
-// The reference of the error codes. It reads the sources, because types and comments do not exist at run time.
+// The reference of the error codes. It reads the sources, because types and comments do not exist at run
+// time.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -4,7 +4,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 
-/** Returns the TypeScript examples of all pages as modules, by file name: README.md.1.ts is the first of README.md. */
+/**
+ * Returns the TypeScript examples of all pages as modules, by file name: README.md.1.ts is the first of
+ * README.md.
+ */
 export function readCodeBlocks(): Record<string, string> {
   const modules: Record<string, string> = {}
   for (const path of pathsBelow('.', '.md')) {

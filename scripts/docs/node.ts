@@ -41,7 +41,9 @@ function formatDefault({ name, default: value }: Setting): string {
   return mebibytes >= 1 && Number.isInteger(mebibytes * 2) ? `${value} (${mebibytes}Mi)` : `${value}`
 }
 
-/** @param labelNames returns the labels of a metric of /metrics. Its text shows them only once it has values */
+/**
+ * @param labelNames returns the labels of a metric of /metrics. Its text shows them only once it has values
+ */
 export async function describeMetrics(
   url: string,
   labelNames: (name: string) => readonly string[],

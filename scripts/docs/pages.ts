@@ -5,7 +5,10 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, wri
 import { dirname, extname, join, relative } from 'node:path'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 
-/** Matches a block or a span of code, which has no links, or otherwise the target of a link into the repository. */
+/**
+ * Matches a block or a span of code, which has no links, or otherwise the target of a link into the
+ * repository.
+ */
 const codeOrLink = /^ *```.*?^ *```|`[^`\n]*`|\]\((?!\w+:|#)([^)#\s]+)/gms
 
 const languages: Readonly<Record<string, string>> = { '.ts': 'ts', '.yml': 'yaml', '.service': 'ini' }
@@ -17,7 +20,10 @@ export function writePages(folder: string): void {
     writeFileSync(join(folder, page), text)
   }
 
-  /** Returns the path of a link's target in the site. A missing target stays missing, and the build reports it. */
+  /**
+   * Returns the path of a link's target in the site. A missing target stays missing, and the build reports
+   * it.
+   */
   const publish = (path: string): string => {
     if (!existsSync(join(root, path))) return `${path}.md`
     if (statSync(join(root, path)).isDirectory()) {

@@ -1,4 +1,5 @@
-// The public entry points, and a report of their exports. The report is committed, so that a change shows in a diff.
+// The public entry points, and a report of their exports. The report is committed, so that a change shows in
+// a diff.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +15,9 @@ import {
 } from 'typescript/unstable/sync'
 import { wrapType } from './wrap-type.ts'
 
-/** Returns whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`. */
+/**
+ * Returns whether docs/operations/compatibility.md promises an entry point, such as `@quorate/core/ports`.
+ */
 export const isPublic = (entryPoint: string): boolean =>
   !/\/internal\b|^@quorate\/(corosync-ffi|page|privileged|util)\b|^quorate\b/.test(entryPoint)
 

@@ -1,4 +1,5 @@
-// The reference pages and the client's types, which follow from the code. They are committed, so that they can be read in the repository.
+// The reference pages and the client's types, which follow from the code. They are committed, so that they
+// can be read in the repository.
 
 import { MemoryMap } from '@quorate/cmap-config'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
@@ -10,7 +11,9 @@ import { describeErrors } from './errors.ts'
 import { describeMetrics, describeSettings } from './node.ts'
 import { describePublicApi } from './public-api.ts'
 
-/** Opens a group of one node. Unlike a `DevGroup`, it has a node list, and so all settings of a real cluster. */
+/**
+ * Opens a group of one node. Unlike a `DevGroup`, it has a node list, and so all settings of a real cluster.
+ */
 async function openListedNode() {
   const node = await openNode(service, {
     group: 'reference',

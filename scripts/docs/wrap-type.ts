@@ -1,4 +1,5 @@
-// Breaks the compiler's one-line types into indented lines, so that a changed field changes one line of a diff.
+// Breaks the compiler's one-line types into indented lines, so that a changed field changes one line of a
+// diff.
 
 const widthMax = 120
 
@@ -26,7 +27,10 @@ export function wrapType(type: string, indent: string): string[] {
   ]
 }
 
-/** Returns the positions of the outermost pairs of brackets, and of all separators outside of brackets and strings. */
+/**
+ * Returns the positions of the outermost pairs of brackets, and of all separators outside of brackets and
+ * strings.
+ */
 function scan(type: string): { outside: number[]; brackets: { open: number; close: number }[] } {
   const outside: number[] = []
   const brackets: { open: number; close: number }[] = []

@@ -1,7 +1,8 @@
-// Tests of a web page, as a user writes them. They run unchanged in the jsdom environments of jest and vitest.
+// Tests of a web page, as a user writes them. They run unchanged in the jsdom environments of jest and
+// vitest.
 //
-// Jest resolves imports as for a browser, but has neither `fetch` nor `TextEncoder`. Vitest resolves them as for Node.js,
-// but replaces globals such as `Uint8Array`.
+// Jest resolves imports as for a browser, but has neither `fetch` nor `TextEncoder`. Vitest resolves them as
+// for Node.js, but replaces globals such as `Uint8Array`.
 
 import { Buffer } from 'node:buffer'
 import { connect, JobClient, LockClient, StoreClient } from '@quorate/client'

@@ -1,6 +1,6 @@
-// `node unnamed-types.js FILE` prints each type that a user can infer from the modules that FILE exports, but cannot
-// import from Quorate. It follows properties, results, type arguments, and the parameters of callbacks.
-// It needs the JavaScript API of TypeScript 5.
+// `node unnamed-types.js FILE` prints each type that a user can infer from the modules that FILE exports, but
+// cannot import from Quorate. It follows properties, results, type arguments, and the parameters of
+// callbacks. It needs the JavaScript API of TypeScript 5.
 
 import ts from 'typescript'
 
@@ -31,10 +31,15 @@ const modules = program
   .getSourceFiles()
   .filter((each) => each.symbol && !isForeign(each.symbol) && isImportable(each))
 const named = new Set([...exported, ...modules.flatMap(({ symbol }) => listExports(symbol))])
-/** The user has these packages. Pino and Fastify appear only in the user's own logger and hand-written routes. */
+/**
+ * The user has these packages. Pino and Fastify appear only in the user's own logger and hand-written routes.
+ */
 const usersOwn = /^(typescript|@types\/node|zod|pino|fastify[^/]*)\//
 
-/** Returns the name that a declaration needs. The compiler writes out an alias that its module does not export. */
+/**
+ * Returns the name that a declaration needs. The compiler writes out an alias that its module does not
+ * export.
+ */
 function findName({ aliasSymbol, symbol }) {
   const module = findSource(aliasSymbol)?.symbol
   if (module && listExports(module).includes(aliasSymbol)) return aliasSymbol
@@ -45,7 +50,10 @@ const isHidden = ({ name, valueDeclaration: declaration }) =>
   /^(#|__)/.test(name) ||
   (declaration && ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier)
 
-/** Yields the next types as `[way, type, isGiven]`. The user writes a given value, and so infers nothing from it. */
+/**
+ * Yields the next types as `[way, type, isGiven]`. The user writes a given value, and so infers nothing from
+ * it.
+ */
 function* follow(way, type, isGiven) {
   const isReference = type.objectFlags & ts.ObjectFlags.Reference
   for (const each of isReference ? checker.getTypeArguments(type) : (type.aliasTypeArguments ?? [])) {

@@ -1,7 +1,7 @@
 // Tests as a user of Quorate writes them. They run unchanged under vitest and under jest.
 //
-// Jest, and vitest with the pool `vmForks`, run tests in a realm of their own. Values from Node's functions, such as
-// `structuredClone`, then have other prototypes than the values of the test and of Quorate.
+// Jest, and vitest with the pool `vmForks`, run tests in a realm of their own. Values from Node's functions,
+// such as `structuredClone`, then have other prototypes than the values of the test and of Quorate.
 
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'

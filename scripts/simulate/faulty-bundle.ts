@@ -75,7 +75,11 @@ export async function bundleWithChanges(
   return outfile
 }
 
-/** Returns a source file with its changes. @throws {Error} the text of a change does not occur exactly once */
+/**
+ * Returns a source file with its changes.
+ *
+ * @throws {Error} the text of a change does not occur exactly once
+ */
 export function applyChanges(file: string, changes: readonly SourceEdit[]): string {
   let source = readFileSync(join(root, file), 'utf8')
   for (const { text, becomes = '' } of changes.filter((change) => change.file === file)) {

@@ -1,5 +1,5 @@
-// Checks that each seeded fault (a bug that was added on purpose) is noticed. For each fault, the simulator plays the
-// seeds 1, 2, 3 and so on, until a run fails with the fault but succeeds without it.
+// Checks that each seeded fault (a bug that was added on purpose) is noticed. For each fault, the simulator
+// plays the seeds 1, 2, 3 and so on, until a run fails with the fault but succeeds without it.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -24,7 +24,9 @@ interface SeededFaultsOptions {
   readonly json: boolean
 }
 
-/** Prints which seed, or which test, notices each fault. A fault that nothing notices sets the exit code 1. */
+/**
+ * Prints which seed, or which test, notices each fault. A fault that nothing notices sets the exit code 1.
+ */
 export async function playSeededFaults({ faults, jobs, json }: SeededFaultsOptions): Promise<void> {
   const results = await play(
     seededFaultNames.filter((fault) => faults.length === 0 || faults.includes(fault)),
@@ -46,7 +48,10 @@ interface Shown {
   readonly seed: number
   /** Description of the violation, or `null`. */
   readonly violation: string | null
-  /** `'seed'` if a seed notices the fault. Otherwise the path of a test that notices it, or `null` if there is none. */
+  /**
+   * `'seed'` if a seed notices the fault. Otherwise the path of a test that notices it, or `null` if there is
+   * none.
+   */
   readonly shownBy: string | null
 }
 
@@ -62,7 +67,8 @@ async function play(
     results.push(shown)
     report(shown)
   }
-  // The simulated replicas perform no effects, and have the original machine. Only tests notice faults in these.
+  // The simulated replicas perform no effects, and have the original machine. Only tests notice faults in
+  // these.
   const simulated = faults.filter(isSimulated)
   const others = faults.filter((fault) => !isSimulated(fault))
   await runJobs<Job, FaultResult>(worker, simulated.map(jobOf), jobs, add)
@@ -104,7 +110,9 @@ const settings: readonly (readonly [RegExp, SettingChoice])[] = [
   [/stranger/, { strangers: 2 }],
 ]
 
-/** Small groups are fast, and show the same faults. Settings that a fault does not need would only hide it. */
+/**
+ * Small groups are fast, and show the same faults. Settings that a fault does not need would only hide it.
+ */
 function choiceFor(fault: string): SettingChoice {
   const plain: SettingChoice = { policy: 'majority', operator: 'asked', upgrade: false, strangers: 0 }
   const special = settings.find(([pattern]) => pattern.test(fault))?.[1]

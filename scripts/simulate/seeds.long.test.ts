@@ -14,7 +14,8 @@ test('only the first 20 violations are printed while the seeds are played', () =
 })
 
 test('if a worker fails, nothing keeps the program running', async () => {
-  // A function cannot be sent to a worker. If the timer for the progress remained, this file would run until its limit.
+  // A function cannot be sent to a worker. If the timer for the progress remained, this file would run until
+  // its limit.
   const fault = (() => {}) as never
   const playing = playSeeds({ seeds: 1, from: 1, jobs: 1, choice: {}, fault, replayOptions: '', json: true })
   await rejects(playing, /could not be cloned/)

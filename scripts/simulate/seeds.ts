@@ -50,7 +50,10 @@ function* jobsOf({ seeds, from, choice, fault }: SeedsOptions): Generator<Job> {
   }
 }
 
-/** Adds a result. Returns the violations in it that are to be printed: at most `shownMax` for all results together. */
+/**
+ * Adds a result. Returns the violations in it that are to be printed: at most `shownMax` for all results
+ * together.
+ */
 export function add(
   total: Total,
   { runs, steps, waiting, violations, events }: SeedsResult,

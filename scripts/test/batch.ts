@@ -26,7 +26,9 @@ export interface FileResult {
 }
 
 export interface BatchOptions {
-  /** Timeout of each test or hook. It also limits the time before a file's first test, and after its last one. */
+  /**
+   * Timeout of each test or hook. It also limits the time before a file's first test, and after its last one.
+   */
   readonly timeoutMs: number
   /** Once it has fired, no further process starts. */
   readonly signal: AbortSignal

@@ -1,5 +1,5 @@
-// Compiles the workspace once for all processes of a test run. A run starts hundreds of processes, and each of them
-// would otherwise compile what it loads.
+// Compiles the workspace once for all processes of a test run. A run starts hundreds of processes, and each
+// of them would otherwise compile what it loads.
 
 import {
   mkdirSync,
@@ -59,8 +59,8 @@ async function compile(path) {
 }
 
 /**
- * Bundles each package export into one file. Code that several exports use goes into further files. A process that
- * imports `@quorate/core` then loads a few files instead of 250, which is five times faster.
+ * Bundles each package export into one file. Code that several exports use goes into further files. A process
+ * that imports `@quorate/core` then loads a few files instead of 250, which is five times faster.
  */
 async function bundlePackages() {
   const { outputFiles } = await build({
@@ -101,7 +101,10 @@ function packageExports() {
   )
 }
 
-/** An esbuild plugin: leaves dependencies where they are installed, and lets `import.meta.url` name the source file. */
+/**
+ * An esbuild plugin: leaves dependencies where they are installed, and lets `import.meta.url` name the source
+ * file.
+ */
 const keepPlaces = {
   name: 'keep-places',
   setup({ onLoad, onResolve, resolve }) {

@@ -65,7 +65,9 @@ export const isSlow = (file: string): boolean => file.endsWith('.slow.test.ts')
 export const playsSample = (file: string): boolean =>
   readTestCode(file).has(join(root, 'test/support/sample.ts'))
 
-/** Returns whether a test file starts real Corosync daemons or hosts. Each such test first checks that it can. */
+/**
+ * Returns whether a test file starts real Corosync daemons or hosts. Each such test first checks that it can.
+ */
 export function startsDaemons(file: string): boolean {
   return [...readTestCode(file)].some(
     ([path, text]) => /\bcluster(Test|Unavailable)\(/.test(text) && !path.endsWith('cluster-test.ts'),
@@ -80,8 +82,8 @@ export const needsCorosync = (file: string): boolean =>
 const filesPerBatchMax = 24
 
 /**
- * Divides files into batches, each of which shares a process. The files of a batch load mostly the same code: they belong to
- * one package, or to one other top-level folder.
+ * Divides files into batches, each of which shares a process. The files of a batch load mostly the same code:
+ * they belong to one package, or to one other top-level folder.
  */
 export function formBatches(files: readonly string[]): string[][] {
   const batches: string[][] = []
@@ -96,19 +98,25 @@ export function formBatches(files: readonly string[]): string[][] {
     }
     batch.push(file)
   }
-  // Small batches come last, so that all cores finish at about the same time. The few files of storage take long.
+  // Small batches come last, so that all cores finish at about the same time. The few files of storage take
+  // long.
   const weigh = (batch: string[]): number =>
     batch[0]?.startsWith('packages/storage/') ? filesPerBatchMax : batch.length
   return batches.sort((a, b) => weigh(b) - weigh(a))
 }
 
-/** A file that changes or measures its process says so in a comment. Long tests and checks gain nothing by sharing. */
+/**
+ * A file that changes or measures its process says so in a comment. Long tests and checks gain nothing by
+ * sharing.
+ */
 function needsOwnProcess(file: string): boolean {
   if (tierOf(file) !== 'ci' || isCheck(file)) return true
   return [...readTestCode(file).values()].some((text) => /^\/\/ Needs its own process: /m.test(text))
 }
 
-/** Returns the source of a test file, and of the test code that it imports directly or indirectly, by path. */
+/**
+ * Returns the source of a test file, and of the test code that it imports directly or indirectly, by path.
+ */
 function readTestCode(file: string): Map<string, string> {
   const sources = new Map<string, string>()
   const paths = new Set([join(root, file)])

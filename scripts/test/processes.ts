@@ -1,8 +1,9 @@
-// Finds processes that a test run has started and not ended, by an environment variable that they inherit. A search for
-// children would miss processes whose parent has died. A search for a process group would miss processes that have
-// begun a session of their own.
+// Finds processes that a test run has started and not ended, by an environment variable that they inherit. A
+// search for children would miss processes whose parent has died. A search for a process group would miss
+// processes that have begun a session of their own.
 //
-// The search also finds clusters that were not closed, because a process runs in each of their network namespaces.
+// The search also finds clusters that were not closed, because a process runs in each of their network
+// namespaces.
 
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -31,7 +32,10 @@ export function markProcesses(): string {
   return mark
 }
 
-/** Returns a mark for a part of a run, and the environment that gives it to a process. Such a process also has `mark`. */
+/**
+ * Returns a mark for a part of a run, and the environment that gives it to a process. Such a process also has
+ * `mark`.
+ */
 export function markPart(mark: string): { readonly mark: string; readonly env: NodeJS.ProcessEnv } {
   // A slash would make the part look like a run within this run (hooks.mjs).
   const partMark = `${mark}-${randomUUID()}`
@@ -57,7 +61,9 @@ export async function untilEnded(mark: string, limitMs: number): Promise<Running
   }
 }
 
-/** Ends all processes with this mark: SIGTERM first, so that they can clean up, and SIGKILL after `graceMs`. */
+/**
+ * Ends all processes with this mark: SIGTERM first, so that they can clean up, and SIGKILL after `graceMs`.
+ */
 export async function endProcesses(mark: string, graceMs = 10_000): Promise<void> {
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
     for (const { pid } of markedProcesses(mark)) send(pid, signal)

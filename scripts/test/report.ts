@@ -1,6 +1,8 @@
-// Prints the results of a test run: a line for each file as it ends, the output of failed files, and the counts.
+// Prints the results of a test run: a line for each file as it ends, the output of failed files, and the
+// counts.
 //
-// The end of its process says whether a file has failed. The number of its tests comes from the summary that uvu prints.
+// The end of its process says whether a file has failed. The number of its tests comes from the summary that
+// uvu prints.
 
 import { stripVTControlCharacters } from 'node:util'
 import type { FileResult } from './batch.ts'
@@ -17,7 +19,10 @@ interface TestFile extends Pick<FileResult, 'path' | 'output' | 'durationMs'> {
 }
 
 const uvuSummary = /^ {2}Total: +(\d+)\n {2}Passed: +(\d+)\n {2}Skipped: +(\d+)$/m
-/** `strict-uvu.js` prints this with the name of each test or hook that starts, and without a name when it has finished. */
+/**
+ * `strict-uvu.js` prints this with the name of each test or hook that starts, and without a name when it has
+ * finished.
+ */
 const announcement = /<running>(.*?)<\/running>/gs
 const progressMs = 30_000
 const slowestCount = 8
@@ -63,7 +68,9 @@ export class Report {
     this.#failures.push(problem)
   }
 
-  /** Prints the slowest files, what was skipped or omitted, all failures and, as the last line, the counts. */
+  /**
+   * Prints the slowest files, what was skipped or omitted, all failures and, as the last line, the counts.
+   */
   summarize(omitted?: string): Counts {
     clearInterval(this.#progress)
     const files = this.#files

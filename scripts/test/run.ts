@@ -31,7 +31,9 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   const report = new Report(files.length)
   const recordings: Promise<void>[] = []
 
-  /** Files count as passed only once their processes have ended. Otherwise, a resumed run would hide a leak. */
+  /**
+   * Files count as passed only once their processes have ended. Otherwise, a resumed run would hide a leak.
+   */
   async function record(passed: readonly string[], batchMark: string): Promise<void> {
     const leftovers = await untilEnded(batchMark, leftoversMs)
     if (leftovers.length === 0 && !interrupted.aborted) checkpoint?.add('passed', passed)
@@ -56,8 +58,8 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   const others = files.filter((file) => !onDaemons.includes(file))
   const daemonQueue = onDaemons.map((file) => [file])
   const queue = formBatches(others)
-  // Corosync declares a node dead if it gets no CPU time, so there is at most one of these files for each core. Only quick
-  // files may run beside them, one at a time.
+  // Corosync declares a node dead if it gets no CPU time, so there is at most one of these files for each
+  // core. Only quick files may run beside them, one at a time.
   const daemons = runBatches(daemonQueue, cores, run)
   if (!options.areQuick) await daemons
   // One more than there are cores, since tests spend some of their time waiting.
@@ -73,7 +75,9 @@ export async function runTests(paths: readonly string[], options: RunOptions = {
   return counts
 }
 
-/** Also names earlier failures, because a test that passes only at its second try has still found something. */
+/**
+ * Also names earlier failures, because a test that passes only at its second try has still found something.
+ */
 function describeEarlierRuns({ earlier: { passed, failed }, path }: Checkpoint): string | undefined {
   if (passed.size + failed.size === 0) return undefined
   return [
@@ -94,7 +98,9 @@ async function runBatches(
   await Promise.all(Array.from({ length: concurrency }, work))
 }
 
-/** Returns a signal that aborts when the run is interrupted. An interruption also ends the run's processes. */
+/**
+ * Returns a signal that aborts when the run is interrupted. An interruption also ends the run's processes.
+ */
 function endOnSignal(mark: string): AbortSignal {
   const interruption = new AbortController()
   const end = (): void => {

@@ -1,8 +1,9 @@
-// Replaces `uvu` in all tests. uvu itself reports success if a suite is never run, if a hook throws, or if a test
-// throws an error that uvu cannot print. Here, each of these makes the test file fail. After a failure, the process
-// ends with its last test, even if the failed test has left something open.
+// Replaces `uvu` in all tests. uvu itself reports success if a suite is never run, if a hook throws, or if a
+// test throws an error that uvu cannot print. Here, each of these makes the test file fail. After a failure,
+// the process ends with its last test, even if the failed test has left something open.
 //
-// `hooks.mjs` resolves `uvu` to this file in a test run. `paths` in tsconfig.json does so for a file that runs directly.
+// `hooks.mjs` resolves `uvu` to this file in a test run. `paths` in tsconfig.json does so for a file that
+// runs directly.
 
 import * as uvu from '../../node_modules/uvu/dist/index.mjs'
 import { isTestFile } from './hooks.mjs'
@@ -22,7 +23,9 @@ function endAfterTests() {
   })
 }
 
-/** Tells `report.ts` what runs. It must know beforehand, because a test in an endless loop can print nothing. */
+/**
+ * Tells `report.ts` what runs. It must know beforehand, because a test in an endless loop can print nothing.
+ */
 async function announce(what, work) {
   if (!isTestFile) return work()
   process.stdout.write(`<running>${what}</running>`)

@@ -1,9 +1,9 @@
-// Runs the test files in its arguments, one after the other. They share the loaded and optimized code, which for most
-// files takes more time than their tests.
+// Runs the test files in its arguments, one after the other. They share the loaded and optimized code, which
+// for most files takes more time than their tests.
 //
-// A file is finished when the event loop is empty, just as if it had the process to itself. So a file that leaves a
-// handle open hangs, and cannot disturb the next. After a failure the process exits, and batch.ts starts another one for
-// the remaining files.
+// A file is finished when the event loop is empty, just as if it had the process to itself. So a file that
+// leaves a handle open hangs, and cannot disturb the next. After a failure the process exits, and batch.ts
+// starts another one for the remaining files.
 
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'

@@ -1,4 +1,5 @@
-// Follows the advice for `ambiguous` in docs/operations/deploy.md. "When a majority must wait" in docs/internals/safety.md explains this state.
+// Follows the advice for `ambiguous` in docs/operations/deploy.md. "When a majority must wait" in
+// docs/internals/safety.md explains this state.
 
 import { setImmediate } from 'node:timers/promises'
 import { defineService, openNode } from '@quorate/server'

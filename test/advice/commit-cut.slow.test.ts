@@ -1,5 +1,5 @@
-// Follows the advice of a replica that stops with `commit-cut` (R5.17). A correct coordinator does not choose a log below
-// a participant's commit index (R6.2), so these tests falsify the INSTALL on its way to node 1.
+// Follows the advice of a replica that stops with `commit-cut` (R5.17). A correct coordinator does not choose
+// a log below a participant's commit index (R6.2), so these tests falsify the INSTALL on its way to node 1.
 
 import type { Transport } from '@quorate/core'
 import type { TransportEvent } from '@quorate/core/ports'

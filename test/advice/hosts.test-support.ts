@@ -1,4 +1,5 @@
-// Replicas with real data directories, and the steps that our advice asks of an operator. docs/internals/advice.md lists the advice.
+// Replicas with real data directories, and the steps that our advice asks of an operator.
+// docs/internals/advice.md lists the advice.
 
 import { randomUUID } from 'node:crypto'
 import { renameSync } from 'node:fs'
@@ -10,7 +11,10 @@ import { hangLimitMs, waitUntil } from '@quorate/test-support/wait-until'
 import { equal, is } from 'uvu/assert'
 import { finish } from '../../services/quorate/src/program.test-support.ts'
 
-/** Defines a list of rows. Different functions for `toRow` stand for different builds, or for an impure reducer. */
+/**
+ * Defines a list of rows. Different functions for `toRow` stand for different builds, or for an impure
+ * reducer.
+ */
 export const defineRows = (toRow = (input: string): string => input) =>
   defineMachine({
     name: 'rows',

@@ -1,4 +1,5 @@
-// The web page in a real browser: the way to a key in a large store, and from a problem or event to its subject.
+// The web page in a real browser: the way to a key in a large store, and from a problem or event to its
+// subject.
 
 import { StoreClient } from '@quorate/client'
 import { waitUntil } from '@quorate/test-support/wait-until'

@@ -247,7 +247,8 @@ test('the page shows that somebody else has renewed a lease', async ({ group, sh
   await putKey(store, 'leased', '1', 3_000_000)
   const page = await show('keys/leased')
   const seconds = async (): Promise<number> => Number(await page.getByLabel('expires after').inputValue())
-  // The page may show 3,001 seconds: it counts from the time of its last status, which can be older than the key.
+  // The page may show 3,001 seconds: it counts from the time of its last status, which can be older than the
+  // key.
   is((await seconds()) < 4_000, true)
   const caller = { name: 'ann', hasShare: false }
   await store.submit.renew({ key: 'leased', condition: 'any', ttlMs: 6_000_000, caller })
@@ -436,7 +437,8 @@ test('the End key leads to older entries, even after thousands of new ones', asy
   const oldest = rows.filter({ hasText: 'oldest' })
   await oldest.waitFor()
   const size = async (): Promise<number> => Number(await rows.first().getAttribute('aria-setsize'))
-  // The page keeps 5,000 records. Add only 250 at a time: if the log grows too fast, the page leaves some out.
+  // The page keeps 5,000 records. Add only 250 at a time: if the log grows too fast, the page leaves some
+  // out.
   for (let shown = await size(); shown < 5_000; shown = await size()) {
     await Promise.all(Array.from({ length: 250 }, (_, count) => put(context, 'newer', `${count}`)))
     await waitUntil(async () => (await size()) >= Math.min(shown + 250, 5_000))
@@ -445,7 +447,8 @@ test('the End key leads to older entries, even after thousands of new ones', asy
   await waitUntil(async () => {
     const before = await size()
     await list.press('End')
-    // Check after the response to each press: the next one may scroll past `oldest`, to entries from before this test.
+    // Check after the response to each press: the next one may scroll past `oldest`, to entries from before
+    // this test.
     await waitUntil(async () => (await size()) > before || (await oldest.count()) === 1)
     return (await oldest.count()) === 1
   })

@@ -1,4 +1,5 @@
-// Code that a user might write, and what the compiler must say about it. compiler.long.test.ts compiles each case.
+// Code that a user might write, and what the compiler must say about it. compiler.long.test.ts compiles each
+// case.
 
 /** Each case can use these names. */
 export const prelude = `

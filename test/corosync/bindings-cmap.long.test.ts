@@ -1,5 +1,5 @@
-// Every function of libcmap, called on a real daemon through the class `CmapConnection`, which does not reconnect.
-// cmap-tracking.long.test.ts tests the functions that report changes.
+// Every function of libcmap, called on a real daemon through the class `CmapConnection`, which does not
+// reconnect. cmap-tracking.long.test.ts tests the functions that report changes.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import type { CmapKey, CmapType, CmapValue } from '@quorate/cmap-config'

@@ -1,5 +1,5 @@
-// Every function of libcpg that the class `Cpg` uses, called on a real daemon. Tests compare events as lines of text,
-// which `transcript` in cpg-client.ts describes.
+// Every function of libcpg that the class `Cpg` uses, called on a real daemon. Tests compare events as lines
+// of text, which `transcript` in cpg-client.ts describes.
 
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'

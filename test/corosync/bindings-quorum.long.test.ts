@@ -1,5 +1,5 @@
-// libquorum and libvotequorum on two real daemons with `two_node` and `wait_for_all`. The cluster becomes quorate when
-// both nodes have met, and stays quorate if one of them fails.
+// libquorum and libvotequorum on two real daemons with `two_node` and `wait_for_all`. The cluster becomes
+// quorate when both nodes have met, and stays quorate if one of them fails.
 
 import type { VoteQuorumInfo } from '@quorate/cpg-transport'
 import { CorosyncCluster } from '@quorate/testkit'

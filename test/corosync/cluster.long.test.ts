@@ -124,7 +124,8 @@ test('delay and loss apply as requested, in the requested direction only', async
   await cluster().impair({ delayMs: 20, lossRatio: 0.2 })
   const both = await measure()
   assert.ok(both.minMs >= 39, `20 ms each way: ${both.minMs} ms`)
-  // Each direction loses 20 %, so 36 % of the round trips fail. With 400 packets, 0.1 is four standard deviations.
+  // Each direction loses 20 %, so 36 % of the round trips fail. With 400 packets, 0.1 is four standard
+  // deviations.
   assert.ok(Math.abs(both.lostRatio - 0.36) < 0.1, `lost: ${both.lostRatio}`)
 })
 

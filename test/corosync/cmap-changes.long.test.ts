@@ -1,5 +1,5 @@
-// Changes that a `Cmap` reports on a real daemon, also after a reload and after a restart of the daemon. One test
-// compares the changes with the output of corosync-cmapctl.
+// Changes that a `Cmap` reports on a real daemon, also after a reload and after a restart of the daemon. One
+// test compares the changes with the output of corosync-cmapctl.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
-// The direct channel of the CPG transport on real daemons. Link 0 has IPv4 addresses, and link 1 has host names that
-// resolve to IPv6. packages/cpg-transport/src/direct has the tests of authentication and framing.
+// The direct channel of the CPG transport on real daemons. Link 0 has IPv4 addresses, and link 1 has host
+// names that resolve to IPv6. packages/cpg-transport/src/direct has the tests of authentication and framing.
 
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
-// A process must not leak memory, descriptors or files when it joins 500 times, or when its daemon restarts 30 times.
+// A process must not leak memory, descriptors or files when it joins 500 times, or when its daemon restarts
+// 30 times.
 
 import { readdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
@@ -21,8 +22,8 @@ interface ResourceUse {
 const test = clusterTest('endurance')
 
 /**
- * Resident memory can grow by this much without a leak, because the allocator uses an area for each thread. A leak
- * would add more: a process opens at least 30 connections, each with about 3 MiB of shared memory.
+ * Resident memory can grow by this much without a leak, because the allocator uses an area for each thread. A
+ * leak would add more: a process opens at least 30 connections, each with about 3 MiB of shared memory.
  */
 const rssNoiseMb = 48
 const heapNoiseMb = 2

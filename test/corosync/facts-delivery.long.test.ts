@@ -1,5 +1,5 @@
-// Guarantees of Corosync about delivered messages, and their limits. "A member delivers a message" means that it
-// receives the message from Corosync. Each test shows one fact.
+// Guarantees of Corosync about delivered messages, and their limits. "A member delivers a message" means that
+// it receives the message from Corosync. Each test shows one fact.
 //
 // facts-gaps.long.test.ts covers the messages that are lost when the ring changes.
 
@@ -104,8 +104,8 @@ async function setTokenMs(tokenMs: number): Promise<void> {
 }
 
 /**
- * Pauses and continues the corosync of node 3 while messages of `group` are in flight. Returns the messages that node 3
- * delivered before it reported a new ring, and those that its peers received.
+ * Pauses and continues the corosync of node 3 while messages of `group` are in flight. Returns the messages
+ * that node 3 delivered before it reported a new ring, and those that its peers received.
  */
 async function pauseAndContinue(group: string): Promise<{ early: string[]; atPeers: string[] }> {
   await joinAll(group)
@@ -132,8 +132,8 @@ test('after a pause, a daemon can deliver messages that its peers lack, and only
   // With the usual timeout of 1 s, the token would mostly be overdue when the daemon continues. The daemon
   // would then leave its ring at once.
   await setTokenMs(20_000)
-  // Chance decides whether the daemon first handles its programs' messages or those of the other nodes. The first or
-  // second attempt usually succeeds, but a busy host may need more.
+  // Chance decides whether the daemon first handles its programs' messages or those of the other nodes. The
+  // first or second attempt usually succeeds, but a busy host may need more.
   const attemptsMax = 30
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { early, atPeers } = await pauseAndContinue(`paused ${attempt}`)

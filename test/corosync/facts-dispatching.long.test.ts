@@ -1,5 +1,5 @@
-// Events that a program receives from corosync while handlers throw, and processes hang or die. Each test shows one
-// fact.
+// Events that a program receives from corosync while handlers throw, and processes hang or die. Each test
+// shows one fact.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,8 +1,8 @@
-// Changes that corosync reports to a group when processes, nodes and networks fail or return. Each test shows one fact.
-// docs/internals/corosync.md explains `confchg` and its reasons.
+// Changes that corosync reports to a group when processes, nodes and networks fail or return. Each test shows
+// one fact. docs/internals/corosync.md explains `confchg` and its reasons.
 //
-// If a node dies while a ring forms, some versions of Corosync still list its processes as members (ghosts). No test
-// here can hit that moment, but view-merger.test.ts of core simulates ghosts.
+// If a node dies while a ring forms, some versions of Corosync still list its processes as members (ghosts).
+// No test here can hit that moment, but view-merger.test.ts of core simulates ghosts.
 
 import { readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -28,7 +28,9 @@ let programs: CpgProgram[]
 const program = (nodeid: number): CpgProgram => programs[nodeid - 1] as CpgProgram
 const all = [1, 2, 3]
 
-/** Opens a quorum handle with the name of the CPG handle, so that one transcript contains the events of both. */
+/**
+ * Opens a quorum handle with the name of the CPG handle, so that one transcript contains the events of both.
+ */
 async function trackQuorum(nodeid: number, group: string): Promise<void> {
   await program(nodeid).call('openQuorum', group)
   await program(nodeid).call('track', group)
@@ -38,13 +40,18 @@ async function trackQuorum(nodeid: number, group: string): Promise<void> {
 const counts = (group: string, nodeids: readonly number[]): number[] =>
   nodeids.map((nodeid) => transcript(program(nodeid), group).length)
 
-/** Returns the changes of membership. Corosync may form a ring again right away, which counts as one change. */
+/**
+ * Returns the changes of membership. Corosync may form a ring again right away, which counts as one change.
+ */
 const changes = (lines: readonly string[]): string[] =>
   lines
     .filter((line) => /^(confchg|totem)/.test(line))
     .filter((line, at, kept) => line.startsWith('confchg') || line !== kept[at - 1])
 
-/** Waits until all programs have received all events of one ring of three nodes. Its quorum notification comes last. */
+/**
+ * Waits until all programs have received all events of one ring of three nodes. Its quorum notification comes
+ * last.
+ */
 const untilMerged = (): Promise<void> =>
   waitUntil(() => {
     const last = programs.flatMap((each) => [

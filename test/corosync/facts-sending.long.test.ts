@@ -1,5 +1,5 @@
-// Rules of corosync for handles and messages, and the cases in which the class `Cpg` behaves differently. Each test
-// shows one fact.
+// Rules of corosync for handles and messages, and the cases in which the class `Cpg` behaves differently.
+// Each test shows one fact.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, ok } from 'uvu/assert'

@@ -1,5 +1,5 @@
-// A daemon that hangs (SIGSTOP) never answers, and calls of its client libraries wait forever. The calling process must
-// keep working: its event loop runs, openReplica can be aborted, and the process can exit.
+// A daemon that hangs (SIGSTOP) never answers, and calls of its client libraries wait forever. The calling
+// process must keep working: its event loop runs, openReplica can be aborted, and the process can exit.
 
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'

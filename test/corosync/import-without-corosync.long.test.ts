@@ -1,5 +1,5 @@
-// Importing a package loads no native code, so it also works on a host without Corosync. Only a connection needs
-// Corosync's client libraries. If one is missing, the error names the package to install.
+// Importing a package loads no native code, so it also works on a host without Corosync. Only a connection
+// needs Corosync's client libraries. If one is missing, the error names the package to install.
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -48,7 +48,10 @@ interface Outcome {
   readonly errors: readonly ({ readonly code: string; readonly message: string } | null)[]
 }
 
-/** Runs the program. `wrapper` is a command that runs the command line after it, such as `['unshare', '--mount']`. */
+/**
+ * Runs the program. `wrapper` is a command that runs the command line after it, such as
+ * `['unshare', '--mount']`.
+ */
 function run(wrapper: readonly string[] = []): Outcome {
   const words = [...wrapper, process.execPath, ...process.execArgv, '--input-type=module', '-e', program]
   const [file = '', ...args] = words

@@ -1,5 +1,6 @@
-// If a process hangs (SIGSTOP), the memory of its node's daemon grows. Nothing becomes slower, so nobody would notice.
-// A replica on the same node warns about the process, even if the process belongs to another group.
+// If a process hangs (SIGSTOP), the memory of its node's daemon grows. Nothing becomes slower, so nobody
+// would notice. A replica on the same node warns about the process, even if the process belongs to another
+// group.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -16,8 +17,8 @@ const group = 'consumers'
 /** In this time, a replica looks for slow consumers several times. */
 const quietMs = 6000
 /**
- * Highest number of messages to send before the warning. The first ones cause no warning, because they fit into the
- * buffer between the daemon and the process.
+ * Highest number of messages to send before the warning. The first ones cause no warning, because they fit
+ * into the buffer between the daemon and the process.
  */
 const fillMax = 20_000
 

@@ -1,5 +1,5 @@
-// Tests of the CPG transport on three real corosync nodes. test/smoke/transport-contract.ts has the tests that every
-// transport must pass.
+// Tests of the CPG transport on three real corosync nodes. test/smoke/transport-contract.ts has the tests
+// that every transport must pass.
 
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -158,8 +158,8 @@ test('members that join during a stream receive all messages since their first v
   const [sender, witness] = (await joinAll('joiners', [1, 2], 1)) as [Remote<LoadEvent>, Remote<LoadEvent>]
   for (let stream = 0; stream < joiners; stream++) {
     const joiner = await Remote.start<LoadEvent>(cluster.node(3), 'message-streams')
-    // The witness falls behind during a stream. Each joiner gets a new stream, so that the witness can catch up
-    // before the next joiner starts.
+    // The witness falls behind during a stream. Each joiner gets a new stream, so that the witness can catch
+    // up before the next joiner starts.
     const streamed = streamUntilStopped(sender, stream, 3_000_000)
     await witness.waitFor('the stream', (events) => ofStream(events, stream).length > 0)
     const self = await joiner.call<Member>('join', 'joiners', 1)

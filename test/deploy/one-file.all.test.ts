@@ -1,5 +1,5 @@
-// "Deploy it as one file" of packages/server/README.md: its command bundles a service with the packages as they would
-// be published. The bundle then runs far from any node_modules.
+// "Deploy it as one file" of packages/server/README.md: its command bundles a service with the packages as
+// they would be published. The bundle then runs far from any node_modules.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

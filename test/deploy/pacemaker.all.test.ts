@@ -1,5 +1,6 @@
-// Two hosts with Debian's Pacemaker, Corosync's default timeouts, and our two agents (docs/operations/pacemaker.md). The fence agent
-// asks this process to switch a host off, so the test decides when a fencing succeeds.
+// Two hosts with Debian's Pacemaker, Corosync's default timeouts, and our two agents
+// (docs/operations/pacemaker.md). The fence agent asks this process to switch a host off, so the test decides
+// when a fencing succeeds.
 
 import { type ChildProcess, execFileSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -145,7 +146,10 @@ async function whereItRuns(): Promise<string> {
   return (await a.quorate('job', 'run', 'where', '--wait')).trim()
 }
 
-/** Stands in for quorate-fenced.socket on the first host. Returns the arguments of `quorate` for the next report. */
+/**
+ * Stands in for quorate-fenced.socket on the first host. Returns the arguments of `quorate` for the next
+ * report.
+ */
 async function takeAlert(): Promise<string[]> {
   const path = a.node.path('/run/quorate-fenced')
   await using server = createServer().listen({ path, writableAll: true })

@@ -1,4 +1,5 @@
-// The Debian package ships a newer Node.js than the tests may run on. It has more methods that must work on drafts.
+// The Debian package ships a newer Node.js than the tests may run on. It has more methods that must work on
+// drafts.
 
 import { join } from 'node:path'
 import { test } from 'uvu'

@@ -1,7 +1,8 @@
-// Sends the same random requests to a real etcd and to our store, and compares all answers, errors and events.
+// Sends the same random requests to a real etcd and to our store, and compares all answers, errors and
+// events.
 //
-// QUORATE_ETCD_REQUESTS sets their number. After a change of the requests, QUORATE_ETCD_RECORD=1 records the answers for
-// `npm test` again.
+// QUORATE_ETCD_REQUESTS sets their number. After a change of the requests, QUORATE_ETCD_RECORD=1 records the
+// answers for `npm test` again.
 
 import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type ReflectionObject } from 'protobufjs'

@@ -1,4 +1,5 @@
-// A small part of the differential test, against recorded responses. differential.all.test.ts says how to record them.
+// A small part of the differential test, against recorded responses. differential.all.test.ts says how to
+// record them.
 
 import { readEtcdProtocol } from '@quorate/store/internal'
 import { test } from 'uvu'

@@ -1,4 +1,5 @@
-// `quorate serve` on three hosts with Corosync's default timeouts, disks and TLS. A fourth host runs the clients.
+// `quorate serve` on three hosts with Corosync's default timeouts, disks and TLS. A fourth host runs the
+// clients.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

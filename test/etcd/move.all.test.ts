@@ -1,5 +1,5 @@
-// docs/operations/move-from-etcd.md, step by step: Patroni and Traefik keep running while they move from an etcd to the store, and back.
-// Both use the address of a TCP proxy.
+// docs/operations/move-from-etcd.md, step by step: Patroni and Traefik keep running while they move from an
+// etcd to the store, and back. Both use the address of a TCP proxy.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,5 +1,5 @@
-// Patroni keeps its leader in the store, through the gateway, with a token that is restricted to its prefix. Its settings
-// are those that the README of the store recommends.
+// Patroni keeps its leader in the store, through the gateway, with a token that is restricted to its prefix.
+// Its settings are those that the README of the store recommends.
 
 import type { ChildProcess } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -36,7 +36,8 @@ test('the death of any one host causes no fail-over of the database', async () =
   const countLoops = (): number => databases.readLog(1).split('the leader with the lock').length
   for (const nodeid of nodeids) {
     await hosts.kill(nodeid)
-    // The loop that meets the dead host ends within `retry_timeout`. Then the leader renews its lease, or steps down.
+    // The loop that meets the dead host ends within `retry_timeout`. Then the leader renews its lease, or
+    // steps down.
     await sleep(1_000 * timeouts.loop_wait)
     const loops = countLoops()
     await waitUntil(

@@ -1,5 +1,5 @@
-// Plays random steps against one store, and returns all that it answered. The steps depend on the seed and on the
-// revisions in the answers. So two stores that behave alike return equal transcripts.
+// Plays random steps against one store, and returns all that it answered. The steps depend on the seed and on
+// the revisions in the answers. So two stores that behave alike return equal transcripts.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '@quorate/testkit/internal/simulation'
@@ -133,7 +133,9 @@ class Player {
     for (const id of this.#events.keys()) this.#events.set(id, [])
   }
 
-  /** Keeps the events that come before the expected answer. How they are divided among messages is left open. */
+  /**
+   * Keeps the events that come before the expected answer. How they are divided among messages is left open.
+   */
   async #readUntil(isExpected: (response: Message) => boolean): Promise<Message> {
     for (;;) {
       const response = await (this.#stream as Call).next()
@@ -147,7 +149,10 @@ class Player {
     }
   }
 
-  /** Watches all keys on a stream of its own, from an old revision up to the present. The revision may be compacted. */
+  /**
+   * Watches all keys on a stream of its own, from an old revision up to the present. The revision may be
+   * compacted.
+   */
   async #replay(via: Exchange['via']): Promise<void> {
     await this.#put()
     const { compacted, present } = this.#revisions

@@ -1,4 +1,5 @@
-// Debian's python3-etcd3 (gRPC) and python3-etcd3gw (the gateway), with TLS and a token that is restricted to its prefixes.
+// Debian's python3-etcd3 (gRPC) and python3-etcd3gw (the gateway), with TLS and a token that is restricted to
+// its prefixes.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'

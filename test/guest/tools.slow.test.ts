@@ -1,4 +1,5 @@
-// The packages survive what applications do to them: bundlers, second copies, spies, fake timers and reactive proxies.
+// The packages survive what applications do to them: bundlers, second copies, spies, fake timers and reactive
+// proxies.
 
 import { strict as assert } from 'node:assert'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// `--dev` and `npm start` on a developer's computer: restarts after edits, other web pages, and a system without /proc.
+// `--dev` and `npm start` on a developer's computer: restarts after edits, other web pages, and a system
+// without /proc.
 
 import { execSync, spawn } from 'node:child_process'
 import { once } from 'node:events'

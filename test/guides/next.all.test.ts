@@ -1,4 +1,5 @@
-// The recipe for Next.js in docs/guides/application.md, with the packages as a user installs them. It needs the npm registry.
+// The recipe for Next.js in docs/guides/application.md, with the packages as a user installs them. It needs
+// the npm registry.
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -1,5 +1,6 @@
 // The README's replica runs on each supported Node.js. The test downloads the official binaries, because a
-// distribution's Node.js uses the distribution's libuv, and it is libuv whose versions treat sockets differently.
+// distribution's Node.js uses the distribution's libuv, and it is libuv whose versions treat sockets
+// differently.
 
 import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

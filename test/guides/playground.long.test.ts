@@ -1,4 +1,5 @@
-// `npm start` and `quorate serve --dev` as a visitor uses them: the printed commands, and the tour in a browser.
+// `npm start` and `quorate serve --dev` as a visitor uses them: the printed commands, and the tour in a
+// browser.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

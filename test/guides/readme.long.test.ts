@@ -1,5 +1,6 @@
-// The README's replica on Corosync runs as printed, and so does the service to which it links. The service gets the
-// network of a cluster's node, because it has fixed ports. examples/sum/main.test.ts runs the README's first example.
+// The README's replica on Corosync runs as printed, and so does the service to which it links. The service
+// gets the network of a cluster's node, because it has fixed ports. examples/sum/main.test.ts runs the
+// README's first example.
 
 import { once } from 'node:events'
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -99,7 +100,10 @@ test('a new group waits for all three hosts, and then continues with two', async
   }
 })
 
-/** Waits until all replicas have reported ten common entries with this step. All their common entries must be equal. */
+/**
+ * Waits until all replicas have reported ten common entries with this step. All their common entries must be
+ * equal.
+ */
 async function compareStates(
   replicas: readonly ReturnType<typeof startReplica>[],
   step: number,

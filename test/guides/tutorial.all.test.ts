@@ -1,8 +1,9 @@
-// Follows docs/guides/tutorial.md word for word: saves its files, runs its commands, and compares what they print. Its hosts
-// have Debian 12, systemd and Quorate's package. They then meet the ordinary mistakes and failures of `install`.
+// Follows docs/guides/tutorial.md word for word: saves its files, runs its commands, and compares what they
+// print. Its hosts have Debian 12, systemd and Quorate's package. They then meet the ordinary mistakes and
+// failures of `install`.
 //
-// A block of commands runs on the reader's computer, unless `node=…` names hosts. `keeps-running` marks a server. A
-// block of text is the output of the commands before it.
+// A block of commands runs on the reader's computer, unless `node=…` names hosts. `keeps-running` marks a
+// server. A block of text is the output of the commands before it.
 
 import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -23,7 +24,9 @@ const [untilUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/guides/t
 const clone = join(temporaryFolder('tutorial'), 'quorate')
 const project = join(clone, '../tickets')
 
-/** Runs commands on the reader's computer. It has the network of node 4, because the tutorial has fixed ports. */
+/**
+ * Runs commands on the reader's computer. It has the network of node 4, because the tutorial has fixed ports.
+ */
 function start(commands: string) {
   const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] }
   const child = cluster.node(4).spawn('sh', ['-ec', commands], { cwd: project, env, detached: true })

@@ -1,4 +1,5 @@
-// The first example of docs/core/versions.md, as printed, on a node whose group switches versions while it runs.
+// The first example of docs/core/versions.md, as printed, on a node whose group switches versions while it
+// runs.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Runs all services at once on three real daemons, for 30 seconds of faults in short rounds (docs/internals/nemesis.md).
+// Runs all services at once on three real daemons, for 30 seconds of faults in short rounds
+// (docs/internals/nemesis.md).
 
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'

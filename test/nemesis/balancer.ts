@@ -1,5 +1,5 @@
-// One address for all nodes: a real nginx at the cluster's switch. It is as unhelpful as a balancer may be. It has no health
-// checks and repeats nothing, and it still reaches the nodes that a partition has cut off.
+// One address for all nodes: a real nginx at the cluster's switch. It is as unhelpful as a balancer may be.
+// It has no health checks and repeats nothing, and it still reaches the nodes that a partition has cut off.
 
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'

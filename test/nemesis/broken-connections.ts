@@ -1,5 +1,5 @@
-// Breaks the WebSockets of this process's clients at random: before a node has a call, while it commits the call, and after
-// it has responded.
+// Breaks the WebSockets of this process's clients at random: before a node has a call, while it commits the
+// call, and after it has responded.
 
 import { subscribe } from 'node:diagnostics_channel'
 import type { ClientRequest } from 'node:http'

@@ -1,5 +1,6 @@
-// Changes the wall clock of a process that loads this module first. An environment variable names a file with two
-// numbers: the milliseconds by which the clock is ahead, and a further error that changes its sign from time to time.
+// Changes the wall clock of a process that loads this module first. An environment variable names a file with
+// two numbers: the milliseconds by which the clock is ahead, and a further error that changes its sign from
+// time to time.
 
 import { readFileSync } from 'node:fs'
 

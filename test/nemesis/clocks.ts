@@ -29,7 +29,10 @@ export class Clock {
 }
 
 export class Clocks {
-  /** Milliseconds by which the clocks are ahead of the right time. One node's is an hour ahead of that, or behind. */
+  /**
+   * Milliseconds by which the clocks are ahead of the right time. One node's is an hour ahead of that, or
+   * behind.
+   */
   aheadMs = 0
   readonly #setting: Setting
   readonly #clocks: readonly Clock[]
@@ -55,8 +58,8 @@ export class Clocks {
   }
 
   /**
-   * Sets the clocks back and forward in turn. The group does not notice the changes of a node that is cut off. If they
-   * added up, its time of day could later jump by more than `judge` allows for.
+   * Sets the clocks back and forward in turn. The group does not notice the changes of a node that is cut
+   * off. If they added up, its time of day could later jump by more than `judge` allows for.
    */
   nudge(): void {
     this.#nudgeMs = -this.#nudgeMs

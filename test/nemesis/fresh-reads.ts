@@ -12,7 +12,10 @@ const key = 'nemesis/fresh-reads'
 const readPauseMs = 100
 const writePauseMs = 500
 
-/** Versions only grow. So a read must return at least the highest revision that any call returned before it started. */
+/**
+ * Versions only grow. So a read must return at least the highest revision that any call returned before it
+ * started.
+ */
 export class FreshReads {
   /** Number of reads that have returned. */
   count = 0

@@ -31,8 +31,8 @@ export async function exitCode({ child }: NemesisProcess): Promise<number> {
 }
 
 /**
- * Runs the nemesis to its end, and checks that it has found no violation. Calls `check` with the result, unless the
- * host was too busy to judge the run.
+ * Runs the nemesis to its end, and checks that it has found no violation. Calls `check` with the result,
+ * unless the host was too busy to judge the run.
  */
 export async function runAndJudge<Stats>(
   args: readonly string[],

@@ -1,5 +1,5 @@
-// Runs the nemesis from its command line: three runs of 60 seconds at the same time, an interrupted one, and one with
-// wrong arguments.
+// Runs the nemesis from its command line: three runs of 60 seconds at the same time, an interrupted one, and
+// one with wrong arguments.
 
 import { is, match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'

@@ -1,4 +1,5 @@
-// The voters follow a node list that somebody else manages, as pcs and pvecm do: on real daemons, by reloads alone.
+// The voters follow a node list that somebody else manages, as pcs and pvecm do: on real daemons, by reloads
+// alone.
 
 import { join } from 'node:path'
 import { type Status, StoreClient } from '@quorate/client'
@@ -68,7 +69,8 @@ test('a group begins on three hosts', async () => {
     nodes: 6,
     tokenMs: longTokenMs,
     daemons: [1, 2, 3],
-    // With real-time priority, five daemons that form a ring can take all processor time from everything else.
+    // With real-time priority, five daemons that form a ring can take all processor time from everything
+    // else.
     realtime: false,
     configure: (conf) => {
       conf.set('quorate.voters.replaceAfterMs', 3_600_000)

@@ -1,6 +1,6 @@
-// Three hosts on real daemons, whose operator follows docs/operations/deploy.md and the hints. First, host 1 is forced and dies, and
-// the other two continue without it ("If the lost hosts have continued"). Then two hosts start without their volumes
-// ("If nodes start without their data").
+// Three hosts on real daemons, whose operator follows docs/operations/deploy.md and the hints. First, host 1
+// is forced and dies, and the other two continue without it ("If the lost hosts have continued"). Then two
+// hosts start without their volumes ("If nodes start without their data").
 
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -71,7 +71,10 @@ const untilHealthy = (): Promise<string> => untilStatus(1, /^1,2,3 \/ $/)
 const moveDataAway = (nodeid: number): void =>
   renameSync(join(storageOf(nodeid), 'storage'), `${storageOf(nodeid)}.old-${Date.now()}`)
 
-/** Forces host 1, and lets it die. Hosts 2 and 3 then boot, and confirm `value`. Returns the output of `force`. */
+/**
+ * Forces host 1, and lets it die. Hosts 2 and 3 then boot, and confirm `value`. Returns the output of
+ * `force`.
+ */
 async function continueWithoutForcedHost(value: string): Promise<string> {
   await Promise.all([2, 3].map(switchOff))
   await cluster.waitForRing([1])
@@ -137,8 +140,8 @@ async function nextFencingToken(nodeid: number): Promise<number> {
 }
 
 /**
- * Hosts 1 and 2 confirm `value` and grant a lock while host 3 is away. All three then start, but the first two without
- * their volumes. Returns the lock's fencing token.
+ * Hosts 1 and 2 confirm `value` and grant a lock while host 3 is away. All three then start, but the first
+ * two without their volumes. Returns the lock's fencing token.
  */
 async function startWithoutVolumes(value: string): Promise<number> {
   await services.get(3)?.kill('SIGKILL')

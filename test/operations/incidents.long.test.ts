@@ -1,5 +1,5 @@
-// Incidents on real daemons with Corosync's default timeouts. For each, `quorate status` and the log must name the
-// cause and the fix, and the shipped alert rules must fire for the metrics of the nodes.
+// Incidents on real daemons with Corosync's default timeouts. For each, `quorate status` and the log must
+// name the cause and the fix, and the shipped alert rules must fire for the metrics of the nodes.
 
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
-// The weekly events of a cluster, on real daemons with Corosync's default timeouts: a host dies, the timeouts are
-// reloaded, the nodes restart one after the other. None of this may cost work on a healthy host.
+// The weekly events of a cluster, on real daemons with Corosync's default timeouts: a host dies, the timeouts
+// are reloaded, the nodes restart one after the other. None of this may cost work on a healthy host.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -129,11 +129,13 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     signal.throwIfAborted()
   }
   const worked = application.work({ handler }, { signal: working.signal })
-  // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node first.
+  // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node
+  // first.
   for (let place = 0; place < count; place++) {
     const [lock, job] = [`work-lock-${place}`, `work-job-${place}`]
     const args = ['lock', 'run', lock, ...urls(1 + (place % 3)), '--', 'sh', '-c', waitFor('end', lock)]
-    // These commands run through all steps of the test, so the timeout of `exec` would kill them on a slow host.
+    // These commands run through all steps of the test, so the timeout of `exec` would kill them on a slow
+    // host.
     const child = cluster.node(2 + (place % 2)).spawn(process.execPath, [...quorate, ...args])
     child.stderr.on('data', (line) => messages.push(`${lock}: ${line}`))
     commands.push(once(child, 'close'))

@@ -1,5 +1,6 @@
-// `quorate members` on real daemons, under load. The group grows from one host to five, moves to three other hosts, and
-// shrinks to one. Nothing is forced, no service restarts, no request fails, and the history is linearizable.
+// `quorate members` on real daemons, under load. The group grows from one host to five, moves to three other
+// hosts, and shrinks to one. Nothing is forced, no service restarts, no request fails, and the history is
+// linearizable.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -26,7 +27,9 @@ const folder = temporaryFolder('voters')
 const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 
 let cluster: CorosyncCluster
-/** The blocks `node { … }` of all hosts, in the order of their ids. At first, corosync.conf lists only host 1. */
+/**
+ * The blocks `node { … }` of all hosts, in the order of their ids. At first, corosync.conf lists only host 1.
+ */
 let entries: ConfSection[]
 const services = new Map<number, ServiceProcess>()
 const loads = new Map<number, Load>()
@@ -149,7 +152,8 @@ test('a group begins on one host', async () => {
     nodes: 8,
     tokenMs: longTokenMs,
     daemons: [1],
-    // With real-time priority, five daemons that form a ring can take all processor time from everything else.
+    // With real-time priority, five daemons that form a ring can take all processor time from everything
+    // else.
     realtime: false,
     configure: (conf) => {
       conf.set('quorate.voters.followNodeList', 'no')
@@ -181,7 +185,8 @@ test('the group moves to three other hosts, and continues without the old ones',
   await change(7, ['replace', 2, 7], [3, 4, 5, 6, 7])
   await removeHosts(2)
   await addHosts(8)
-  // This change takes the vote from a majority of the voters. Only the route can both add and remove several nodes.
+  // This change takes the vote from a majority of the voters. Only the route can both add and remove several
+  // nodes.
   const body = JSON.stringify({ add: [8], remove: [3, 4, 5] })
   const request = [
     '--silent',

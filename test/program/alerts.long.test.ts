@@ -47,7 +47,10 @@ const test = promtoolProblem === undefined ? tests : tests.skip
 const responses: string[] = []
 const fired = new Set<string>()
 
-/** Waits until the nodes that run show exactly these problems, each as its sorted codes. Returns their metrics. */
+/**
+ * Waits until the nodes that run show exactly these problems, each as its sorted codes. Returns their
+ * metrics.
+ */
 async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promise<Scrapes> {
   let scrapes: Scrapes = []
   const listCodes = (text: string | null) =>
@@ -76,7 +79,10 @@ async function expectAlerts(phases: readonly Phase[], expected: readonly string[
   for (const name of expected) fired.add(name)
 }
 
-/** Tests an incident after which all nodes show the problems `codes`, or each node those at its place in the list. */
+/**
+ * Tests an incident after which all nodes show the problems `codes`, or each node those at its place in the
+ * list.
+ */
 function testIncident(
   title: string,
   cause: (nodes: Nodes, jobs: JobClient) => unknown,

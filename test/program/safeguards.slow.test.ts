@@ -1,4 +1,5 @@
-// `force` and the failover of root's commands rely on other nodes. Neither may take a failed request for good news.
+// `force` and the failover of root's commands rely on other nodes. Neither may take a failed request for good
+// news.
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'

@@ -65,7 +65,8 @@ test('status fails if something is wrong, and says what to do', async ({ nodes }
   match(await status(), /^3 +silent for \d+ s( +-){5}$/m)
   match((await finish('members')).out.join('\n'), /^3 .* silent for \d+ s +- /m)
   is((await finish('status')).code, 1)
-  // After its restart, node 1 receives no report from node 3, which is still down. Without disks, the majority is lost.
+  // After its restart, node 1 receives no report from node 3, which is still down. Without disks, the
+  // majority is lost.
   await nodes.crash(1)
   await nodes.restart(1)
   await waitUntil(async () => /^3 +unknown( +-){5}$/m.test(await status()))

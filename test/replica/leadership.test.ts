@@ -1,5 +1,5 @@
-// Leadership of replicas that run in this process, on a virtual clock. The leader calls the functions given to
-// `whileLeading`.
+// Leadership of replicas that run in this process, on a virtual clock. The leader calls the functions given
+// to `whileLeading`.
 
 import { once } from 'node:events'
 import { defineMachine, type Leader, type Term, type Warning } from '@quorate/core'

@@ -1,4 +1,5 @@
-// Checks the models of the protocol with Spin: once as they are, and once without each rule that they can leave out.
+// Checks the models of the protocol with Spin: once as they are, and once without each rule that they can
+// leave out.
 
 import { execFile, spawnSync } from 'node:child_process'
 import { copyFileSync, readFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// A node that was down receives the entries that it has missed. If no replica retains them any more, it receives a
-// snapshot. The event `current` reports which of the two happened.
+// A node that was down receives the entries that it has missed. If no replica retains them any more, it
+// receives a snapshot. The event `current` reports which of the two happened.
 
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -14,7 +14,10 @@ const test = clusterTest('a node that was away')
 const folder = temporaryFolder('replica-away')
 
 const retainedEntriesMax = 60
-/** The log is so small that replicas store snapshots during the test. They retain `retainedEntriesMax` entries. */
+/**
+ * The log is so small that replicas store snapshots during the test. They retain `retainedEntriesMax`
+ * entries.
+ */
 const limits = { retainedEntriesMax, logBytesMax: 1024 }
 
 let cluster: CorosyncCluster
@@ -37,7 +40,10 @@ async function commit(entries: number): Promise<void> {
   }
 }
 
-/** Commits `entries` while node 3 is down. Returns the index of the snapshot that node 3 then receives, or `null`. */
+/**
+ * Commits `entries` while node 3 is down. Returns the index of the snapshot that node 3 then receives, or
+ * `null`.
+ */
 async function snapshotAfter(entries: number, meanwhile?: () => Promise<void>): Promise<number | null> {
   await Promise.all([replica(3).kill(), cluster.node(3).daemon.kill()])
   await commit(entries)

@@ -1,5 +1,5 @@
-// A disk becomes full or fails while its replica works. The replica must leave and say what to do, and the others must
-// go on. Once the disk can be read again, it must have everything that the replica has acked.
+// A disk becomes full or fails while its replica works. The replica must leave and say what to do, and the
+// others must go on. Once the disk can be read again, it must have everything that the replica has acked.
 
 import { join } from 'node:path'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -41,7 +41,10 @@ async function nothingIsLost(): Promise<void> {
   for (const writer of writers) await writer.assertKept(replica(1))
 }
 
-/** Makes the disk fail while clients write, and checks that the replica stops with a message that matches `said`. */
+/**
+ * Makes the disk fail while clients write, and checks that the replica stops with a message that matches
+ * `said`.
+ */
 async function stopsWhen(nodeid: number, said: RegExp): Promise<void> {
   await Promise.all([write(1), write(nodeid)].map((writer) => writer.confirms(20)))
   await disks.get(nodeid)?.fail()

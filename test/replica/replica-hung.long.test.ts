@@ -1,5 +1,6 @@
-// A process that hangs (SIGSTOP) stays a member of its group, because its daemon lives. A minority of such processes
-// must not stop the others, even if the membership changes. The others then begin an epoch without the hung replicas.
+// A process that hangs (SIGSTOP) stays a member of its group, because its daemon lives. A minority of such
+// processes must not stop the others, even if the membership changes. The others then begin an epoch without
+// the hung replicas.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import type { ReplicaProcess } from '@quorate/testkit/internal/nemesis'

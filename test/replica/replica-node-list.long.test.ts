@@ -1,5 +1,6 @@
-// The voters of a group are the nodes that corosync.conf lists when the group begins (docs/protocol, R3.4 and R3.5).
-// A node that is added later is a standby, even after a rolling restart. It does not begin a second group either.
+// The voters of a group are the nodes that corosync.conf lists when the group begins (docs/protocol, R3.4 and
+// R3.5). A node that is added later is a standby, even after a rolling restart. It does not begin a second
+// group either.
 
 import type { ConfSection } from '@quorate/testkit'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
-// Kills the processes of replicas with disks while several clients write. Afterwards, every confirmed write must still
-// be there, and each write must have been applied at most once and in order.
+// Kills the processes of replicas with disks while several clients write. Afterwards, every confirmed write
+// must still be there, and each write must have been applied at most once and in order.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

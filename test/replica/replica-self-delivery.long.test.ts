@@ -1,7 +1,7 @@
-// Some systems confirm a command as soon as its sender receives it back from Corosync. This test shows that such
-// systems lose confirmed commands, and that Quorate does not. It pauses one Corosync daemon during traffic, while the
-// other nodes go on. When the daemon continues, it still delivers commands of its own node that no other node has
-// received.
+// Some systems confirm a command as soon as its sender receives it back from Corosync. This test shows that
+// such systems lose confirmed commands, and that Quorate does not. It pauses one Corosync daemon during
+// traffic, while the other nodes go on. When the daemon continues, it still delivers commands of its own node
+// that no other node has received.
 
 import { fileURLToPath } from 'node:url'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -18,14 +18,14 @@ const test = clusterTest('a paused corosync')
 
 const program = fileURLToPath(new URL('../support/programs/witness.ts', import.meta.url))
 /**
- * Several attempts are needed, because chance decides what the daemon handles first when it continues. If messages of
- * the new ring come before the token of its old ring, it delivers no commands that others lack.
+ * Several attempts are needed, because chance decides what the daemon handles first when it continues. If
+ * messages of the new ring come before the token of its old ring, it delivers no commands that others lack.
  */
 const attemptsMax = 30
 /**
- * Token timeout of the daemon that is paused. It is so long that the daemon still uses its old ring when it continues.
- * With the short timeout of the other daemons, three of four attempts showed nothing, because the daemon left its ring
- * at once.
+ * Token timeout of the daemon that is paused. It is so long that the daemon still uses its old ring when it
+ * continues. With the short timeout of the other daemons, three of four attempts showed nothing, because the
+ * daemon left its ring at once.
  */
 const patientTokenMs = 20_000
 /** Commands that node 3 sends to its paused daemon, whose socket has room for about seventy messages. */
@@ -33,8 +33,8 @@ const commandsPaused = 60
 /** One command per message, so that many messages are in flight when the daemon is paused. */
 const limits = { batchCommandsMax: 1, proposalsInFlightMax: commandsPaused }
 /**
- * Commands that node 1 or 2 sends at a time. With more, the paused daemon would find many messages of the new ring
- * when it continues, and leave its old ring at once.
+ * Commands that node 1 or 2 sends at a time. With more, the paused daemon would find many messages of the new
+ * ring when it continues, and leave its old ring at once.
  */
 const commandsOthers = 5
 
@@ -71,7 +71,10 @@ async function submit(nodeid: number): Promise<Submitted> {
 const submitMany = (nodeid: number, count: number): Promise<Submitted[]> =>
   Promise.all(Array.from({ length: count }, () => submit(nodeid)))
 
-/** Returns the ids of the commands that a node has delivered in this ring while all three replicas were members. */
+/**
+ * Returns the ids of the commands that a node has delivered in this ring while all three replicas were
+ * members.
+ */
 function deliveredIn(nodeid: number, ring: string): Set<number> {
   const inRing = noted(nodeid, 'delivered').filter((each) => each.ring === ring && each.nodes === '1,2,3')
   return new Set(inRing.flatMap(({ ids }) => ids))

@@ -1,5 +1,6 @@
-// The policy `votequorum` on real corosync (docs/protocol, R5.20 to R5.22). A quorate ring is not enough to commit:
-// lost nodes must also be reported as fenced. The first cluster has `two_node`, the second one `last_man_standing`.
+// The policy `votequorum` on real corosync (docs/protocol, R5.20 to R5.22). A quorate ring is not enough to
+// commit: lost nodes must also be reported as fenced. The first cluster has `two_node`, the second one
+// `last_man_standing`.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is } from 'uvu/assert'
@@ -170,7 +171,8 @@ test('last_man_standing: two of four nodes are not quorate if the other two fail
 })
 
 test('last_man_standing: after half of the nodes failed, three nodes refuse to commit until the fourth is back', async () => {
-  // Corosync on node 3 starts while the cluster has no quorum. With `wait_for_all`, it then waits for all nodes.
+  // Corosync on node 3 starts while the cluster has no quorum. With `wait_for_all`, it then waits for all
+  // nodes.
   await replica(3).powerOn()
   await untilQuorate(cluster, 3, [1, 2, 3], false)
   equal(await replica(1).refusalsIn([1, 2, 3]), refused)

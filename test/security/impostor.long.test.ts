@@ -1,4 +1,5 @@
-// Each of Corosync's libraries against a daemon of another user. test/security/local-attacks.all.test.ts attacks the package.
+// Each of Corosync's libraries against a daemon of another user. test/security/local-attacks.all.test.ts
+// attacks the package.
 
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'

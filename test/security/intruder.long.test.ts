@@ -1,5 +1,6 @@
-// `quorate serve` on three real daemons, with an intruder in the group. Corosync admits the intruder, so it can submit
-// commands without the checks of the HTTP interface. Each node must still run only what its own options permit.
+// `quorate serve` on three real daemons, with an intruder in the group. Corosync admits the intruder, so it
+// can submit commands without the checks of the HTTP interface. Each node must still run only what its own
+// options permit.
 
 import { chmodSync, existsSync } from 'node:fs'
 import { join } from 'node:path'

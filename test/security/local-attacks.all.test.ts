@@ -45,7 +45,10 @@ const untilSucceeds = (host: Host, command: string): Promise<void> =>
 const readPid = async (host: Host, unit: string): Promise<string> =>
   (await host.run(`systemctl show --property=MainPID --value ${unit}`)).trim()
 
-/** Runs a script in the background on `a`, until the result is disposed. Then restores Corosync and the service. */
+/**
+ * Runs a script in the background on `a`, until the result is disposed. Then restores Corosync and the
+ * service.
+ */
 async function startAttacker(script: string): Promise<AsyncDisposable & { readonly pid: string }> {
   a.write('/usr/local/bin/attacker', script)
   await a.run(
@@ -55,7 +58,8 @@ async function startAttacker(script: string): Promise<AsyncDisposable & { readon
     pid: await readPid(a, 'attacker'),
     async [Symbol.asyncDispose]() {
       await a.run('systemctl stop attacker; systemctl reset-failed; systemctl start corosync')
-      // A blocking start would join an attempt that has begun without Corosync. That one fails, and systemd repeats it.
+      // A blocking start would join an attempt that has begun without Corosync. That one fails, and systemd
+      // repeats it.
       await a.run('systemctl start --no-block quorate')
       await untilSucceeds(a, 'test "$(quorate kv get secret)" = hunter2')
     },
@@ -127,7 +131,10 @@ test("while the service is down, root's commands do not fall back to a port that
   is(await a.run('cat /tmp/requests'), '/ready')
 })
 
-/** As the service's user, makes Corosync log a line of shell code to a file. Corosync then exits, and is restarted. */
+/**
+ * As the service's user, makes Corosync log a line of shell code to a file. Corosync then exits, and is
+ * restarted.
+ */
 async function injectLine(host: Host, file: string): Promise<void> {
   host.write(
     '/opt/kill-node.cjs',

@@ -1,5 +1,5 @@
-// Remote calls through proxies that lose a third of the answers, to three nodes on real daemons with Corosync's default
-// timeouts. One host dies, and returns later. The clients have their default settings.
+// Remote calls through proxies that lose a third of the answers, to three nodes on real daemons with
+// Corosync's default timeouts. One host dies, and returns later. The clients have their default settings.
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
@@ -37,7 +37,10 @@ function start(node: ClusterNode) {
 
 const seen = { responses: 0, lost: 0, streams: 0 }
 
-/** Passes a request on. Loses a third of the answers, and cuts each stream after some parts, even within an event. */
+/**
+ * Passes a request on. Loses a third of the answers, and cuts each stream after some parts, even within an
+ * event.
+ */
 async function forward(
   socketPath: string,
   incoming: IncomingMessage,
@@ -88,7 +91,10 @@ function tunnel(socketPath: string, { url, headers }: IncomingMessage, client: D
   for (const socket of [client, node]) socket.on('error', () => node.destroy())
 }
 
-/** The proxy of node 2 rejects upgrades, so a command changes between a WebSocket and HTTP when it is repeated. */
+/**
+ * The proxy of node 2 rejects upgrades, so a command changes between a WebSocket and HTTP when it is
+ * repeated.
+ */
 async function openProxy(node: ClusterNode) {
   const server = createServer((incoming, outgoing) =>
     forward(socketOf(node), incoming, outgoing).catch(() => outgoing.destroy()),

@@ -1,5 +1,5 @@
-// Fills each kind of replicated state on three nodes with a small heap and the default limits. If a node aborts, the
-// next call to it fails.
+// Fills each kind of replicated state on three nodes with a small heap and the default limits. If a node
+// aborts, the next call to it fails.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +22,8 @@ let cluster: CorosyncCluster
 let nodes: [Remote<never>, Remote<never>, Remote<never>]
 
 async function start(nodeid: number): Promise<Remote<never>> {
-  // The node that takes the commands has the largest heap, so that its own limit would not protect the others.
+  // The node that takes the commands has the largest heap, so that its own limit would not protect the
+  // others.
   const heap = [
     `--max-old-space-size=${nodeid === 1 ? 1024 : 256}`,
     '--max-semi-space-size=16',

@@ -1,5 +1,5 @@
-// A month of schedules, renewals and expiries: the machine of `quorate serve` on three replicas, on virtual time. One
-// node is killed each day, and all of them each week. See docs/internals/nemesis.md.
+// A month of schedules, renewals and expiries: the machine of `quorate serve` on three replicas, on virtual
+// time. One node is killed each day, and all of them each week. See docs/internals/nemesis.md.
 
 import type { JobSpec } from '@quorate/client'
 import { openReplica, type Replica } from '@quorate/core'
@@ -166,7 +166,10 @@ class Month {
     ])
   }
 
-  /** Creates leases that nobody renews. Half of them must end just before a look, and the others just after it. */
+  /**
+   * Creates leases that nobody renews. Half of them must end just before a look, and the others just after
+   * it.
+   */
   async #abandon(aboutMs: number): Promise<void> {
     const nowMs = this.#cluster.clock.wallMs()
     for (const ttlMs of [aboutMs - toleranceMs, aboutMs + toleranceMs]) {

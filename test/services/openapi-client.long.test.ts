@@ -1,4 +1,5 @@
-// A client that `openapi-typescript` generates from the document of `quorate serve` has a type for each input and result.
+// A client that `openapi-typescript` generates from the document of `quorate serve` has a type for each input
+// and result.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

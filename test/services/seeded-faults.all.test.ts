@@ -1,4 +1,5 @@
-// The simulation of the services notices each of their seeded faults. scenarios.slow.test.ts passes without the faults.
+// The simulation of the services notices each of their seeded faults. scenarios.slow.test.ts passes without
+// the faults.
 
 import { spawnSync } from 'node:child_process'
 import { runSimulation } from '@quorate/testkit'
@@ -8,7 +9,10 @@ import { bundleWithFault } from '../../scripts/simulate/faulty-bundle.ts'
 import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
 import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 
-/** Any other error than a failed check, call or assertion of the client only shows that the fault or the scenario is broken. */
+/**
+ * Any other error than a failed check, call or assertion of the client only shows that the fault or the
+ * scenario is broken.
+ */
 const play = `
   const { scenarios } = await import(process.argv[1])
   const [[, scenario], other] = Object.entries(scenarios).filter(([name]) => name.startsWith(process.argv[2]))

@@ -1,5 +1,5 @@
-// Says which changes of the group's settings the rules of docs/guides/configuration.md allow. It knows what the operators did, and
-// reads from the log what the group did. It does not look at the group's counts.
+// Says which changes of the group's settings the rules of docs/guides/configuration.md allow. It knows what
+// the operators did, and reads from the log what the group did. It does not look at the group's counts.
 
 import { strict as assert } from 'node:assert'
 import type { Replica, SettingDetails, SettingValue } from '@quorate/core'
@@ -66,7 +66,8 @@ export class Model {
   }
 
   #justify({ name, value, node }: Change): void {
-    // Rule 2: unless it is fresh, an offer must not replace a later change, except for one that came from the same map.
+    // Rule 2: unless it is fresh, an offer must not replace a later change, except for one that came from the
+    // same map.
     const isOvertaken = ({ afterCount }: Offer): boolean => {
       const replaced = this.#changes.slice(afterCount).findLast((later) => later.name === name)
       return replaced !== undefined && replaced.node !== node

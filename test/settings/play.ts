@@ -1,5 +1,6 @@
-// Plays one seed against the rules of docs/guides/configuration.md. Stormy phases mix changes with faults, and the model checks that
-// the group does nothing that is forbidden. Calm phases make one change at a time, and check that it has its effect.
+// Plays one seed against the rules of docs/guides/configuration.md. Stormy phases mix changes with faults,
+// and the model checks that the group does nothing that is forbidden. Calm phases make one change at a time,
+// and check that it has its effect.
 
 import { strict as assert } from 'node:assert'
 import { Random } from '@quorate/testkit/internal/simulation'
@@ -28,7 +29,9 @@ export async function playSeed(seed: number): Promise<void> {
   }
 }
 
-/** Returns a string for a key. Some are invalid: alone, together with another setting, or for `onSettings`. */
+/**
+ * Returns a string for a key. Some are invalid: alone, together with another setting, or for `onSettings`.
+ */
 function drawValue(random: Random, name: Name): string {
   if (name === 'label') return `${random.oneIn(4) ? 'bad' : 'label'} ${random.below(1000)}`
   if (random.oneIn(8)) return 'soon'

@@ -1,4 +1,5 @@
-// Three hosts on virtual time. Each has a corosync.conf, a daemon's map, and a replica that shares its settings with that map.
+// Three hosts on virtual time. Each has a corosync.conf, a daemon's map, and a replica that shares its
+// settings with that map.
 
 import { strict as assert } from 'node:assert'
 import {
@@ -98,7 +99,11 @@ export class Rig {
     this.#onReplica = onReplica
   }
 
-  /** Starts all hosts with this file, and waits until they have settled. @param onReplica called for each new voter */
+  /**
+   * Starts all hosts with this file, and waits until they have settled.
+   *
+   * @param onReplica called for each new voter
+   */
   static async start(
     file: File = {},
     seed = 1,
@@ -226,7 +231,10 @@ export class Rig {
 const toEntries = (file: File): Record<string, string> =>
   Object.fromEntries(Object.entries(file).map(([name, value]) => [prefix + name, value]))
 
-/** Returns the map as a process sees it: reports and responses arrive in order, and only while the process runs. */
+/**
+ * Returns the map as a process sees it: reports and responses arrive in order, and only while the process
+ * runs.
+ */
 function connect(map: MemoryMap, process: VirtualProcess, wrote: (write: Write) => void): WritableMap {
   const enqueue = process.openQueue()
   const respond = <T>(result: Promise<T>): Promise<T> =>

@@ -1,4 +1,5 @@
-// One scenario for each way in which the group's settings once went wrong. docs/guides/configuration.md has the rules.
+// One scenario for each way in which the group's settings once went wrong. docs/guides/configuration.md has
+// the rules.
 
 import { Random, VirtualProcess } from '@quorate/testkit/internal/simulation'
 import { test } from 'uvu'

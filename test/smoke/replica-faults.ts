@@ -1,5 +1,5 @@
-// Replicas on three real corosync nodes, each in a process of its own. After each fault, all replicas get up to date
-// without an operator, and none lacks a confirmed write.
+// Replicas on three real corosync nodes, each in a process of its own. After each fault, all replicas get up
+// to date without an operator, and none lacks a confirmed write.
 
 import type { LeaveReason } from '@quorate/core/ports'
 import type { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
-// `quorate serve` on three real daemons, with disks and access tokens. Sessions and locks must survive when nodes are
-// killed.
+// `quorate serve` on three real daemons, with disks and access tokens. Sessions and locks must survive when
+// nodes are killed.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -52,8 +52,8 @@ async function end(nodeid: number, signal: NodeJS.Signals): Promise<unknown[]> {
 type HttpResponse = { readonly status: number; readonly body: any }
 
 /**
- * Sends a request from within the node, because its network cannot be reached from outside. Status 503 means that
- * nothing was done, so the request is repeated. The status is 0 if nobody answers.
+ * Sends a request from within the node, because its network cannot be reached from outside. Status 503 means
+ * that nothing was done, so the request is repeated. The status is 0 if nobody answers.
  */
 async function ask(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
   return waitUntil(async () => {

@@ -1,4 +1,5 @@
-// Runs the test suite for transports (docs/internals/transport.md) on real Corosync. The in-memory network passes the same tests.
+// Runs the test suite for transports (docs/internals/transport.md) on real Corosync. The in-memory network
+// passes the same tests.
 
 import { transportContract } from '@quorate/core/contracts'
 import type { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
-// Clusters of a caller that may not create network namespaces. Root needs no user namespace, so its other tests would
-// not notice if this broke.
+// Clusters of a caller that may not create network namespaces. Root needs no user namespace, so its other
+// tests would not notice if this broke.
 
 import { spawnSync } from 'node:child_process'
 import { match } from 'uvu/assert'
@@ -16,7 +16,10 @@ const isAllowed =
     .status === 0
 const test = clusterTest('clusters without root', isAllowed ? null : 'This system forbids user namespaces.')
 
-/** Starts a cluster without capabilities, after a shell command. An outer user namespace keeps its effects from the host. */
+/**
+ * Starts a cluster without capabilities, after a shell command. An outer user namespace keeps its effects
+ * from the host.
+ */
 function startClusterAfter(command: string): Promise<string> {
   const program = [...dropCapabilities, process.execPath, ...programArgs('unprivileged-cluster')]
   return run('unshare', [...userNamespace, 'sh', '-ec', `${command}; exec "$@"`, 'sh', ...program])

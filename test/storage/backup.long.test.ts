@@ -1,4 +1,5 @@
-// A backup of `quorate serve` on three daemons, taken while clients write. A new group is then started from it.
+// A backup of `quorate serve` on three daemons, taken while clients write. A new group is then started from
+// it.
 
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -23,7 +24,9 @@ async function run(node: ClusterNode, ...args: string[]): Promise<string> {
   return stdout
 }
 
-/** Starts a group with the storages `NAME-1` to `NAME-3`. Returns a client for each node, once all are ready. */
+/**
+ * Starts a group with the storages `NAME-1` to `NAME-3`. Returns a client for each node, once all are ready.
+ */
 async function serve({ nodes }: CorosyncCluster, name: string) {
   const services = nodes.map((node) => {
     const [storage, socket] = [join(folder, `${name}-${node.id}`), join(folder, `${name}-${node.id}.socket`)]
@@ -70,7 +73,9 @@ class Writer {
   }
 }
 
-/** Writes a backup while twelve clients write. Returns how many writes of each were confirmed before it began. */
+/**
+ * Writes a backup while twelve clients write. Returns how many writes of each were confirmed before it began.
+ */
 async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<string, number>> {
   await using group = await serve(cluster, 'old')
   const socket = `unix:${join(folder, 'old-1.socket')}`

@@ -1,5 +1,5 @@
-// Runs the storage commands of `quorate` on directories that replicas have written, and on their backups. The commands
-// must show what the replicas did, and restored groups must work.
+// Runs the storage commands of `quorate` on directories that replicas have written, and on their backups. The
+// commands must show what the replicas did, and restored groups must work.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -46,7 +46,10 @@ async function open(
 const directory = (nodeid: number, prefix: string): string => join(folder, `${prefix}-${nodeid}`)
 const close = (replicas: readonly Stock[]) => Promise.all(replicas.map((replica) => replica.close()))
 
-/** Arguments that run `quorate` from its source, so that `quorate` and `machine` import the same `@quorate/core`. */
+/**
+ * Arguments that run `quorate` from its source, so that `quorate` and `machine` import the same
+ * `@quorate/core`.
+ */
 const argv = (...args: string[]): string[] => [
   ...['--import', 'tsx', '--conditions=@quorate/source', main],
   ...args,

@@ -84,14 +84,20 @@ interface Kept {
   readonly archives?: number
 }
 
-/** Returns the limit from docs/operations/storage.md. The overhead of entries is negligible, because each has several commands. */
+/**
+ * Returns the limit from docs/operations/storage.md. The overhead of entries is negligible, because each has
+ * several commands.
+ */
 function boundBytes({ retentions = 1, archives = 0 }: Kept): number {
   const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes / 4)
   const log = retentions * limits.retainedBytesMax + sinceSnapshot + meanwhileBytes
   return log + 2 * snapshotBytes + archives * (log + snapshotBytes + 4 * mebibyte) + 16 * mebibyte
 }
 
-/** Checks that the size stays within the limit and, under load, grows by no more than a segment and a snapshot. */
+/**
+ * Checks that the size stays within the limit and, under load, grows by no more than a segment and a
+ * snapshot.
+ */
 async function assertSteady(nodeid: number, kept: Kept): Promise<void> {
   await load(10 * mebibyte)
   const before = diskBytes(nodeid)

@@ -1,5 +1,5 @@
-// The storage directory of an idle replica is moved away. The replica must leave even though nobody writes, and
-// the others must go on.
+// The storage directory of an idle replica is moved away. The replica must leave even though nobody writes,
+// and the others must go on.
 
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'

@@ -27,8 +27,8 @@ export interface Phase {
 }
 
 /**
- * Holds `before` for ten minutes, and then `during` for 30. Returns the sorted names of the alerts that have fired at
- * any time.
+ * Holds `before` for ten minutes, and then `during` for 30. Returns the sorted names of the alerts that have
+ * fired at any time.
  *
  * @throws {Error} promtool has failed, for example because a rule is malformed
  */

@@ -19,7 +19,9 @@ export function clusterTest(name: string, obstacle: string | null = null): Test 
   return Object.assign(skip, { ...test, only: skip, before: noHook, after: noHook })
 }
 
-/** The obstacle of suites that need several real users, or devices of the host. A user namespace has neither. */
+/**
+ * The obstacle of suites that need several real users, or devices of the host. A user namespace has neither.
+ */
 export const needsRoot: string | null = process.getuid?.() === 0 ? null : 'It needs root.'
 
 /** True in `npm run test:all`. Otherwise, the suites of test/smoke leave out their slow tests. */
@@ -34,8 +36,8 @@ let shared: Promise<CorosyncCluster> | undefined
 let sharedTokenMs: number | undefined
 
 /**
- * Returns a cluster of three nodes that the suites of this process use one after the other. All its daemons are in one
- * ring, with this token timeout. The kernel ends the cluster when this process ends.
+ * Returns a cluster of three nodes that the suites of this process use one after the other. All its daemons
+ * are in one ring, with this token timeout. The kernel ends the cluster when this process ends.
  */
 export async function sharedCluster(tokenMs: number): Promise<CorosyncCluster> {
   shared ??= CorosyncCluster.start({ nodes: 3, tokenMs })

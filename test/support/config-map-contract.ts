@@ -23,8 +23,8 @@ export interface ConfigMapCase {
 export interface OpenedMap {
   readonly map: ConfigMap
   /**
-   * Changes a key from outside the map: to a string, to a number (a `uint32`), or to `undefined`, which deletes it.
-   * Resolves when a new reader would see the change.
+   * Changes a key from outside the map: to a string, to a number (a `uint32`), or to `undefined`, which
+   * deletes it. Resolves when a new reader would see the change.
    */
   put(key: string, value: string | number | undefined): Promise<void>
   close(): Promise<void>
@@ -208,7 +208,8 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
   async 'changes are iterated in order, and leaving the loop ends the iteration'({ map, put }) {
     const lines: string[] = []
     const changes = map.changes(keys)
-    // The iteration starts in the background. Calls run in order, so it has started when this later call returns.
+    // The iteration starts in the background. Calls run in order, so it has started when this later call
+    // returns.
     await takeNotes(map, keys)
     await put('contract.key', 1)
     for await (const each of changes) {

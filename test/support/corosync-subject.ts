@@ -8,7 +8,10 @@ import type { CorosyncCluster } from '@quorate/testkit'
 import { Remote } from './remote.ts'
 import { hangLimitMs } from './wait-until.ts'
 
-/** Processes without a membership, by node. They are reused, because starting one takes longer than most tests. */
+/**
+ * Processes without a membership, by node. They are reused, because starting one takes longer than most
+ * tests.
+ */
 type Idle = Map<number, Remote<TransportEvent>[]>
 
 /** A member in a process of its own. */

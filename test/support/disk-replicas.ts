@@ -15,8 +15,8 @@ export interface StatusSummary {
 }
 
 /**
- * Deadline of a write that must fail, because the replica must not form a group. The deadline is so long that the write
- * would succeed if the replica wrongly formed a group, even if several coordinators had to try.
+ * Deadline of a write that must fail, because the replica must not form a group. The deadline is so long that
+ * the write would succeed if the replica wrongly formed a group, even if several coordinators had to try.
  */
 const refusalMs = 1500
 

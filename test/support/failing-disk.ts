@@ -1,5 +1,5 @@
-// Disks that a test can break and repair. One becomes full, and the other answers every write with an error. They are
-// file systems in the node's mount namespace, and disappear with the node.
+// Disks that a test can break and repair. One becomes full, and the other answers every write with an error.
+// They are file systems in the node's mount namespace, and disappear with the node.
 
 import { spawnSync } from 'node:child_process'
 import type { ClusterNode } from '@quorate/testkit'
@@ -36,8 +36,8 @@ export async function fillingDisk(node: ClusterNode): Promise<FailingDisk> {
 }
 
 /**
- * Returns a disk that fails with I/O errors. It is an ext4 on a loop device, whose file lies on another ext4. Once that
- * file is immutable, the kernel refuses the writes of the loop device.
+ * Returns a disk that fails with I/O errors. It is an ext4 on a loop device, whose file lies on another ext4.
+ * Once that file is immutable, the kernel refuses the writes of the loop device.
  */
 export async function breakingDisk(node: ClusterNode): Promise<FailingDisk> {
   const make = (image: string, mebibytes: number, at: string): string =>

@@ -8,7 +8,10 @@ import { run } from './tools.ts'
 /** The user `nobody`. */
 export const impostorUid = 65_534
 
-/** Lets Corosync run without root, share its memory with all users, and wait until the names of its sockets are free. */
+/**
+ * Lets Corosync run without root, share its memory with all users, and wait until the names of its sockets
+ * are free.
+ */
 const preload = `
   #include <errno.h>
   #include <fcntl.h>
@@ -67,7 +70,10 @@ export async function buildImpostor(): Promise<Readonly<Record<string, string | 
   return { 'preload.so': readFileSync(join(folder, 'preload.so')), conf }
 }
 
-/** Returns a shell script for root that turns into the impostor. `folder` contains the files of `buildImpostor`. */
+/**
+ * Returns a shell script for root that turns into the impostor. `folder` contains the files of
+ * `buildImpostor`.
+ */
 export const runImpostor = (folder: string): string =>
   `cd ${folder}; chown ${impostorUid} .; exec setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-groups ` +
   `env LD_PRELOAD=${folder}/preload.so /usr/sbin/corosync -f -c conf`

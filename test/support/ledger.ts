@@ -1,5 +1,5 @@
-// The test machine `ledger` stores words in an array, a Map and a Table. `TestFolder` runs its replicas with real
-// storages.
+// The test machine `ledger` stores words in an array, a Map and a Table. `TestFolder` runs its replicas with
+// real storages.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -74,8 +74,8 @@ export const smallLog: Partial<ReplicaLimits> = {
 }
 
 /**
- * A temporary folder for files and storages. A storage's name contains its node and the `suffix` of its group. A group
- * that runs again with the same suffix continues from its storages.
+ * A temporary folder for files and storages. A storage's name contains its node and the `suffix` of its
+ * group. A group that runs again with the same suffix continues from its storages.
  */
 export class TestFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), 'quorate-tools-'))

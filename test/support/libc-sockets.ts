@@ -1,4 +1,5 @@
-// Unix sockets that Node.js cannot open: datagram sockets and, with libuv 1.49 and 1.50, names that contain NULs.
+// Unix sockets that Node.js cannot open: datagram sockets and, with libuv 1.49 and 1.50, names that contain
+// NULs.
 
 import { Library } from '@quorate/corosync-ffi'
 
@@ -16,7 +17,10 @@ export const libc: Library = new Library({
 const afUnix = 1
 const types = { stream: 1, datagram: 2 }
 
-/** Returns the descriptor of a socket that is bound to `path`: a file, or an abstract name that starts with NUL. */
+/**
+ * Returns the descriptor of a socket that is bound to `path`: a file, or an abstract name that starts with
+ * NUL.
+ */
 export function bindSocket(type: keyof typeof types, path: string): number {
   const fd = libc.native('socket')(afUnix, types[type], 0)
   const address = Buffer.concat([new Uint8Array(new Uint16Array([afUnix]).buffer), Buffer.from(path)])

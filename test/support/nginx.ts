@@ -20,7 +20,10 @@ export const upgradeDirectives: string = (
   ) ?? []
 ).join(' ')
 
-/** Writes a configuration with these directives for HTTP. Returns the arguments with which nginx stays within `folder`. */
+/**
+ * Writes a configuration with these directives for HTTP. Returns the arguments with which nginx stays within
+ * `folder`.
+ */
 export function configureNginx(folder: string, directives: string): string[] {
   const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
   writeFileSync(

@@ -39,7 +39,10 @@ export class UdpLines {
   }
 }
 
-/** If no answer arrives for this time, the missing packets are lost. Even on a busy host, answers take much less. */
+/**
+ * If no answer arrives for this time, the missing packets are lost. Even on a busy host, answers take much
+ * less.
+ */
 const lostAfterMs = 10_000
 
 /** Result of `measureRoundTrips`. */

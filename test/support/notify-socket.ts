@@ -1,5 +1,5 @@
-// The service manager's end of sd_notify(3). It uses libc, because Node has no local datagram sockets. The kernel keeps
-// the messages until `received()` reads them.
+// The service manager's end of sd_notify(3). It uses libc, because Node has no local datagram sockets. The
+// kernel keeps the messages until `received()` reads them.
 
 import { bindSocket, libc } from './libc-sockets.ts'
 

@@ -2,7 +2,10 @@
 
 import { Dispatcher } from '@quorate/server/internal'
 
-/** Reports the JSON input of each call that a node in this process receives. Fastify does not see those on a WebSocket. */
+/**
+ * Reports the JSON input of each call that a node in this process receives. Fastify does not see those on a
+ * WebSocket.
+ */
 export function observeInputs(listener: (input: unknown) => void): void {
   const { prepare } = Dispatcher.prototype
   Dispatcher.prototype.prepare = function (target, peer, decode) {

@@ -1,4 +1,5 @@
-// Makes requests from the OpenAPI document: for each field of each route, a valid request with a gap for this field.
+// Makes requests from the OpenAPI document: for each field of each route, a valid request with a gap for this
+// field.
 
 import { createHash, generateKeyPairSync } from 'node:crypto'
 

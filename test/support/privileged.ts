@@ -1,4 +1,5 @@
-// Does for tests what systemd does for the Debian package: starts a privileged process for each connection to a socket.
+// Does for tests what systemd does for the Debian package: starts a privileged process for each connection to
+// a socket.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 /**
- * Returns the network namespace of a process, such as `net:[4026531840]`. Returns `undefined` if the process has ended,
- * or has more rights than this process. Tests start no processes with more rights.
+ * Returns the network namespace of a process, such as `net:[4026531840]`. Returns `undefined` if the process
+ * has ended, or has more rights than this process. Tests start no processes with more rights.
  */
 function networkOf(pid: number): string | undefined {
   return ifReadable(() => readlinkSync(`/proc/${pid}/ns/net`))
@@ -24,7 +24,10 @@ function childrenOf(parent: number): number[] {
   })
 }
 
-/** Returns the network namespaces of the child processes of `parent`, except the one that `parent` itself is in. */
+/**
+ * Returns the network namespaces of the child processes of `parent`, except the one that `parent` itself is
+ * in.
+ */
 export function networksBelow(parent: number): Set<string> {
   const networks = new Set(childrenOf(parent).flatMap((pid) => networkOf(pid) ?? []))
   networks.delete(networkOf(parent) ?? '')

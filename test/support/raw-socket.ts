@@ -1,4 +1,5 @@
-// A client of docs/internals/websocket.md that shares no code with `@quorate/client`. It neither retries nor falls back to HTTP.
+// A client of docs/internals/websocket.md that shares no code with `@quorate/client`. It neither retries nor
+// falls back to HTTP.
 
 import { once } from 'node:events'
 import { PassThrough } from 'node:stream'
@@ -48,7 +49,9 @@ export class RawSocket implements Disposable {
     return socket
   }
 
-  /** Resolves when the response is complete, or a stream has started. It never confirms the parts of a stream. */
+  /**
+   * Resolves when the response is complete, or a stream has started. It never confirms the parts of a stream.
+   */
   begin(path: string, { token, body: input = '', options = {} }: RawCall = {}): Promise<RawResponse> {
     const id = this.#calls.size + 1
     const body = new PassThrough().once('close', () => this.webSocket.send(`["cancel",${id}]`))
@@ -60,7 +63,10 @@ export class RawSocket implements Disposable {
     )
   }
 
-  /** Sends copies of a call in one frame, as the first calls of this socket. Their responses appear only in `heads`. */
+  /**
+   * Sends copies of a call in one frame, as the first calls of this socket. Their responses appear only in
+   * `heads`.
+   */
   sendFrame(count: number, path: string, { token, body = '', options = {} }: RawCall = {}): void {
     const calls = Array.from(
       { length: count },

@@ -25,12 +25,18 @@ export class RecordingLog {
     return logger as unknown as DevOptions['log']
   }
 
-  /** Empties the log. Returns the status of each line of the audit, or `start` for a line that precedes an action. */
+  /**
+   * Empties the log. Returns the status of each line of the audit, or `start` for a line that precedes an
+   * action.
+   */
   takeOutcomes(): (number | 'start')[] {
     return this.lines.splice(0).flatMap(({ audit }) => (audit ? [audit.status ?? 'start'] : []))
   }
 
-  /** Checks that a flood has left only short lines, and few rejections. Only `actors` may have started an action. */
+  /**
+   * Checks that a flood has left only short lines, and few rejections. Only `actors` may have started an
+   * action.
+   */
   assertBounded(actors: readonly string[]): void {
     // The timeline limits its events itself.
     equal(

@@ -7,8 +7,8 @@ import type { Duplex } from 'node:stream'
 type Breaks = Record<'before' | 'during' | 'after', number>
 
 /**
- * Returns the function that forwards a client's bytes to a node. At random, it breaks the connection: before the node has
- * the bytes, while it handles them, or after it has responded.
+ * Returns the function that forwards a client's bytes to a node. At random, it breaks the connection: before
+ * the node has the bytes, while it handles them, or after it has responded.
  */
 export const breakSometimes =
   (client: Duplex, node: Duplex, ratio: () => number, breaks: Breaks) =>
@@ -70,7 +70,9 @@ export class Relay {
     await once(this.#server, 'close')
   }
 
-  /** Connects a client to the node. If the client leaves, the node still receives what the client has sent. */
+  /**
+   * Connects a client to the node. If the client leaves, the node still receives what the client has sent.
+   */
   #connect(client: Socket): void {
     const { hostname, port } = this.#target
     const node = connect({ host: hostname, port: Number(port) })

@@ -1,5 +1,5 @@
-// Runs a program of test/support/programs on a node of a cluster. The test calls the program's operations and receives
-// its events over Node's IPC channel, which can carry bigints and bytes.
+// Runs a program of test/support/programs on a node of a cluster. The test calls the program's operations and
+// receives its events over Node's IPC channel, which can carry bigints and bytes.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -68,7 +68,9 @@ export class Remote<Event> {
     return this.child.exitCode === null && this.child.signalCode === null
   }
 
-  /** Calls an operation of the program. If it fails, the error has the name, code and message of the original. */
+  /**
+   * Calls an operation of the program. If it fails, the error has the name, code and message of the original.
+   */
   call<T>(operation: string, ...args: unknown[]): Promise<T> {
     const id = ++this.#ids
     return new Promise<T>((resolve, reject) => {
@@ -79,7 +81,10 @@ export class Remote<Event> {
     })
   }
 
-  /** Waits until the events meet `condition`. If that takes too long, throws an error that shows the last events. */
+  /**
+   * Waits until the events meet `condition`. If that takes too long, throws an error that shows the last
+   * events.
+   */
   async waitFor(what: string, condition: (events: readonly Event[]) => boolean): Promise<void> {
     await waitUntil(
       () => condition(this.events),
@@ -155,7 +160,9 @@ const common: Operations = {
   becomeNobody,
 }
 
-/** Answers calls to `operations` until the test ends. An answer arrives after the events reported before it. */
+/**
+ * Answers calls to `operations` until the test ends. An answer arrives after the events reported before it.
+ */
 export function serve(operations: Operations): void {
   const all: Operations = { ...common, ...operations }
   process.on('message', async ({ id, operation, args }: Call) => {

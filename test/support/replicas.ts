@@ -1,4 +1,5 @@
-// Replicas on the nodes of a cluster, and clients that write to their registers. Each replica has its own process.
+// Replicas on the nodes of a cluster, and clients that write to their registers. Each replica has its own
+// process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -38,7 +39,10 @@ export async function allUpToDate(replicas: readonly ReplicaProcess[]): Promise<
   )
 }
 
-/** Waits until all replicas have caught up. Returns the distinct digests of their contents: only one if they agree. */
+/**
+ * Waits until all replicas have caught up. Returns the distinct digests of their contents: only one if they
+ * agree.
+ */
 export async function digests(replicas: readonly ReplicaProcess[]): Promise<string[]> {
   return [...new Set(await Promise.all(replicas.map(digestOf)))]
 }
@@ -60,8 +64,9 @@ const pauseMs = 100
 let lastClient = 0
 
 /**
- * A client that keeps a replica busy. It writes numbers to a register of its own, several at a time, and remembers
- * which were confirmed. The register keeps all numbers that were applied, so `assertKept` can compare them.
+ * A client that keeps a replica busy. It writes numbers to a register of its own, several at a time, and
+ * remembers which were confirmed. The register keeps all numbers that were applied, so `assertKept` can
+ * compare them.
  */
 export class Writer {
   readonly #name: string = `client ${++lastClient}`

@@ -1,5 +1,6 @@
-// The framework's random tests and the suites on real daemons play only a sample of their cases in `npm test`.
-// `npm test -- --rest` runs each file that imports this module again, with all cases, and so does naming the file.
+// The framework's random tests and the suites on real daemons play only a sample of their cases in
+// `npm test`. `npm test -- --rest` runs each file that imports this module again, with all cases, and so does
+// naming the file.
 
 /** True in `npm test` without arguments. */
 export const isSample: boolean = process.env['QUORATE_TEST_SAMPLE'] === '1'

@@ -10,7 +10,10 @@ export class ScarceTurns implements Disposable {
   #stepsInTurn = 0
   readonly #restore: () => void
 
-  /** @param scheduler the class that the nodes use. A test run has one copy in the sources, and one in the bundled package */
+  /**
+   * @param scheduler the class that the nodes use. A test run has one copy in the sources, and one in the
+   * bundled package
+   */
   constructor(scheduler: typeof FairScheduler) {
     const { hasTime } = scheduler.prototype
     const isUnused = (): boolean => this.#stepsInTurn === 0

@@ -1,5 +1,5 @@
-// Runs `quorate serve` on a node, and restarts it when it ends, as a service manager does. The service ends, for
-// example, if it starts while Corosync is down.
+// Runs `quorate serve` on a node, and restarts it when it ends, as a service manager does. The service ends,
+// for example, if it starts while Corosync is down.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
-// The kinds of replicated state that clients can fill: those of Quorate's services, and those of a user's machine.
+// The kinds of replicated state that clients can fill: those of Quorate's services, and those of a user's
+// machine.
 
 import { combine, defineMachine, type Replica, Table } from '@quorate/core'
 import { service } from 'quorate'

@@ -1,10 +1,14 @@
-// A sweep sends odd values to every field of a list that it takes from the code, such as the OpenAPI document. Each value
-// must count exactly, or be refused with a message that names the field. This file has the values, and the judge.
+// A sweep sends odd values to every field of a list that it takes from the code, such as the OpenAPI
+// document. Each value must count exactly, or be refused with a message that names the field. This file has
+// the values, and the judge.
 
 import { inspect } from 'node:util'
 import { is } from 'uvu/assert'
 
-/** Texts that a URL, a proxy, a shell, JSON, YAML or a JavaScript object could change or take for something else. */
+/**
+ * Texts that a URL, a proxy, a shell, JSON, YAML or a JavaScript object could change or take for something
+ * else.
+ */
 export const oddTexts: readonly string[] = [
   ...['a/b', 'a//b', '/a', 'a/', '/', 'a/./b', 'a/../b', '../jobs/a', 'a/runs', 'a/changes', 'a\\b'],
   ...['.', '..', '...', '-', '-a', '*', 'a/-', '~'],
@@ -23,7 +27,10 @@ export const oddNumbers: readonly number[] = [Number.NaN, Infinity, -Infinity, 0
 /** Numbers that a field may accept, but that overflow a timer of Node.js, or any sum. */
 export const largeNumbers: readonly number[] = [2 ** 31, Number.MAX_SAFE_INTEGER]
 
-/** The durations that may be 0. For all others, 0 can only be a mistake, such as a timeout that every run exceeds. */
+/**
+ * The durations that may be 0. For all others, 0 can only be a mistake, such as a timeout that every run
+ * exceeds.
+ */
 const mayBeZero: readonly string[] = [
   // No waiting.
   ...['waitMs', 'holdMs', 'lockDelayMs', 'delay', 'retryAfter', '--retry-after', '--drain-timeout'],
@@ -36,7 +43,10 @@ const mayBeZero: readonly string[] = [
   ...['fromMs', 'untilMs'],
 ]
 
-/** Returns whether a field must refuse a number. Fields that accept fractions or infinity say so in their sweep. */
+/**
+ * Returns whether a field must refuse a number. Fields that accept fractions or infinity say so in their
+ * sweep.
+ */
 export function isSenseless(value: number, field: string, isDuration = field.endsWith('Ms')): boolean {
   if (value === 0) return isDuration && !mayBeZero.some((name) => `${field} `.startsWith(`${name} `))
   return !Number.isSafeInteger(value) || value < 0

@@ -1,7 +1,7 @@
 // Lets a test that runs as root continue as another user, who may not be able to load the sources.
 //
-// The Node.js of Debian 13 disables `process.setuid` and its relatives, because io_uring would keep root's rights. No test
-// depends on that, so these functions call the C library.
+// The Node.js of Debian 13 disables `process.setuid` and its relatives, because io_uring would keep root's
+// rights. No test depends on that, so these functions call the C library.
 
 import { Library } from '@quorate/corosync-ffi'
 

@@ -10,7 +10,10 @@ export function tool(name: string): string {
 }
 
 export interface ProcessResult {
-  /** The exit code, the signal that ended the program, or an error code such as `ENOENT` if it could not start. */
+  /**
+   * The exit code, the signal that ended the program, or an error code such as `ENOENT` if it could not
+   * start.
+   */
   readonly end: number | string
   readonly output: string
   readonly errors: string

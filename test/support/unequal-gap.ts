@@ -1,9 +1,10 @@
-// Makes Corosync lose a message on only one of two nodes that stay together. A *gap* is a message that a node skips when
-// its ring breaks (docs/internals/corosync.md).
+// Makes Corosync lose a message on only one of two nodes that stay together. A *gap* is a message that a node
+// skips when its ring breaks (docs/internals/corosync.md).
 //
-// The token travels from node 1 to 2 to 3. A node normally frees a message after two tokens in a row have said that
-// everybody has it, but `message_handler_orf_token` also counts a retransmitted token. Node 2 therefore frees a message
-// of node 1 before node 3 can ask for it. If node 1 then dies, nobody can supply that message.
+// The token travels from node 1 to 2 to 3. A node normally frees a message after two tokens in a row have
+// said that everybody has it, but `message_handler_orf_token` also counts a retransmitted token. Node 2
+// therefore frees a message of node 1 before node 3 can ask for it. If node 1 then dies, nobody can supply
+// that message.
 
 import { CorosyncCluster } from '@quorate/testkit'
 import { ok } from 'uvu/assert'
@@ -36,8 +37,8 @@ interface LostMessage {
 }
 
 /**
- * Lets nodes 1 and 2 deliver a message that node 3 never receives. Afterwards, all nodes can still send, but node 3
- * delivers nothing until the caller kills the daemon of node 1.
+ * Lets nodes 1 and 2 deliver a message that node 3 never receives. Afterwards, all nodes can still send, but
+ * node 3 delivers nothing until the caller kills the daemon of node 1.
  */
 export async function loseAtNode3(cluster: CorosyncCluster, message: LostMessage): Promise<void> {
   // Stop the token just before node 1, so that the message waits for it.

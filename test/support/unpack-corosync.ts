@@ -1,9 +1,9 @@
 // Provides Corosync on a host that has none, without root and without installing anything.
 //
-// apt downloads the packages that an installation would add, and checks their signatures as usual. It keeps its lists in
-// a temporary folder, because those of the host may be missing or old. The packages are then extracted into the project's
-// cache. None of their scripts runs, so the host gets no user and no unit. Processes find the files through their
-// environment.
+// apt downloads the packages that an installation would add, and checks their signatures as usual. It keeps
+// its lists in a temporary folder, because those of the host may be missing or old. The packages are then
+// extracted into the project's cache. None of their scripts runs, so the host gets no user and no unit.
+// Processes find the files through their environment.
 
 import { createHash } from 'node:crypto'
 import {
@@ -46,8 +46,8 @@ interface Packages {
 }
 
 /**
- * Lets this process's future children run Corosync and read its headers. Downloads what the host lacks, once. Without
- * apt it downloads nothing, and `clusterUnavailable` of the testkit says what is missing.
+ * Lets this process's future children run Corosync and read its headers. Downloads what the host lacks, once.
+ * Without apt it downloads nothing, and `clusterUnavailable` of the testkit says what is missing.
  *
  * @throws {Error} the packages cannot be downloaded
  */
@@ -58,7 +58,8 @@ export async function unpackCorosync(): Promise<void> {
     headers: listMissing(headerPackages, findHeader),
   }
   if (missing.binaries.length + missing.headers.length === 0 || findBinary('apt-get') === undefined) return
-  // apt leaves out the dependencies that the host has. So a folder is good only for one set of installed packages.
+  // apt leaves out the dependencies that the host has. So a folder is good only for one set of installed
+  // packages.
   const key = JSON.stringify([readdirSync('/var/lib/dpkg/info').sort(), missing])
   const folder = join(cache, createHash('sha256').update(key).digest('hex').slice(0, 12))
   if (!existsSync(folder)) await extract(await download(missing), folder)
@@ -99,7 +100,8 @@ async function download({ binaries, headers }: Packages): Promise<string[]> {
   writeFileSync(join(folder, 'apt.conf'), formatAptConf(folder))
   const aptGet = (...args: string[]) =>
     run('apt-get', ['--config-file=apt.conf', '--yes', '-qq', ...args], folder)
-  // The update also fails if a source that we do not need is unreachable. So its error matters only if a download fails.
+  // The update also fails if a source that we do not need is unreachable. So its error matters only if a
+  // download fails.
   const updateOutput = await aptGet('update', '--error-on=any').catch(({ message }: Error) => message)
   try {
     if (binaries.length > 0) {
@@ -115,7 +117,10 @@ async function download({ binaries, headers }: Packages): Promise<string[]> {
     .map((name) => join(folder, name))
 }
 
-/** Returns an apt.conf(5) with which apt writes only into `folder`. The host's hooks would update the host's caches. */
+/**
+ * Returns an apt.conf(5) with which apt writes only into `folder`. The host's hooks would update the host's
+ * caches.
+ */
 function formatAptConf(folder: string): string {
   return `
 Dir::State::Lists "${folder}/lists";
@@ -155,9 +160,9 @@ function listLibraryDirectories(folder: string): string[] {
 }
 
 /**
- * Lets an unpacked libknet find its plugins, which encrypt and compress. Their directory is compiled into the library, and
- * no setting overrides it. So this overwrites that string with a shorter one, in which dlopen(3) expands `$ORIGIN` to the
- * directory of the library.
+ * Lets an unpacked libknet find its plugins, which encrypt and compress. Their directory is compiled into the
+ * library, and no setting overrides it. So this overwrites that string with a shorter one, in which dlopen(3)
+ * expands `$ORIGIN` to the directory of the library.
  */
 function relocateKnet(directory: string): void {
   const library = join(directory, 'libknet.so.1')

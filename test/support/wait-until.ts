@@ -1,4 +1,5 @@
-// The one way to wait in tests. A test waits for a condition, never for a time, so that it also passes on a slow host.
+// The one way to wait in tests. A test waits for a condition, never for a time, so that it also passes on a
+// slow host.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -12,8 +13,9 @@ const pauseMsMin = 2
 const pauseMsMax = 500
 
 /**
- * Calls `condition` until it returns a truthy value, and returns that value. An error of `condition` stops the wait.
- * Each pause is four times as long as the last call, so that an expensive condition leaves the CPU to the test.
+ * Calls `condition` until it returns a truthy value, and returns that value. An error of `condition` stops
+ * the wait. Each pause is four times as long as the last call, so that an expensive condition leaves the CPU
+ * to the test.
  *
  * @param detail added to the error: what the test waits for, or a function that describes what it saw last
  * @throws {Error} the condition is still false after `timeoutMs`. The message has its source text.
@@ -43,7 +45,10 @@ export async function waitUntil(
   }
 }
 
-/** Calls `read` until its value matches a pattern or fulfils a condition, and returns that value. `undefined` never does. */
+/**
+ * Calls `read` until its value matches a pattern or fulfils a condition, and returns that value. `undefined`
+ * never does.
+ */
 export async function waitForValue<T>(
   read: Condition<T | undefined>,
   expected: RegExp | ((value: T) => boolean),

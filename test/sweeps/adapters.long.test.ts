@@ -1,5 +1,5 @@
-// Sends each call of the OpenAPI document to two equal groups: over HTTP to one, and on a WebSocket to the other. The responses,
-// the audits and the metrics must be equal.
+// Sends each call of the OpenAPI document to two equal groups: over HTTP to one, and on a WebSocket to the
+// other. The responses, the audits and the metrics must be equal.
 
 import { DevGroup } from '@quorate/server'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'

@@ -1,5 +1,5 @@
-// Floods every route of the OpenAPI document with padded requests, also on a WebSocket, and checks the log. The store
-// has the same sweep for etcd's API.
+// Floods every route of the OpenAPI document with padded requests, also on a WebSocket, and checks the log.
+// The store has the same sweep for etcd's API.
 
 import { DevGroup } from '@quorate/server'
 import { formatTarget, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'

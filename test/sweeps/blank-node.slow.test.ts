@@ -1,5 +1,5 @@
-// Sends every read in the OpenAPI document to a node that lost its disk and is cut off. The node must not present its
-// initial state as the group's data (C1.3). The store has the same sweep for etcd's methods.
+// Sends every read in the OpenAPI document to a node that lost its disk and is cut off. The node must not
+// present its initial state as the group's data (C1.3). The store has the same sweep for etcd's methods.
 
 import { StoreClient } from '@quorate/client'
 import { MemoryDisk } from '@quorate/core'

@@ -1,5 +1,5 @@
-// Gives odd texts and numbers to every parameter of the client libraries. The compiler checks that the list of calls has
-// every method and every option that takes a text or a number.
+// Gives odd texts and numbers to every parameter of the client libraries. The compiler checks that the list
+// of calls has every method and every option that takes a text or a number.
 
 import {
   type AcquireOptions,
@@ -26,7 +26,10 @@ test.before(async () => {
 })
 test.after(() => stage.close())
 
-/** The values for a call. `text` and `number` return the odd value for one field, and plain values for all others. */
+/**
+ * The values for a call. `text` and `number` return the odd value for one field, and plain values for all
+ * others.
+ */
 interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
   readonly session: Session
   readonly signal: AbortSignal
@@ -201,7 +204,10 @@ const calls = Object.entries({
 /** Codes that say something about the state of the service, and not about the parameters. */
 const aboutState = ['not-found', 'no-lock', 'revision-mismatch']
 
-/** Makes a call with `value` in the field `odd`. Returns the message of its refusal, and the fields that it has. */
+/**
+ * Makes a call with `value` in the field `odd`. Returns the message of its refusal, and the fields that it
+ * has.
+ */
 async function attempt(clients: Clients, call: Call, odd: string | null, value?: unknown) {
   const fields = new Map<string, 'text' | 'number'>()
   const take = <T>(field: string, plain: T): T => {

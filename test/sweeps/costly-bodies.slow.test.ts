@@ -1,5 +1,6 @@
-// Sends bodies that take far more memory than their length once they are parsed, or once their errors are described. The
-// routes and their lists come from the OpenAPI document. The nodes have a small heap, and must survive.
+// Sends bodies that take far more memory than their length once they are parsed, or once their errors are
+// described. The routes and their lists come from the OpenAPI document. The nodes have a small heap, and must
+// survive.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -74,7 +75,10 @@ const fill = (bytes: number): string[] => [
   `{"${'k'.repeat(bytes - 10)}":0}`,
 ]
 
-/** Yields a body for each list and record in a schema. It has `count` invalid items there, below a long key if possible. */
+/**
+ * Yields a body for each list and record in a schema. It has `count` invalid items there, below a long key if
+ * possible.
+ */
 function* listInvalid(schema: Schema, count: number): Iterable<string> {
   const { properties = {}, additionalProperties: others, items, anyOf, oneOf } = schema
   for (const each of anyOf ?? oneOf ?? []) yield* listInvalid(each, count)

@@ -1,5 +1,5 @@
-// Gives each destructive command of the CLI work that must fail. The command must then have changed nothing, and its dry
-// run must have failed in the same words. from-etcd.all.test.ts does this with a real etcd.
+// Gives each destructive command of the CLI work that must fail. The command must then have changed nothing,
+// and its dry run must have failed in the same words. from-etcd.all.test.ts does this with a real etcd.
 
 import { JobClient, StoreClient } from '@quorate/client'
 import type { AnyCommand, Io } from '@quorate/server/internal/command-line'

@@ -1,5 +1,5 @@
-// Sends a full WebSocket frame of each operation in the OpenAPI document. The end of each call counts as a whole turn of
-// work. So one call may end in each turn of the event loop, and one more may pass a long read.
+// Sends a full WebSocket frame of each operation in the OpenAPI document. The end of each call counts as a
+// whole turn of work. So one call may end in each turn of the event loop, and one more may pass a long read.
 
 import { mock } from 'node:test'
 import { frameLimits } from '@quorate/client/internal'
@@ -16,8 +16,8 @@ import { openNodes, token } from '../../services/quorate/src/program.test-suppor
 const awaitedCalls = 16
 
 /**
- * These calls may end together. Renewals share one command, and only look up their result after it. The administration
- * awaits the bare replica, for operators who could stop the group anyway.
+ * These calls may end together. Renewals share one command, and only look up their result after it. The
+ * administration awaits the bare replica, for operators who could stop the group anyway.
  */
 const mayEndTogether = ({ template, role, prefixes }: Route): boolean =>
   template === '/commands/locks/keepAlive' ||
@@ -40,7 +40,10 @@ const inputs: Readonly<Record<string, object>> = {
   '/commands/jobs/put': { job: 'small', spec: { handler: 'absent' } },
 }
 
-/** Returns the maximum number of calls that have ended in one turn; 0 if none has reached the operation's code. */
+/**
+ * Returns the maximum number of calls that have ended in one turn; 0 if none has reached the operation's
+ * code.
+ */
 async function sendFullFrame(url: string, route: Route): Promise<number> {
   using socket = await RawSocket.open(url)
   using turns = new ScarceTurns(FairScheduler)

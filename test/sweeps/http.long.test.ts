@@ -21,7 +21,8 @@ let routes: readonly Route[]
 
 test.before(async () => {
   stage = await Stage.open()
-  // Only the operator's socket answers `force` and creates delegations. The sweep of the shell covers the numbers of force.
+  // Only the operator's socket answers `force` and creates delegations. The sweep of the shell covers the
+  // numbers of force.
   routes = (await readRoutes(stage.url)).filter(
     ({ template }) => !/admin\/(force|delegate|endDelegation)/.test(template),
   )
@@ -47,7 +48,10 @@ function* cases(...kinds: Field['kind'][]): Iterable<Case> {
   }
 }
 
-/** Returns a request with `value` in the field. Adds the fields that jobs and prefixes need: the document lacks these rules. */
+/**
+ * Returns a request with `value` in the field. Adds the fields that jobs and prefixes need: the document
+ * lacks these rules.
+ */
 function partsOf({ field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
   if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
@@ -129,14 +133,19 @@ const valuesOf = (response: unknown, name: string): unknown[] =>
     ? Object.entries(response).flatMap(([key, value]) => (key === name ? [value] : valuesOf(value, name)))
     : []
 
-/** The reads that show what a change has made. Each gets the fields of the change and of its result that it needs. */
+/**
+ * The reads that show what a change has made. Each gets the fields of the change and of its result that it
+ * needs.
+ */
 const readings: Readonly<Record<string, string>> = {
   '/keys/{*}': '/keys/{*}',
   '/commands/jobs/put': '/queries/jobs/get',
   '/commands/locks/openSession': '/queries/locks/session',
 }
 
-/** Returns what the node says about a field after a change: in its answer, and when it is asked for the thing. */
+/**
+ * Returns what the node says about a field after a change: in its answer, and when it is asked for the thing.
+ */
 async function echoesOf({ route, field }: Case, parts: Parts, response: HttpResponse): Promise<unknown[]> {
   if (route.isRead || response.status >= 300) return []
   const reading = routes.find(({ isRead, template }) => isRead && template === readings[route.template])

@@ -1,4 +1,5 @@
-// Takes all routes that change something from the OpenAPI document. A client must be able to repeat each of them.
+// Takes all routes that change something from the OpenAPI document. A client must be able to repeat each of
+// them.
 
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'

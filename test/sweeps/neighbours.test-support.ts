@@ -1,5 +1,5 @@
-// A group that two applications share. The sweep of permissions acts as the one with the prefix `app/`, and must neither
-// see nor change the things of the other.
+// A group that two applications share. The sweep of permissions acts as the one with the prefix `app/`, and
+// must neither see nor change the things of the other.
 
 import { type Identity, JobClient } from '@quorate/client'
 import { Table } from '@quorate/core'
@@ -61,7 +61,11 @@ export class Neighbours {
     return text === '' ? (undefined as T) : JSON.parse(text)
   }
 
-  /** Calls an operation, such as `commands/jobs/run`, and returns its result. @throws {Error} it is refused */
+  /**
+   * Calls an operation, such as `commands/jobs/run`, and returns its result.
+   *
+   * @throws {Error} it is refused
+   */
   async call<T>(token: string, operation: string, input: object): Promise<T> {
     return (await this.ask<{ result: T }>(token, 'POST', `/${operation}`, input)).result
   }

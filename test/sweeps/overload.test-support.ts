@@ -1,6 +1,6 @@
-// Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once, without reading,
-// and slowly. It also floods the node with frames of HTTP/2 and WebSocket. A well-behaved client must get its responses
-// meanwhile. `npm run bench -- overload` shows how long it waits.
+// Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once,
+// without reading, and slowly. It also floods the node with frames of HTTP/2 and WebSocket. A well-behaved
+// client must get its responses meanwhile. `npm run bench -- overload` shows how long it waits.
 
 import { callMemoryMb, type Front, OverloadTest } from '@quorate/test-support/overload/overload'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -20,8 +20,8 @@ const growthMbMax = {
   routes: 200,
   websocket: 200,
   gateway: 200,
-  // Unread watches fill the memory for calls with buffers, and floods of calls later fill it with objects. These peaks
-  // add up, because malloc keeps the freed buffers' memory, and the heap cannot use it.
+  // Unread watches fill the memory for calls with buffers, and floods of calls later fill it with objects.
+  // These peaks add up, because malloc keeps the freed buffers' memory, and the heap cannot use it.
   http2: bufferGrowthMb + heapGrowthMb,
   // Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage.
   uploads: 250,

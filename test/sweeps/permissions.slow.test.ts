@@ -1,5 +1,5 @@
-// Sends every route of the OpenAPI document requests that it must refuse, or must answer without foreign names: from
-// each role with prefixes, without a token, and with expired and revoked ones.
+// Sends every route of the OpenAPI document requests that it must refuse, or must answer without foreign
+// names: from each role with prefixes, without a token, and with expired and revoked ones.
 
 import type { Readable } from 'node:stream'
 import { text as readText } from 'node:stream/consumers'
@@ -130,7 +130,9 @@ async function plantOwn(): Promise<void> {
   plantedIndex = replica.status.applied
 }
 
-/** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
+/**
+ * Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret.
+ */
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
   const calls = routes.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))

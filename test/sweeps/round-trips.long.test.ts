@@ -1,4 +1,5 @@
-// Stores odd names and values, and reads them back in every way. The other sweeps follow a text only as far as its route.
+// Stores odd names and values, and reads them back in every way. The other sweeps follow a text only as far
+// as its route.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -19,8 +19,8 @@ export interface HttpResponse {
 }
 
 /**
- * Sends a request without our clients, and without `fetch`, which would simplify the path. Returns once the answer has
- * begun.
+ * Sends a request without our clients, and without `fetch`, which would simplify the path. Returns once the
+ * answer has begun.
  *
  * @param namesIn where the parameters of the path are sent
  */

@@ -1,4 +1,5 @@
-// Gives odd texts, odd numbers and nothing at all to every argument and option in the tree of commands of `quorate`.
+// Gives odd texts, odd numbers and nothing at all to every argument and option in the tree of commands of
+// `quorate`.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -97,7 +98,10 @@ const companions: Readonly<Record<string, readonly string[]>> = {
 const sampleOf = (argument: Argument, name: string): string =>
   argument.variadic ? 'true' : argument.name() === 'id' ? '0'.repeat(12) : name
 
-/** Returns a command line with `value` in the field, and with `name` in the arguments that must precede or follow it. */
+/**
+ * Returns a command line with `value` in the field, and with `name` in the arguments that must precede or
+ * follow it.
+ */
 function argsOf({ words, command, own, title }: Field, value: string, name: string): string[] {
   const all = command.registeredArguments
   const place = all.indexOf(own as Argument)
@@ -122,8 +126,8 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
 }
 
 /**
- * Runs a command. One that waits or watches is interrupted once a route has received the value, or it has printed
- * something. Returns the message if it has refused its arguments.
+ * Runs a command. One that waits or watches is interrupted once a route has received the value, or it has
+ * printed something. Returns the message if it has refused its arguments.
  */
 async function denialOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
   stage.received.length = 0
@@ -174,7 +178,10 @@ test('a text reaches its route exactly, or is refused', async () => {
   faults.assertNone(1_000)
 })
 
-/** Options of commands that need no node. They get their value from the parser, so the sweep asks only the parser. */
+/**
+ * Options of commands that need no node. They get their value from the parser, so the sweep asks only the
+ * parser.
+ */
 function parserRefusalOf({ own }: Field, text: string): string | null {
   try {
     own.parseArg?.(text, undefined as never)

@@ -51,7 +51,9 @@ export class StalledNode implements AsyncDisposable {
     return waitUntil(async () => (await this.ask('load')) < 0.1 && (await this.ask('load')) < 0.1)
   }
 
-  /** The request that fills the store still succeeds. Later puts are rejected, until a compaction has ended. */
+  /**
+   * The request that fills the store still succeeds. Later puts are rejected, until a compaction has ended.
+   */
   untilStoreHasRoom(): Promise<void> {
     return waitUntil(async () => !('alarms' in (await this.post<object>('/v3/maintenance/alarm', {}))))
   }
@@ -69,7 +71,10 @@ export class StalledNode implements AsyncDisposable {
     return { status: response.statusCode ?? 0, body: await text(response) }
   }
 
-  /** Like `send`, but returns the parsed response. It waits while the store is full, until a compaction has ended. */
+  /**
+   * Like `send`, but returns the parsed response. It waits while the store is full, until a compaction has
+   * ended.
+   */
   async post<Response>(path: string, input: unknown, token?: string): Promise<Response> {
     const { status, body } = await waitUntil(async () => {
       const response = await this.send('POST', path, input, token)

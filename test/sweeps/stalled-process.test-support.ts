@@ -1,5 +1,5 @@
-// A child process with one node, which has all services and that of a user. It sends its URL and its socket to the
-// parent, and then responds to each `Question`.
+// A child process with one node, which has all services and that of a user. It sends its URL and its socket
+// to the parent, and then responds to each `Question`.
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -10,7 +10,9 @@ import { combineServices, defineService, limitGarbage, openNode, operationsOf } 
 import { z } from 'zod'
 import { createParts } from '../../services/quorate/src/serve.ts'
 
-/** `load` is the part of the time in which the node is busy, and `memory` its live objects and buffers in MiB. */
+/**
+ * `load` is the part of the time in which the node is busy, and `memory` its live objects and buffers in MiB.
+ */
 export type Question = 'load' | 'memory'
 
 const machine = defineMachine({
@@ -59,7 +61,10 @@ const notes = defineService({
   events: 'reader',
 })
 
-/** Kills this process after a turn of 5 s, as systemd's watchdog does. It counts CPU time, so the host may be slow. */
+/**
+ * Kills this process after a turn of 5 s, as systemd's watchdog does. It counts CPU time, so the host may be
+ * slow.
+ */
 function startWatchdog(): void {
   let before = process.cpuUsage()
   setInterval(() => {
@@ -96,7 +101,8 @@ await node.replica.ready()
 for (const name of ['ann', 'bob', 'cat', 'dan']) {
   await node.service.identities.addToken(name, name, { role: 'operator' })
 }
-// Over loopback, the kernel would take megabytes of each unread response. At this socket it takes little, as in a network.
+// Over loopback, the kernel would take megabytes of each unread response. At this socket it takes little, as
+// in a network.
 const path = `\0quorate-stalls-${randomUUID()}`
 for (const event of ['connection', 'http2']) {
   const server = createServer((socket) =>

@@ -1,4 +1,5 @@
-// The cases take minutes, so only `test:long` plays them. This test lets `.ci/run` notice a new route that has none.
+// The cases take minutes, so only `test:long` plays them. This test lets `.ci/run` notice a new route that
+// has none.
 
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'

@@ -1,5 +1,6 @@
-// Stalls as many calls of each kind as their quotas allow, while the state changes. The node has a heap of 256 MB. It must
-// survive, and respond to probes. The kinds come from the OpenAPI document and from etcd's protocol.
+// Stalls as many calls of each kind as their quotas allow, while the state changes. The node has a heap of
+// 256 MB. It must survive, and respond to probes. The kinds come from the OpenAPI document and from etcd's
+// protocol.
 //
 // An argument selects cases by their names, as a regular expression.
 
@@ -12,7 +13,10 @@ import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { StalledNode } from './stalled-node.test-support.ts'
 
-/** Changes the state, and replaces as much of it as it can. It may return fields for the input of the next calls. */
+/**
+ * Changes the state, and replaces as much of it as it can. It may return fields for the input of the next
+ * calls.
+ */
 type Change = (node: StalledNode, round: number) => Promise<object | undefined>
 
 interface Case {
@@ -25,7 +29,9 @@ interface Case {
   readonly count?: number
   /** Default: one operator. */
   readonly tokens?: readonly string[]
-  /** Each round changes the state, and adds two calls, which could keep that state. All other calls follow. */
+  /**
+   * Each round changes the state, and adds two calls, which could keep that state. All other calls follow.
+   */
   readonly rounds?: number
   /** The change that follows the last call. Default: `change`. */
   readonly finish?: Change
@@ -64,7 +70,10 @@ const putMediumValues: Change = async (node, round) => {
   }
 }
 
-/** The key `app/large` is the oldest below `app`, so it holds etcd's lock. Each round has a new lease that waits. */
+/**
+ * The key `app/large` is the oldest below `app`, so it holds etcd's lock. Each round has a new lease that
+ * waits.
+ */
 const proclaimLargeValue: Change = async (node, round) => {
   await putLargeValue(node, round)
   await node.post('/v3/lease/grant', { ID: round + 1, TTL: 3_600 })
@@ -211,7 +220,9 @@ const groups = { user: ofUser, services: ofServices, store: ofStore }
 const others =
   /^(Lease\/Lease(Grant|Revoke|TimeToLive|Leases)|KV\/(Put|DeleteRange|Compact)|Cluster\/|Auth\/|Lock\/Unlock|Election\/(Proclaim|Leader|Resign)|Maintenance\/(Alarm|Status|Defragment|Hash)|\w+ \/(keys|websocket|healthz|readyz|tls\/ca|(admin\/)?openapi.json|(\w+\/)?metrics))/
 
-/** Outcomes of calls that were admitted, and of those that have met a limit. A blocking command ends with 409. */
+/**
+ * Outcomes of calls that were admitted, and of those that have met a limit. A blocking command ends with 409.
+ */
 const admitted = ['200', '409', 'grpc 0']
 const limited = ['429', '503', 'grpc 8']
 
@@ -222,7 +233,10 @@ async function prepareLocks(node: StalledNode): Promise<void> {
   await node.post('/commands/locks/acquire', waiter, 'ann')
 }
 
-/** Half of etcd's calls use the gateway. Most long polls use WebSockets, because each needs a socket otherwise. */
+/**
+ * Half of etcd's calls use the gateway. Most long polls use WebSockets, because each needs a socket
+ * otherwise.
+ */
 async function stall(node: StalledNode, kind: string, input: unknown, token: string, count: number) {
   const body = JSON.stringify(input) ?? ''
   const half = Math.floor(count / 2)

@@ -1,5 +1,6 @@
-// Takes the commands of operators from the OpenAPI document, and lets each of their steps fail for lack of a majority. A
-// command that has changed something must not be reported as `unapplied`, and the shell must complete it.
+// Takes the commands of operators from the OpenAPI document, and lets each of their steps fail for lack of a
+// majority. A command that has changed something must not be reported as `unapplied`, and the shell must
+// complete it.
 
 import { QuorateError } from '@quorate/core'
 import { combineServices, DevGroup } from '@quorate/server'

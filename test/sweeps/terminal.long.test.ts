@@ -1,4 +1,5 @@
-// Runs every command that reads data on a real terminal, while all stored strings try to control that terminal.
+// Runs every command that reads data on a real terminal, while all stored strings try to control that
+// terminal.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'

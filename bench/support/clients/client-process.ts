@@ -1,5 +1,5 @@
-// A client of etcd, ZooKeeper or Quorate. It runs on a node without servers. Normally it connects to the leader, so
-// that no server has to forward requests.
+// A client of etcd, ZooKeeper or Quorate. It runs on a node without servers. Normally it connects to the
+// leader, so that no server has to forward requests.
 // Arguments: the system, and the addresses of its nodes.
 
 import { measureCalls } from '../callers.ts'

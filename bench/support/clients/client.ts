@@ -10,7 +10,10 @@ export interface StoreClient {
 }
 
 export interface System {
-  /** @param isProbe true if the caller repeats a failed call itself. Otherwise, the client has its default options */
+  /**
+   * @param isProbe true if the caller repeats a failed call itself. Otherwise, the client has its default
+   * options
+   */
   store(address: string, isProbe?: boolean): StoreClient
   /** Further commands of the client process. */
   commands?(address: string): Commands

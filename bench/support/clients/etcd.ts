@@ -1,4 +1,5 @@
-// etcd through the npm package etcd3. Each client knows one node and does not retry, so that benches see every failure.
+// etcd through the npm package etcd3. Each client knows one node and does not retry, so that benches see
+// every failure.
 
 import { noop } from 'cockatiel'
 import { Etcd3 } from 'etcd3'

@@ -17,7 +17,9 @@ const spreadKeys = 20_000
 const filledBytes = 62_500
 const fillsInFlight = 8
 const probeIntervalMs = 5
-/** Later probes follow at this share of the time so far. Otherwise, unanswered ones would swamp a slow system. */
+/**
+ * Later probes follow at this share of the time so far. Otherwise, unanswered ones would swamp a slow system.
+ */
 const probeIntervalRatio = 0.005
 
 const smallKey = (number: number): string => `small${String(number).padStart(6, '0')}`
@@ -60,7 +62,10 @@ export async function untilUpToDate(connect: () => StoreClient, megabytes: numbe
   })
 }
 
-/** Writes through each client in turn, and resolves when a write succeeds. The writes do not wait for each other. */
+/**
+ * Writes through each client in turn, and resolves when a write succeeds. The writes do not wait for each
+ * other.
+ */
 export async function untilRecovered(clients: readonly StoreClient[]): Promise<void> {
   const beginMs = performance.now()
   let isOver = false

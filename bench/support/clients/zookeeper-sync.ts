@@ -1,6 +1,6 @@
-// ZooKeeper's `sync` request. A read after a `sync` sees everything that the leader had at the time of the `sync`.
-// Other reads can return old data. node-zookeeper-client has a constant for this request (`OP_CODES.SYNC`), but no
-// function that sends it.
+// ZooKeeper's `sync` request. A read after a `sync` sees everything that the leader had at the time of the
+// `sync`. Other reads can return old data. node-zookeeper-client has a constant for this request
+// (`OP_CODES.SYNC`), but no function that sends it.
 
 import { createRequire } from 'node:module'
 import type { Client } from 'node-zookeeper-client'
@@ -36,8 +36,9 @@ export function sync(client: Client, path: string): Promise<void> {
   payload.path = path
   const request = new Request(header, payload)
   const toBuffer = request.toBuffer.bind(request)
-  // The client closes the connection if it receives an answer to a request of an unknown kind. It ignores the content
-  // of an answer to a delete. So this request is sent as a sync, but the client remembers it as a delete.
+  // The client closes the connection if it receives an answer to a request of an unknown kind. It ignores the
+  // content of an answer to a delete. So this request is sent as a sync, but the client remembers it as a
+  // delete.
   request.toBuffer = () => {
     header.type = OP_CODES.SYNC
     const bytes = toBuffer()

@@ -19,7 +19,10 @@ export function load({ submit }: BenchReplica, inFlight: number, milliseconds: n
   return measureCalls(() => submit.write(text), inFlight, milliseconds)
 }
 
-/** Commits one command after the other. Returns the latencies in ms from a replica's join until it has caught up. */
+/**
+ * Commits one command after the other. Returns the latencies in ms from a replica's join until it has caught
+ * up.
+ */
 export async function loadDuringJoin(replica: BenchReplica): Promise<number[]> {
   const before = replica.status.members.length
   const latenciesMs: number[] = []

@@ -1,4 +1,5 @@
-// The machine of the benches' replicas: a counter, ballast that makes the state large, and optionally a table.
+// The machine of the benches' replicas: a counter, ballast that makes the state large, and optionally a
+// table.
 
 import { defineMachine, Table } from '@quorate/core'
 import { keyOf, type Seat, seatOf } from '../seats.ts'

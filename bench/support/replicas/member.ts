@@ -1,4 +1,5 @@
-// One replica on `cpgTransport`, in a process of its own that `members.ts` starts. Argument: its settings, as JSON.
+// One replica on `cpgTransport`, in a process of its own that `members.ts` starts. Argument: its settings, as
+// JSON.
 
 import { openReplica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
@@ -17,8 +18,8 @@ export interface MemberSettings {
   /** Folder of its storage, or `null` for none. */
   readonly storagePath: string | null
   /**
-   * True if the state has a table, whose entries are called seats. The log then retains few entries, so that joiners
-   * receive a snapshot.
+   * True if the state has a table, whose entries are called seats. The log then retains few entries, so that
+   * joiners receive a snapshot.
    */
   readonly seats: boolean
   /** False to run without the direct channel. */

@@ -42,7 +42,9 @@ export class Members {
     return this.ask<Measured>(nodeid, `load ${inFlight} ${milliseconds}`)
   }
 
-  /** Loads all replicas at once, each with `inFlight` callers. Returns the sum of their commits per second. */
+  /**
+   * Loads all replicas at once, each with `inFlight` callers. Returns the sum of their commits per second.
+   */
   async loadAll(inFlight: number, milliseconds: number): Promise<number> {
     const measured = await Promise.all(
       this.#nodeids.map((nodeid) => this.load(nodeid, inFlight, milliseconds)),

@@ -1,5 +1,6 @@
-// etcd 3.5 from scripts/install-peers.sh, with its defaults: heartbeats every 100 ms, elections after 1,000 ms, and a sync
-// for each batch of its log. Its peers encrypt their traffic, as the nodes of `quorate cluster init` do.
+// etcd 3.5 from scripts/install-peers.sh, with its defaults: heartbeats every 100 ms, elections after 1,000
+// ms, and a sync for each batch of its log. Its peers encrypt their traffic, as the nodes of
+// `quorate cluster init` do.
 
 import { join } from 'node:path'
 import { peers } from '../../../test/support/peers.ts'

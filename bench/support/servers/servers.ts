@@ -16,7 +16,10 @@ export interface ServerSystem {
   readonly packages: readonly string[]
   /** Writes the configuration of a node's server into `folder`. Returns the command that runs the server. */
   prepare(node: ClusterNode, nodes: readonly ClusterNode[], folder: string): Command
-  /** Starts a client, and resolves when the servers respond. Default: the client in `clients/` that has this `name`. */
+  /**
+   * Starts a client, and resolves when the servers respond. Default: the client in `clients/` that has this
+   * `name`.
+   */
   connect?(cluster: BenchCluster, token: string | undefined): Promise<LineProgram>
 }
 
@@ -31,7 +34,8 @@ export class Servers {
 
   /**
    * @param folder folder on the disk that the bench measures; each server gets a subfolder
-   * @param scheduling command that sets the priority of the servers and their clients; empty for the normal one
+   * @param scheduling command that sets the priority of the servers and their clients; empty for the normal
+   * one
    */
   constructor(
     nodes: readonly ClusterNode[],

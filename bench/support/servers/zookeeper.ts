@@ -1,4 +1,5 @@
-// ZooKeeper from Debian's package, with the timing of its sample configuration. It syncs its log before each answer.
+// ZooKeeper from Debian's package, with the timing of its sample configuration. It syncs its log before each
+// answer.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 // SEATS_SECRET=… npx vite examples/seats/page
 //
-// Serves the page. For trying it out, this server also stands in for the login service and the payment provider: it
-// signs a JWT for any name, and accepts each payment.
+// Serves the page. For trying it out, this server also stands in for the login service and the payment
+// provider: it signs a JWT for any name, and accepts each payment.
 
 import { SignJWT } from 'jose'
 import { defaultClientConditions, defineConfig, type Plugin } from 'vite'

@@ -10,12 +10,12 @@ export interface BackupOptions extends ClientOptions {
 }
 
 /**
- * Yields the bytes of a backup, from the first node that has a majority. It contains everything that was confirmed
- * before the first block was requested. Save the bytes with `writeBackup` of `@quorate/storage`, which checks that they
- * are complete.
+ * Yields the bytes of a backup, from the first node that has a majority. It contains everything that was
+ * confirmed before the first block was requested. Save the bytes with `writeBackup` of `@quorate/storage`,
+ * which checks that they are complete.
  *
- * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator; `unavailable`: no node
- * can respond; `interrupted`: the node or its connection failed during the download
+ * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator;
+ * `unavailable`: no node can respond; `interrupted`: the node or its connection failed during the download
  */
 export async function* downloadBackup(options: BackupOptions): AsyncGenerator<Uint8Array> {
   checkSignalOption(options)

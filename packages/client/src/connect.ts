@@ -1,5 +1,5 @@
-// The typed client of any service that `defineService` has made. Its types come from the service's definition, and
-// nothing is generated.
+// The typed client of any service that `defineService` has made. Its types come from the service's
+// definition, and nothing is generated.
 
 import { createByName } from '@quorate/util'
 import type { SignalOptions } from './base/abort.ts'
@@ -50,9 +50,9 @@ type Lists<All> = {
 
 export interface ConnectOptions extends Omit<NodesOptions, 'token'> {
   /**
-   * The first login. The client calls a function before its first request, and again when a node rejects the token. If it
-   * throws, the call is retried until its deadline. If it returns `null`, the client is signed out until `setToken`. All
-   * its tokens must belong to one identity: change the user with `setToken`.
+   * The first login. The client calls a function before its first request, and again when a node rejects the
+   * token. If it throws, the call is retried until its deadline. If it returns `null`, the client is signed
+   * out until `setToken`. All its tokens must belong to one identity: change the user with `setToken`.
    */
   readonly token?: TokenSource
   /** The `namespace` of the service. Default: none. */
@@ -60,13 +60,14 @@ export interface ConnectOptions extends Omit<NodesOptions, 'token'> {
 }
 
 /**
- * The operations of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node has responded
- * within `deadlineMs`, and `bad-request` if the input does not fit its schema.
+ * The operations of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node
+ * has responded within `deadlineMs`, and `bad-request` if the input does not fit its schema.
  */
 export interface ServiceClient<Types extends Operations> {
   /**
-   * One function for each exposed command. It repeats the command until a node responds, and the group applies it only
-   * once. If it throws, the `outcome` of the error says whether the command may have been applied.
+   * One function for each exposed command. It repeats the command until a node responds, and the group
+   * applies it only once. If it throws, the `outcome` of the error says whether the command may have been
+   * applied.
    *
    * Concurrent commands are applied in any order. To order two commands, await the first.
    */
@@ -76,18 +77,20 @@ export interface ServiceClient<Types extends Operations> {
   /** One function for each query that returns a page. It yields the items of all pages. */
   readonly list: Lists<Types['queries']>
   /**
-   * One function for each watch. For rows of a table, it yields lists: first all rows, even if there are none, and then the
-   * changes of one or more whole commands. For another value, it yields the value and then newer ones. After a lost
-   * connection, it continues at any node, and never goes back. Once it has started, it waits for a node without a timeout.
+   * One function for each watch. For rows of a table, it yields lists: first all rows, even if there are
+   * none, and then the changes of one or more whole commands. For another value, it yields the value and then
+   * newer ones. After a lost connection, it continues at any node, and never goes back. Once it has started,
+   * it waits for a node without a timeout.
    */
   readonly watch: Watches<Types['watches']>
   /**
-   * One function for each watch. It returns the live value that keeps the watch's current result. Equal inputs get the
-   * same object, so you can call it in each render.
+   * One function for each watch. It returns the live value that keeps the watch's current result. Equal
+   * inputs get the same object, so you can call it in each render.
    */
   readonly live: Lives<Types['watches']>
   /**
-   * Yields the machine's events, from the start of the stream on: see `Stream.start`. It resumes like a watch.
+   * Yields the machine's events, from the start of the stream on: see `Stream.start`. It resumes like a
+   * watch.
    *
    * @throws {ServiceError} `too-old`, `superseded`: events were missed, and no node has them
    */
@@ -112,17 +115,18 @@ export interface Connection<Service extends TypedService>
   ): ServiceClient<TypesOf<PartsOf<Service>[Name]>>
   readonly admin: AdminClient
   /**
-   * Resolves once each live value with a subscriber includes every command that was confirmed before this call, or has
-   * an error instead. It costs one request for each live value.
+   * Resolves once each live value with a subscriber includes every command that was confirmed before this
+   * call, or has an error instead. It costs one request for each live value.
    *
-   * @throws {ServiceError} `unavailable`: this has not happened within `outageDeadlineMs`, or the client was closed
+   * @throws {ServiceError} `unavailable`: this has not happened within `outageDeadlineMs`, or the client was
+   * closed
    * @throws the signal's reason
    */
   sync(options?: SignalOptions): Promise<void>
   /**
-   * Replaces the login. Live values are empty when this returns, and then start again. Open calls, lists, watches and
-   * events fail with `login-ended`. A command is never repeated under the new login, and its `outcome` may be `unknown`.
-   * A closed client stays closed.
+   * Replaces the login. Live values are empty when this returns, and then start again. Open calls, lists,
+   * watches and events fail with `login-ended`. A command is never repeated under the new login, and its
+   * `outcome` may be `unknown`. A closed client stays closed.
    *
    * @param token as the option `token`. With `null`, calls fail immediately with `unauthorized`
    * @throws {TypeError} the token cannot be sent. The client is then signed out
@@ -139,7 +143,8 @@ type PartsOf<Service> = Service extends { readonly parts: infer Parts } ? Parts 
 const defaultDeadlineMs = 30_000
 
 /**
- * Returns a client of a service. It opens connections when it needs them, and runs in Node.js and in browsers.
+ * Returns a client of a service. It opens connections when it needs them, and runs in Node.js and in
+ * browsers.
  *
  * ```ts
  * import type { service } from './service.ts'
@@ -149,8 +154,8 @@ const defaultDeadlineMs = 30_000
  * for await (const changes of ipam.watch.leases()) console.log(changes)
  * ```
  *
- * @param urls of the nodes, the nearest first. The client asks the same node until that node stops responding. In a
- *   browser, a URL may be relative
+ * @param urls of the nodes, the nearest first. The client asks the same node until that node stops
+ *   responding. In a browser, a URL may be relative
  * @param options `deadlineMs` defaults to 30,000 here
  * @throws {TypeError} the list is empty, or an entry is not a URL
  */
@@ -178,7 +183,10 @@ export function connect<Service extends TypedService>(
 export const connectAdmin = (nodes: Nodes): AdminClient =>
   connectThrough(nodes, 'admin', { isNumbered: isNumberedInAdmin })
 
-/** C4.7 of docs/internals/calls.md. A setting of one node, which names that node, must change even without a majority. */
+/**
+ * C4.7 of docs/internals/calls.md. A setting of one node, which names that node, must change even without a
+ * majority.
+ */
 function isNumberedInAdmin(name: string, input: unknown): boolean {
   if (name === 'setSetting' || name === 'unsetSetting') {
     return (input as { readonly node?: number } | undefined)?.node === undefined
@@ -221,6 +229,8 @@ function createClient<Types extends Operations>(
   return client as ServiceClient<Types>
 }
 
-/** Returns an object that has a function for every name. Only the compiler knows which names the service has. */
+/**
+ * Returns an object that has a function for every name. Only the compiler knows which names the service has.
+ */
 const byName = (call: (name: string, input: unknown, options: never) => unknown): object =>
   createByName((name) => (input: unknown, options: never) => call(name, input, options))

@@ -15,8 +15,8 @@ import type {
 } from './config-map.ts'
 
 /**
- * Keys with their last reported values, and the changes since. Several changes of a key become one difference, or none
- * if the key is back at its reported value.
+ * Keys with their last reported values, and the changes since. Several changes of a key become one
+ * difference, or none if the key is back at its reported value.
  */
 export class KnownEntries {
   readonly #reported = new Map<string, CmapValue>()
@@ -65,13 +65,13 @@ export class KnownEntries {
   }
 
   /**
-   * Applies a change, unless its old value differs from the known value. In that case, the entries were read after the
-   * change and already contain it.
+   * Applies a change, unless its old value differs from the known value. In that case, the entries were read
+   * after the change and already contain it.
    */
   #apply({ event, key, value, oldValue }: CmapChange): void {
     const known = this.#newest.has(key) ? this.#newest.get(key) : this.#reported.get(key)
-    // Corosync sends no old value if it increments a number in place. In the map `stats`, the old value is only a copy
-    // of the new one.
+    // Corosync sends no old value if it increments a number in place. In the map `stats`, the old value is
+    // only a copy of the new one.
     const isOldValueReliable =
       !isDeepStrictEqual(value, oldValue) && (event === 'ADD' || oldValue !== undefined)
     if (isOldValueReliable && !isDeepStrictEqual(oldValue, known)) return
@@ -87,8 +87,8 @@ function byKey(one: { readonly key: string }, other: { readonly key: string }): 
 const causes = ['reconnect', 'reload', 'set'] as const
 
 /**
- * Joins sets of changes into one, with the oldest and the newest value of each key, and the most general cause. A key
- * is left out if its two values are equal.
+ * Joins sets of changes into one, with the oldest and the newest value of each key, and the most general
+ * cause. A key is left out if its two values are equal.
  */
 export function joinChanges(all: readonly CmapChanges[]): CmapChanges {
   const joined = new Map<string, CmapDifference>()

@@ -44,25 +44,26 @@ export interface ConfigMap extends AsyncDisposable {
   /**
    * Returns a key's value with its type and length. If `type` is given, returns only the value.
    *
-   * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: there is no such key; `CS_ERR_INVALID_PARAM`: it has another type
+   * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: there is no such key; `CS_ERR_INVALID_PARAM`: it has another
+   * type
    */
   get(key: string): Promise<CmapValue>
   get<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]>
   /** Returns the entries whose keys start with `prefix`, sorted by key. */
   entries(prefix?: string): Promise<CmapEntry[]>
   /**
-   * Calls `handler` with each `CmapChanges` from now on, in order. An error that it throws becomes an uncaught
-   * exception.
+   * Calls `handler` with each `CmapChanges` from now on, in order. An error that it throws becomes an
+   * uncaught exception.
    *
-   * Corosync crashes if a tracked prefix covers `quorum.cancel_wait_for_all`. So the prefix `quorum.` stands for the
-   * settings of votequorum(5) and for `quorum.device.`.
+   * Corosync crashes if a tracked prefix covers `quorum.cancel_wait_for_all`. So the prefix `quorum.` stands
+   * for the settings of votequorum(5) and for `quorum.device.`.
    *
    * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: another prefix covers that key, such as `''`
    */
   track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking>
   /**
-   * Iterates over the `CmapChanges` from now on, with `for await`. If more than 1,024 of them are unread, they are
-   * joined into one, with the oldest and the newest value of each key.
+   * Iterates over the `CmapChanges` from now on, with `for await`. If more than 1,024 of them are unread,
+   * they are joined into one, with the oldest and the newest value of each key.
    */
   changes(keys: CmapKeys, options?: ChangesOptions): AsyncIterableIterator<CmapChanges>
   /** Stops all trackings and iterations. A second call waits for the first one. */
@@ -70,8 +71,8 @@ export interface ConfigMap extends AsyncDisposable {
 }
 
 /**
- * A map that applications can change: `Cmap` or `MemoryMap`. It reports all earlier changes before it responds to a
- * call.
+ * A map that applications can change: `Cmap` or `MemoryMap`. It reports all earlier changes before it
+ * responds to a call.
  */
 export interface WritableMap extends Pick<ConfigMap, 'entries' | 'track'> {
   set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void>

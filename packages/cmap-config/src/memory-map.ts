@@ -8,7 +8,10 @@ import type { CmapChanges, CmapEntry, CmapKeys, Tracking, WritableMap } from './
 type Plain = string | number | bigint | Uint8Array
 type Handler = (changes: CmapChanges) => void
 
-/** A map in memory that behaves like `Cmap`, for development and tests. It notifies its handlers synchronously. */
+/**
+ * A map in memory that behaves like `Cmap`, for development and tests. It notifies its handlers
+ * synchronously.
+ */
 export class MemoryMap implements WritableMap {
   readonly #entries = new Map<string, CmapValue>()
   readonly #handlers = new Set<readonly [CmapKeys, Handler]>()

@@ -10,8 +10,8 @@ export interface TunableReplica {
   readonly status: { readonly group: string; readonly ended: Error | null }
   readonly admin: {
     /**
-     * Throws without changing anything if it rejects a value. `undefined` restores the value that the replica was opened
-     * with.
+     * Throws without changing anything if it rejects a value. `undefined` restores the value that the replica
+     * was opened with.
      */
     tune(changes: { readonly limits?: object; readonly timeouts?: object }): void
   }
@@ -41,9 +41,9 @@ const settings = schemaOf(
 )
 
 /**
- * Sets the limits and timeouts of a replica from the keys `quorate.GROUP.limits.*` and `quorate.GROUP.timeouts.*` of
- * this node's map, now and when they change. The names are those of the options of `openReplica`. When a key is
- * deleted, the replica returns to the value that it was opened with.
+ * Sets the limits and timeouts of a replica from the keys `quorate.GROUP.limits.*` and
+ * `quorate.GROUP.timeouts.*` of this node's map, now and when they change. The names are those of the options
+ * of `openReplica`. When a key is deleted, the replica returns to the value that it was opened with.
  *
  * ```ts
  * const tuning = await tuneReplica(replica, map)
@@ -88,8 +88,8 @@ function warn(problems: readonly ConfigProblem[]): void {
 }
 
 /**
- * A limit or a timeout: its path, such as `limits.batchCommandsMax`, and its value. `undefined` restores the value that
- * the replica was opened with.
+ * A limit or a timeout: its path, such as `limits.batchCommandsMax`, and its value. `undefined` restores the
+ * value that the replica was opened with.
  */
 type Setting = readonly [path: string, value: number | undefined]
 
@@ -105,8 +105,8 @@ class Tuner {
   }
 
   /**
-   * Gives the replica all settings of the map, not only the changed ones. It may now accept a setting that it rejected
-   * before. Returns the rejected settings.
+   * Gives the replica all settings of the map, not only the changed ones. It may now accept a setting that it
+   * rejected before. Returns the rejected settings.
    */
   apply(settings: Settings): ConfigProblem[] {
     const present = Object.entries<Values>({ ...settings }).flatMap(([part, values]) =>
@@ -118,8 +118,8 @@ class Tuner {
   }
 
   /**
-   * Sets each setting separately, so that a rejected one does not prevent the others. Then tries the rejected ones
-   * again, because a setting can depend on another.
+   * Sets each setting separately, so that a rejected one does not prevent the others. Then tries the rejected
+   * ones again, because a setting can depend on another.
    */
   #tuneEach(settings: readonly Setting[]): ConfigProblem[] {
     const rejected: Setting[] = []

@@ -1,6 +1,9 @@
 import { Assertion, unreachable } from 'uvu/assert'
 
-/** Checks that an assertion of `scenario` fails. Any other error only shows that the fault or the scenario is broken. */
+/**
+ * Checks that an assertion of `scenario` fails. Any other error only shows that the fault or the scenario is
+ * broken.
+ */
 export async function assertNoticed(fault: string, scenario: () => unknown): Promise<void> {
   try {
     await scenario()

@@ -1,7 +1,7 @@
 // The seeded faults. Each is a small change of core's code that breaks one rule of docs/protocol.
 //
-// `testRule` and `npm run simulate -- --seeded-faults` run the protocol with one of these changes and expect a failure.
-// If nothing notices a fault, a test is missing, or the rule is not needed.
+// `testRule` and `npm run simulate -- --seeded-faults` run the protocol with one of these changes and expect
+// a failure. If nothing notices a fault, a test is missing, or the rule is not needed.
 
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'

@@ -1,7 +1,7 @@
 // Imports copies of core that contain a seeded fault. The original stays usable in the same process.
 //
-// A copy holds the modules of `protocol/` and `replica/`, or those of `machine/` and `model/`, compiled into one file. It
-// imports all other modules of core unchanged.
+// A copy holds the modules of `protocol/` and `replica/`, or those of `machine/` and `model/`, compiled into
+// one file. It imports all other modules of core unchanged.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -22,8 +22,8 @@ interface Modules {
 /**
  * Imports a module of core with the fault.
  *
- * @throws {Error} a string that the fault replaces does not occur exactly once, or `path` does not load a file that the
- * fault changes
+ * @throws {Error} a string that the fault replaces does not occur exactly once, or `path` does not load a
+ * file that the fault changes
  */
 export async function importFaulty<Path extends keyof Modules>(
   fault: SeededFault,

@@ -1,5 +1,5 @@
-// Checks option names and lists of node ids, for callers without TypeScript. A misspelt option must not be ignored
-// silently.
+// Checks option names and lists of node ids, for callers without TypeScript. A misspelt option must not be
+// ignored silently.
 
 import { inspect } from 'node:util'
 import leven from 'leven'
@@ -10,14 +10,17 @@ export function namesOf<T>(names: { readonly [Name in keyof T]-?: true }): reado
   return Object.keys(names)
 }
 
-/** Throws `BadOption` if one of the checks below has returned a `problem`. The message is `subject`, then `problem`. */
+/**
+ * Throws `BadOption` if one of the checks below has returned a `problem`. The message is `subject`, then
+ * `problem`.
+ */
 export function failOnProblem(subject: string, problem: string | null): void {
   if (problem !== null) badOption(`${subject}${problem}`)
 }
 
 /**
- * Returns an error message about the first unknown name, or `null` if all are known. The message suggests a similar
- * name, or lists all names.
+ * Returns an error message about the first unknown name, or `null` if all are known. The message suggests a
+ * similar name, or lists all names.
  *
  * @param kind goes before the name in the message: `'option '`, `'limits.'`
  */
@@ -46,12 +49,13 @@ export function checkChoice<T>(name: string, given: T, choices: readonly T[]): v
 }
 
 /**
- * Returns `null` if `nodeids` is a list of node ids. Otherwise it returns the problem as the end of a sentence, such as
- * `has the invalid node id 0: …`.
+ * Returns `null` if `nodeids` is a list of node ids. Otherwise it returns the problem as the end of a
+ * sentence, such as `has the invalid node id 0: …`.
  */
 export function nodeidsProblem(nodeids: readonly number[]): string | null {
   if (!Array.isArray(nodeids)) return `is ${inspect(nodeids)}: give a list of node ids, such as [1, 2, 3]`
-  // `find` is ambiguous: it returns `undefined` if all ids are valid, and also if the invalid id is `undefined`.
+  // `find` is ambiguous: it returns `undefined` if all ids are valid, and also if the invalid id is
+  // `undefined`.
   const wrong = nodeids.findIndex((nodeid) => !isNodeid(nodeid))
   return wrong === -1
     ? null

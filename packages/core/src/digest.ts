@@ -1,10 +1,11 @@
-// Numbers of 53 bits, which JavaScript holds exactly: digests and random ids. Digests find data that was lost or mixed
-// up. They need not protect against forgery, because the members of a group trust one another.
+// Numbers of 53 bits, which JavaScript holds exactly: digests and random ids. Digests find data that was lost
+// or mixed up. They need not protect against forgery, because the members of a group trust one another.
 
 import { createHash, hash } from 'node:crypto'
 
 /**
- * Returns 53 bits of the SHA-256 of `content`. A string is hashed as UTF-8, with U+FFFD for each unpaired surrogate.
+ * Returns 53 bits of the SHA-256 of `content`. A string is hashed as UTF-8, with U+FFFD for each unpaired
+ * surrogate.
  */
 export function digestOf(content: Uint8Array | string): number {
   return fromBinary(hash('sha256', content, 'binary'))
@@ -32,7 +33,10 @@ function uint32(bytes: string, at: number): number {
   return (high << 16) | (bytes.charCodeAt(at + 2) << 8) | bytes.charCodeAt(at + 3)
 }
 
-/** Mixes the bits of a number, so that each input bit affects every output bit. It is the finalizer of MurmurHash3. */
+/**
+ * Mixes the bits of a number, so that each input bit affects every output bit. It is the finalizer of
+ * MurmurHash3.
+ */
 export function mix(value: number): number {
   let bits = value ^ (value >>> 16)
   bits = Math.imul(bits, 0x85ebca6b)

@@ -3,8 +3,8 @@ import { reasonOf, recognizeCopies } from '@quorate/util'
 import { isError } from './realms.ts'
 
 /**
- * Whether a command that failed can still take effect. `'unapplied'`: it never will. `'unknown'`: it may have been
- * applied already, or may be applied later.
+ * Whether a command that failed can still take effect. `'unapplied'`: it never will. `'unknown'`: it may have
+ * been applied already, or may be applied later.
  */
 export type Outcome = 'unapplied' | 'unknown'
 
@@ -16,7 +16,10 @@ export type QuorateErrorCode =
   | 'SessionExpired'
   /** This replica has no quorum, or is still catching up. So it cannot serve linearizable reads. */
   | 'NoQuorum'
-  /** `changeVoters` or `force` would do harm, or cannot succeed in the group's current state. The message says why. */
+  /**
+   * `changeVoters` or `force` would do harm, or cannot succeed in the group's current state. The message says
+   * why.
+   */
   | 'Rejected'
   /** The call's deadline passed. */
   | 'DeadlineExceeded'
@@ -36,7 +39,10 @@ export type QuorateErrorCode =
   | 'TooManyKeys'
   /** The records of `replica.metadata` have reached their limit. */
   | 'MetadataFull'
-  /** The command reached the log after its `notAfterMs`. The outcome concerns all copies with its idempotency key. */
+  /**
+   * The command reached the log after its `notAfterMs`. The outcome concerns all copies with its idempotency
+   * key.
+   */
   | 'CommandExpired'
   /** A value cannot be encoded or compared. The message names the place within the value. */
   | 'Unserializable'
@@ -45,8 +51,8 @@ export type QuorateErrorCode =
   /** The reducer threw an error other than a `Rejection`: see `cause`. The command changed nothing. */
   | 'CommandFailed'
   /**
-   * `initial` or `migrate` threw an error, or a function of the machine exhausted the stack or the memory. The replica
-   * cannot continue.
+   * `initial` or `migrate` threw an error, or a function of the machine exhausted the stack or the memory.
+   * The replica cannot continue.
    */
   | 'MachineFailed'
   /** A reducer used something that differs between replicas: a clock, randomness or I/O. */
@@ -54,13 +60,15 @@ export type QuorateErrorCode =
   /** The log contains a command for which this build has no reducer. */
   | 'UnknownReducer'
   /**
-   * The machine was changed without a new version. It has other commands, timers, effects or indexes than the stored
-   * data, or a replay of the log gives another state than before the restart.
+   * The machine was changed without a new version. It has other commands, timers, effects or indexes than the
+   * stored data, or a replay of the log gives another state than before the restart.
    */
   | 'MachineChanged'
   /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such data. */
   | 'WrongMachine'
-  /** The group or the stored data has a newer version than this build supports, or than `replica.previous`. */
+  /**
+   * The group or the stored data has a newer version than this build supports, or than `replica.previous`.
+   */
   | 'VersionTooNew'
   /** The version of the group or of the stored data is too old for this build, or for the command or read. */
   | 'VersionTooOld'
@@ -78,8 +86,8 @@ export interface QuorateErrorOptions {
 /**
  * The error that calls of this package throw, except for a machine's own `Rejection`.
  *
- * Transports and storage backends throw other errors. `openReplica` and `replica.close` pass these on. In other calls,
- * they are the `cause` of a `QuorateError`.
+ * Transports and storage backends throw other errors. `openReplica` and `replica.close` pass these on. In
+ * other calls, they are the `cause` of a `QuorateError`.
  *
  * ```ts
  * try {
@@ -112,11 +120,12 @@ export class QuorateError extends Error {
 recognizeCopies(QuorateError, 'QuorateError')
 
 /**
- * A reducer throws this to reject a command: see `ctx.rejection`. The command then changes nothing, and the caller of
- * `submit` receives an equal `Rejection`: see `isRejection`. The handler of an effect throws it to fail for good,
- * without further attempts.
+ * A reducer throws this to reject a command: see `ctx.rejection`. The command then changes nothing, and the
+ * caller of `submit` receives an equal `Rejection`: see `isRejection`. The handler of an effect throws it to
+ * fail for good, without further attempts.
  *
- * `code` and `data` are replicated state. The message is not, so it can change without a new version of the machine.
+ * `code` and `data` are replicated state. The message is not, so it can change without a new version of the
+ * machine.
  *
  * Applications choose the codes. Three are reserved: `too-many-timers`, `too-many-effects` and `memory-full`.
  *

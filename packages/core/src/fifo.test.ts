@@ -1,4 +1,5 @@
-// Tests the queue with thousands of items. With only a few, it would never remove the array slots of taken items.
+// Tests the queue with thousands of items. With only a few, it would never remove the array slots of taken
+// items.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,5 +1,5 @@
-// A queue in which each item keeps its position. `Array.shift` moves all items of a long array each time. This queue
-// only clears the array slot of a taken item, and later removes many cleared slots in one step.
+// A queue in which each item keeps its position. `Array.shift` moves all items of a long array each time.
+// This queue only clears the array slot of a taken item, and later removes many cleared slots in one step.
 
 const takenBeforeCut = 1024
 
@@ -43,7 +43,10 @@ export class Fifo<T> {
     return this.#items[position - this.#arrayStart] as T
   }
 
-  /** Returns the items from position `from` up to, but not including, `to`; fewer if some are not in the queue. */
+  /**
+   * Returns the items from position `from` up to, but not including, `to`; fewer if some are not in the
+   * queue.
+   */
   slice(from: number, to: number): T[] {
     const first = Math.max(from, this.start)
     const end = Math.max(to, this.start)

@@ -1,5 +1,5 @@
-// Exports for simulators: the synchronous event loop that runs in production, and models of Corosync and a disk. Any
-// release may change these exports.
+// Exports for simulators: the synchronous event loop that runs in production, and models of Corosync and a
+// disk. Any release may change these exports.
 
 export { createByName } from '@quorate/util'
 export { failOnProblem, unknownName } from './check-options.ts'

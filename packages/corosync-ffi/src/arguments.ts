@@ -1,5 +1,5 @@
-// Checks the arguments of the bindings. JavaScript allows any type, and the libraries would get a wrong number or
-// address. `call` is always the C function for which the argument is meant.
+// Checks the arguments of the bindings. JavaScript allows any type, and the libraries would get a wrong
+// number or address. `call` is always the C function for which the argument is meant.
 
 import { inspect } from 'node:util'
 import { CorosyncError } from './errors.ts'

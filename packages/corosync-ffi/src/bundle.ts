@@ -1,5 +1,6 @@
 // Lets an application run as a single file. `quorate-build` puts this module in front of the application.
-// The bundle then contains koffi's native addon. The rest of koffi only searches for this addon, and is left out.
+// The bundle then contains koffi's native addon. The rest of koffi only searches for this addon, and is left
+// out.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

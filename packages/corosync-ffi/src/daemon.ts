@@ -1,5 +1,5 @@
-// Authenticates the daemon. Corosync's sockets are abstract, so any local user can bind their names while they are free.
-// Corosync checks its clients, but its libraries trust every process that listens.
+// Authenticates the daemon. Corosync's sockets are abstract, so any local user can bind their names while
+// they are free. Corosync checks its clients, but its libraries trust every process that listens.
 
 import { existsSync } from 'node:fs'
 import { CorosyncError } from './errors.ts'
@@ -16,14 +16,16 @@ const locateSocket = (service: CorosyncService): string =>
   existsSync('/etc/libqb/force-filesystem-sockets') ? `/var/run/${service}` : `@${service.padEnd(107, '\0')}`
 
 /**
- * Returns the daemon that listens on a service's socket, or `null` if no process does. Sends nothing, and never blocks.
+ * Returns the daemon that listens on a service's socket, or `null` if no process does. Sends nothing, and
+ * never blocks.
  *
- * Call it immediately before you run one of Corosync's tools, and do not run the tool after `null`. An impostor can take
- * a free name at any moment, and libqb's handshake alone lets it truncate the client's files.
+ * Call it immediately before you run one of Corosync's tools, and do not run the tool after `null`. An
+ * impostor can take a free name at any moment, and libqb's handshake alone lets it truncate the client's
+ * files.
  *
  * @param call what the caller is about to run, for the error message
- * @throws {CorosyncError} `CS_ERR_SECURITY`: the listener is neither root nor this process's user; `CS_ERR_TRY_AGAIN`:
- * it accepts no connections
+ * @throws {CorosyncError} `CS_ERR_SECURITY`: the listener is neither root nor this process's user;
+ * `CS_ERR_TRY_AGAIN`: it accepts no connections
  */
 export function findDaemon(service: CorosyncService, call: string): UnixPeer | null {
   let listener: UnixPeer | null

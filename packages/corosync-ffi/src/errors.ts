@@ -1,8 +1,8 @@
 import { recognizeCopies } from '@quorate/util'
 
 /**
- * Name of a `cs_error_t` in corosync/corotypes.h, or one of Quorate's codes. `LIBRARY_MISSING`: the shared library or a
- * function of it is not installed. `CLOSED`: the handle was closed.
+ * Name of a `cs_error_t` in corosync/corotypes.h, or one of Quorate's codes. `LIBRARY_MISSING`: the shared
+ * library or a function of it is not installed. `CLOSED`: the handle was closed.
  */
 export type CorosyncErrorCode = StatusCode | 'LIBRARY_MISSING' | 'CLOSED'
 
@@ -94,7 +94,9 @@ export type StatusCode = Exclude<keyof typeof statuses, 'CS_OK'>
 
 const codes = new Map(Object.entries(statuses).map(([code, status]) => [status as number, code]))
 
-/** Returns the name of `status`. An unknown value, which a newer library may return, becomes `CS_ERR_LIBRARY`. */
+/**
+ * Returns the name of `status`. An unknown value, which a newer library may return, becomes `CS_ERR_LIBRARY`.
+ */
 export function statusCode(status: number): StatusCode {
   return (codes.get(status) ?? 'CS_ERR_LIBRARY') as StatusCode
 }

@@ -12,15 +12,17 @@ import { unixPeer } from './unix-sockets.ts'
 const connectTimeoutMs = 10_000
 
 /**
- * For each library, a promise that settles when it creates no handle. Concurrent calls could put two handles into one
- * slot of the library's table, and one of them would always cause CS_ERR_BAD_HANDLE.
+ * For each library, a promise that settles when it creates no handle. Concurrent calls could put two handles
+ * into one slot of the library's table, and one of them would always cause CS_ERR_BAD_HANDLE.
  */
 const creations = new Map<Library, Promise<unknown>>()
 
 /**
- * Creates a handle on another thread, with the library's function `name`. `args` follow the handle in the call.
+ * Creates a handle on another thread, with the library's function `name`. `args` follow the handle in the
+ * call.
  *
- * @throws {CorosyncError} the function's error; `CS_ERR_SECURITY`: the daemon is neither root nor this process's user
+ * @throws {CorosyncError} the function's error; `CS_ERR_SECURITY`: the daemon is neither root nor this
+ * process's user
  */
 export function createHandle(library: Library, name: string, ...args: Argument[]): Promise<bigint> {
   const attempt = (): Promise<bigint> => {
@@ -43,7 +45,8 @@ async function connect(library: Library, name: string, args: readonly Argument[]
   try {
     checkPeer(unixPeer(fd), service, name)
   } catch (error) {
-    // The handle leaks on purpose. Freeing it would follow offsets and paths in memory that the impostor can write.
+    // The handle leaks on purpose. Freeing it would follow offsets and paths in memory that the impostor can
+    // write.
     libc.native('close')(fd)
     throw error
   }
@@ -63,9 +66,9 @@ const responseTimeoutMs = 1000
 const cutOffTimeoutMs = 3000
 
 /**
- * Frees a handle with the library's function `finalize`, on another thread, after `idle` has settled. If this takes
- * longer than a second, shuts down `fd`, the socket to the daemon, because the library would wait for a hung daemon for
- * ever.
+ * Frees a handle with the library's function `finalize`, on another thread, after `idle` has settled. If this
+ * takes longer than a second, shuts down `fd`, the socket to the daemon, because the library would wait for a
+ * hung daemon for ever.
  */
 export async function finalizeWithin(
   handle: bigint,
@@ -104,9 +107,9 @@ const services = corosyncServices.map((service) => `\0${service}`)
 let callsInFlight = 0
 
 /**
- * Waits for `call`, which runs on another thread. If the process exits while the main thread waits for such a call,
- * shuts down all connections to Corosync. Node waits for its threads at exit, so a hung daemon would otherwise keep the
- * process alive.
+ * Waits for `call`, which runs on another thread. If the process exits while the main thread waits for such a
+ * call, shuts down all connections to Corosync. Node waits for its threads at exit, so a hung daemon would
+ * otherwise keep the process alive.
  */
 export async function cutOffAtExit<T>(call: Promise<T>): Promise<T> {
   if (callsInFlight++ === 0) process.on('exit', cutOff)
@@ -117,7 +120,10 @@ export async function cutOffAtExit<T>(call: Promise<T>): Promise<T> {
   }
 }
 
-/** Shuts down the sockets to Corosync. Finds them by name, as the descriptor of a new connection is not known yet. */
+/**
+ * Shuts down the sockets to Corosync. Finds them by name, as the descriptor of a new connection is not known
+ * yet.
+ */
 function cutOff(): void {
   // A worker also emits `exit`, but the descriptors belong to all threads of the process.
   if (!isMainThread) return
@@ -136,15 +142,16 @@ const node = new Library({
 })
 
 /**
- * Makes Node free `handle` with the library's function `finalize` when this worker thread exits. Otherwise, the process
- * would remain in the handle's group, and leave the group's messages unread. Node must free the handle, as no
- * JavaScript runs after `worker.terminate()`.
+ * Makes Node free `handle` with the library's function `finalize` when this worker thread exits. Otherwise,
+ * the process would remain in the handle's group, and leave the group's messages unread. Node must free the
+ * handle, as no JavaScript runs after `worker.terminate()`.
  *
  * Returns a function that cancels this. Call it before you free the handle yourself.
  */
 export function freeAtWorkerEnd(library: Library, finalize: string, handle: bigint): () => void {
   if (isMainThread) return () => {}
-  // `finalize` gets the handle as a pointer. All 64-bit platforms pass pointers and 64-bit numbers in the same way.
+  // `finalize` gets the handle as a pointer. All 64-bit platforms pass pointers and 64-bit numbers in the
+  // same way.
   const hook = [loadKoffi().node.env as unknown as bigint, library.address(finalize), handle] as const
   node.native('napi_add_env_cleanup_hook')(...hook)
   return () => void node.native('napi_remove_env_cleanup_hook')(...hook)

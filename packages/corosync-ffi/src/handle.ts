@@ -7,7 +7,9 @@ import { type Watch, watchReadable, writableCheck } from './poll.ts'
 export interface HandleOptions {
   /** Whether events are dispatched when they arrive. If false, call `dispatch`. Default: true. */
   readonly autoDispatch?: boolean
-  /** Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it. */
+  /**
+   * Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it.
+   */
   readonly waitOn?: 'loop' | 'thread' | undefined
 }
 
@@ -39,7 +41,10 @@ const turnMs = 5
 const eventsPerCheck = 16
 const sendsPerCheck = 32
 
-/** An open handle of a client library, with the loop that dispatches its events. Every failure is a `CorosyncError`. */
+/**
+ * An open handle of a client library, with the loop that dispatches its events. Every failure is a
+ * `CorosyncError`.
+ */
 export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   protected readonly receiver: Receiver
   /** Descriptor that is readable when there are events: cpg_fd_get(3) and similar functions. */
@@ -89,16 +94,20 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
     this.call(name, value)
   }
 
-  /** True while a `BLOCKING` dispatch runs. Do not wait for a promise then: none settles before the dispatch ends. */
+  /**
+   * True while a `BLOCKING` dispatch runs. Do not wait for a promise then: none settles before the dispatch
+   * ends.
+   */
   protected get blocking(): boolean {
     return this.#dispatchInProgress === 'BLOCKING'
   }
 
   /**
-   * Calls a function of the library on this thread, with the handle as its first argument. Blocks while the daemon
-   * hangs.
+   * Calls a function of the library on this thread, with the handle as its first argument. Blocks while the
+   * daemon hangs.
    *
-   * @throws {CorosyncError} the function's error; `CLOSED`; `CS_ERR_TRY_AGAIN`: another thread is using the handle
+   * @throws {CorosyncError} the function's error; `CLOSED`; `CS_ERR_TRY_AGAIN`: another thread is using the
+   * handle
    */
   protected call(name: string, ...args: Argument[]): void {
     this.#requireIdle(name)
@@ -106,13 +115,13 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Like `call`, for a function that sends a message. Returns false if the message was not sent: the function returned
-   * CS_ERR_TRY_AGAIN, another thread uses the handle, or the daemon does not read its socket.
+   * Like `call`, for a function that sends a message. Returns false if the message was not sent: the function
+   * returned CS_ERR_TRY_AGAIN, another thread uses the handle, or the daemon does not read its socket.
    *
-   * For each message, libqb (Corosync's library for such connections) writes a byte to that socket. If a hung daemon
-   * leaves no room for the byte, libqb loops for ever. So the socket is checked again after `sendsPerCheck`
-   * messages. poll(2) reports a socket as writable only while three quarters of its buffer are free, which is enough
-   * for these bytes.
+   * For each message, libqb (Corosync's library for such connections) writes a byte to that socket. If a hung
+   * daemon leaves no room for the byte, libqb loops for ever. So the socket is checked again after
+   * `sendsPerCheck` messages. poll(2) reports a socket as writable only while three quarters of its buffer
+   * are free, which is enough for these bytes.
    *
    * @throws {CorosyncError} the function's error; `CLOSED`
    */
@@ -146,12 +155,12 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Dispatches events now: cpg_dispatch(3) and similar functions. You need this only with `autoDispatch: false`. `ONE`
-   * blocks the event loop until an event arrives, and `BLOCKING` until a handler closes this handle. The result is
-   * false only if `ONE_NONBLOCKING` found no event.
+   * Dispatches events now: cpg_dispatch(3) and similar functions. You need this only with
+   * `autoDispatch: false`. `ONE` blocks the event loop until an event arrives, and `BLOCKING` until a handler
+   * closes this handle. The result is false only if `ONE_NONBLOCKING` found no event.
    *
-   * @throws {CorosyncError} `CS_ERR_LIBRARY`: the daemon has died; `CS_ERR_BAD_OPERATION`: called by a handler of this
-   * handle; `CLOSED`
+   * @throws {CorosyncError} `CS_ERR_LIBRARY`: the daemon has died; `CS_ERR_BAD_OPERATION`: called by a
+   * handler of this handle; `CLOSED`
    */
   dispatch(flag: DispatchFlag): boolean {
     lookUp(this.#dispatchName, 'flag', flag, dispatchFlags)
@@ -172,9 +181,9 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Dispatches waiting events, for a few milliseconds at most. The event loop dispatches the rest later, but not while
-   * `callOnThread` runs. So if you use `callOnThread` many times in a row, call this method in between. If the daemon
-   * has died, this method calls `onDown` and does not throw.
+   * Dispatches waiting events, for a few milliseconds at most. The event loop dispatches the rest later, but
+   * not while `callOnThread` runs. So if you use `callOnThread` many times in a row, call this method in
+   * between. If the daemon has died, this method calls `onDown` and does not throw.
    */
   protected dispatchWaiting(): void {
     const endMs = performance.now() + turnMs
@@ -192,8 +201,8 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Frees the handle: cpg_finalize(3) and similar functions. No event is delivered afterwards. Takes a few seconds at
-   * most, even if the daemon hangs. A second call waits for the first one.
+   * Frees the handle: cpg_finalize(3) and similar functions. No event is delivered afterwards. Takes a few
+   * seconds at most, even if the daemon hangs. A second call waits for the first one.
    */
   close(): Promise<void> {
     this.#closing ??= this.#state === 'closed' ? Promise.resolve() : this.#close()
@@ -210,14 +219,15 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
     this.#cancelFreeing()
     // A blocking dispatch ends only if a callback frees the handle on this thread.
     if (this.blocking) return void this.#finalize(this.#options.handle)
-    // A dispatch on this thread, or a call on another one, may still use the handle. Wait until it has returned.
+    // A dispatch on this thread, or a call on another one, may still use the handle. Wait until it has
+    // returned.
     await new Promise((resolve) => setImmediate(resolve))
     await finalizeWithin(this.#options.handle, this.fd, this.#finalize, this.#callInFlight)
   }
 
   /**
-   * Dispatches on this thread, because dispatching needs a stack of 1 MiB. koffi's own threads have only 128 KiB. An
-   * application could raise that limit only before any of its packages loads a library.
+   * Dispatches on this thread, because dispatching needs a stack of 1 MiB. koffi's own threads have only 128
+   * KiB. An application could raise that limit only before any of its packages loads a library.
    */
   #dispatchOnce(flag: DispatchFlag): number {
     const outer = innermost
@@ -260,12 +270,16 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
 const dispatchFlags = { ONE: 1, ALL: 2, BLOCKING: 3, ONE_NONBLOCKING: 4 } as const
 export type DispatchFlag = keyof typeof dispatchFlags
 
-/** The handle that is dispatching. If its callback dispatches another handle, `innermost` is that other handle. */
+/**
+ * The handle that is dispatching. If its callback dispatches another handle, `innermost` is that other
+ * handle.
+ */
 let innermost: { readonly handle: Handle; readonly receiver: unknown } | undefined
 
 /**
- * Returns a function for `Library.callback`. It calls `handler` with the receiver of the dispatching handle, unless
- * that handle was closed. Exceptions are thrown after the dispatch. Otherwise, koffi would skip later callbacks.
+ * Returns a function for `Library.callback`. It calls `handler` with the receiver of the dispatching handle,
+ * unless that handle was closed. Exceptions are thrown after the dispatch. Otherwise, koffi would skip later
+ * callbacks.
  */
 export function trampoline<Receiver, Arguments extends unknown[]>(
   handler: (receiver: Receiver, ...args: Arguments) => void,

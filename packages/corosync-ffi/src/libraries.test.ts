@@ -1,5 +1,5 @@
-// Compares the prototypes with Debian's headers. `npm test` unpacks them on a host with apt. Elsewhere, the tests are
-// skipped without them.
+// Compares the prototypes with Debian's headers. `npm test` unpacks them on a host with apt. Elsewhere, the
+// tests are skipped without them.
 
 import { readFileSync } from 'node:fs'
 import { explainMissingHeader, findHeader } from '@quorate/test-support/unpack-corosync'
@@ -19,11 +19,13 @@ const headers = [
 const leftOut: Readonly<Record<string, RegExp>> = {
   // These functions handle one type each. cmap_get and cmap_set handle all types.
   'cmap.h': /^cmap_[gs]et_/,
-  // Corosync removed cpg_zcb_* (zero-copy) after 3.1. cpg_initialize takes no callback for changes of the ring.
+  // Corosync removed cpg_zcb_* (zero-copy) after 3.1. cpg_initialize takes no callback for changes of the
+  // ring.
   'cpg.h': /^cpg_(zcb_|initialize$)/,
   // quorum_initialize uses model V0, which does not report the ring.
   'quorum.h': /^quorum_initialize$/,
-  // `VoteQuorum` only reads votes. Notifications come from libquorum, and votes are set with Corosync's own tools.
+  // `VoteQuorum` only reads votes. Notifications come from libquorum, and votes are set with Corosync's own
+  // tools.
   'votequorum.h': /^votequorum_(set|track|qdevice)/,
 }
 

@@ -1,4 +1,5 @@
-// libc stands in for Corosync's libraries: abs(3) returns its argument as a status, and qsort(3) calls a callback.
+// libc stands in for Corosync's libraries: abs(3) returns its argument as a status, and qsort(3) calls a
+// callback.
 
 import { createRequire } from 'node:module'
 import { test } from 'uvu'

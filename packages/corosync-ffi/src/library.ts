@@ -26,7 +26,10 @@ export interface LibraryTable {
 let loadedKoffi: typeof koffi | undefined
 let koffiLoader = requireKoffi
 
-/** koffi finds its native code by its own path, so it fails in a bundle. It also fails on a platform that it lacks. */
+/**
+ * koffi finds its native code by its own path, so it fails in a bundle. It also fails on a platform that it
+ * lacks.
+ */
 function requireKoffi(): typeof koffi {
   try {
     return createRequire(import.meta.url)('koffi')
@@ -56,11 +59,15 @@ export function nativeCallbackCount(): number {
 
 function koffiType(type: string): TypeSpec {
   const structure = structures[type]
-  // The structure gets no name: koffi's names are global, and would collide if this package were loaded twice.
+  // The structure gets no name: koffi's names are global, and would collide if this package were loaded
+  // twice.
   return structure === undefined ? type : loadKoffi().struct({ ...structure })
 }
 
-/** A C library. It is loaded at its first call, so that this package can be imported on hosts without Corosync. */
+/**
+ * A C library. It is loaded at its first call, so that this package can be imported on hosts without
+ * Corosync.
+ */
 export class Library {
   readonly table: LibraryTable
   readonly #prototypes: ReadonlyMap<string, Prototype>
@@ -84,8 +91,8 @@ export class Library {
   }
 
   /**
-   * Like `call`, on another thread, so that a hung daemon does not block the event loop. Do not use the handle in
-   * `args` meanwhile, since the libraries are not thread-safe.
+   * Like `call`, on another thread, so that a hung daemon does not block the event loop. Do not use the
+   * handle in `args` meanwhile, since the libraries are not thread-safe.
    */
   async callOnThread(name: string, ...args: Argument[]): Promise<void> {
     const native = this.native(name)
@@ -96,8 +103,9 @@ export class Library {
   }
 
   /**
-   * Returns the C address of the callback of type `name`. All connections share this callback, because koffi has room
-   * for few callbacks. It runs the first `handler` that was given for this type, and ignores later ones.
+   * Returns the C address of the callback of type `name`. All connections share this callback, because koffi
+   * has room for few callbacks. It runs the first `handler` that was given for this type, and ignores later
+   * ones.
    */
   callback(name: string, handler: (...args: never[]) => void): bigint {
     const known = this.#callbacks.get(name)
@@ -187,7 +195,10 @@ const structures: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'struct cmap_notify_value': { type: 'int', len: 'size_t', data: 'void *' },
 }
 
-/** Returns the type of a parameter: `void *` for `const struct cpg_name *group`, `size_t` for `size_t msg_len`. */
+/**
+ * Returns the type of a parameter: `void *` for `const struct cpg_name *group`, `size_t` for
+ * `size_t msg_len`.
+ */
 function parameterType(parameter: string): string {
   if (parameter.includes('*') || parameter.includes('[')) return 'void *'
   return typeOf(parameter.replace(/\s*\w+$/, ''))
@@ -201,7 +212,9 @@ function typeOf(type: string): string {
   return known
 }
 
-/** Parses a prototype such as `cs_error_t cpg_leave (cpg_handle_t handle, …)`, or the typedef of a callback. */
+/**
+ * Parses a prototype such as `cs_error_t cpg_leave (cpg_handle_t handle, …)`, or the typedef of a callback.
+ */
 export function parsePrototype(source: string): Prototype {
   const text = source.replace(/\s+/g, ' ').trim()
   const match = /^(?:typedef )?(.+?) ?(?:\(\*)?(\b\w+)\)? ?\((.*)\)$/.exec(text)

@@ -137,7 +137,8 @@ for (const on of ['loop', 'thread'] as const) {
   })
 
   /**
-   * Runs `code` with a `watch` in its own process. Returns 'closed' if the process lived until the watch was closed.
+   * Runs `code` with a `watch` in its own process. Returns 'closed' if the process lived until the watch was
+   * closed.
    */
   const runAlone = (code: string): string => {
     const program = `

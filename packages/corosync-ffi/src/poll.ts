@@ -19,8 +19,8 @@ interface KoffiPoll extends Omit<Watch, 'start'> {
 }
 
 /**
- * Calls `onReadable` when `fd` is readable. By default, the main thread waits on its event loop if koffi supports it.
- * In all other cases, the watch uses one of libuv's threads.
+ * Calls `onReadable` when `fd` is readable. By default, the main thread waits on its event loop if koffi
+ * supports it. In all other cases, the watch uses one of libuv's threads.
  *
  * @throws {Error} `EBADF`: `fd` is not open
  */
@@ -29,11 +29,12 @@ export function watchReadable(
   onReadable: () => void,
   on: 'loop' | 'thread' = typeof loadKoffi().node?.poll === 'function' ? 'loop' : 'thread',
 ): Watch {
-  // fstat throws if `fd` is not open, whereas libuv aborts the process. `bigint` avoids a bug of Node: after a plain
-  // fstat of a socket, the next `fs.realpathSync` stops at the first symbolic link. So the next import of a linked
-  // package would fail.
+  // fstat throws if `fd` is not open, whereas libuv aborts the process. `bigint` avoids a bug of Node: after
+  // a plain fstat of a socket, the next `fs.realpathSync` stops at the first symbolic link. So the next
+  // import of a linked package would fail.
   fstatSync(fd, { bigint: true })
-  // In a worker thread, koffi's watch could outlive the thread, call code that is gone, and crash the process.
+  // In a worker thread, koffi's watch could outlive the thread, call code that is gone, and crash the
+  // process.
   const onLoop = on === 'loop' && isMainThread
   return onLoop ? new LoopWatch(fd, onReadable) : new ThreadWatch(fd, onReadable)
 }
@@ -41,8 +42,8 @@ export function watchReadable(
 const readable = { readable: true }
 
 /**
- * Defers `onReadable` with setImmediate, because koffi's callback must not throw. Also, Node 26 runs no microtasks
- * after koffi's callback.
+ * Defers `onReadable` with setImmediate, because koffi's callback must not throw. Also, Node 26 runs no
+ * microtasks after koffi's callback.
  */
 class LoopWatch implements Watch {
   readonly #poll: KoffiPoll
@@ -81,7 +82,10 @@ class LoopWatch implements Watch {
 
 const pollIn = 1
 const pollOut = 4
-/** Timeout of each poll(2). A stopped watch occupies its thread, and keeps the process alive, for at most this time. */
+/**
+ * Timeout of each poll(2). A stopped watch occupies its thread, and keeps the process alive, for at most this
+ * time.
+ */
 const pollTimeoutMs = 200
 
 /** Returns a `struct pollfd`: int fd, short events, short revents. */

@@ -52,7 +52,8 @@ test('if the first connection fails, `open` fails and does not try again', async
   equal(failing.events, [])
 })
 
-// The user of a channel learns during `resume` that it is a member again. It must also learn that this is over.
+// The user of a channel learns during `resume` that it is a member again. It must also learn that this is
+// over.
 for (const how of ['ends', 'fails'] as const) {
   test(`a new connection that ${how} during \`resume\` is reported, even with the same error as before`, async () => {
     const resume = async (): Promise<void> => (how === 'ends' ? end() : Promise.reject(gone()))

@@ -2,8 +2,8 @@ import { CorosyncError } from './errors.ts'
 import { within } from './timeouts.ts'
 
 /**
- * The pause between attempts doubles from `firstPauseMs` up to `pauseMsMax`. Each pause is shortened at random, by at
- * most half, so that many processes do not reconnect at the same time.
+ * The pause between attempts doubles from `firstPauseMs` up to `pauseMsMax`. Each pause is shortened at
+ * random, by at most half, so that many processes do not reconnect at the same time.
  */
 const firstPauseMs = 100
 const pauseMsMax = 5000
@@ -15,7 +15,10 @@ interface ReconnectorOptions<Connection> {
   connect(ended: (error: Error) => void): Promise<Connection>
   /** Prepares a new connection. `current` already returns it. If `resume` fails, the connection is closed. */
   resume(connection: Connection): Promise<void>
-  /** Called when a connection has closed or an attempt has failed. Repeated errors of `connect` are reported once. */
+  /**
+   * Called when a connection has closed or an attempt has failed. Repeated errors of `connect` are reported
+   * once.
+   */
   down(error: Error): void
   /** Called when a lost connection has been replaced and `resume` has finished. */
   up(): void
@@ -51,7 +54,10 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
     if (this.#current === undefined) this.#retryLater()
   }
 
-  /** Closes the connection within a few seconds. Call it only after `open` has finished. A second call waits, too. */
+  /**
+   * Closes the connection within a few seconds. Call it only after `open` has finished. A second call waits,
+   * too.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -96,7 +102,10 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
     if (this.#current === undefined && !this.closed) this.#retryLater()
   }
 
-  /** Makes a connection. Leaves `#current` undefined if the connection ends during `resume`, or `close` is called. */
+  /**
+   * Makes a connection. Leaves `#current` undefined if the connection ends during `resume`, or `close` is
+   * called.
+   */
   async #connect(): Promise<void> {
     this.#attempting = true
     let connection: Connection | undefined
@@ -104,7 +113,8 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
     try {
       connection = await this.#options.connect((error) => this.#ended(error))
       this.#current = connection
-      // `resume` may already tell its user of the connection. So its failure is news, whatever was reported before.
+      // `resume` may already tell its user of the connection. So its failure is news, whatever was reported
+      // before.
       this.#lastFailure = ''
       if (!this.closed) await this.#options.resume(connection)
       isReady = this.#current !== undefined && !this.closed

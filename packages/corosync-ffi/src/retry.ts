@@ -5,8 +5,8 @@ const firstPauseMs = 5
 const pauseMsMax = 100
 
 /**
- * Repeats `attempt` with growing pauses as long as it fails with CS_ERR_TRY_AGAIN. Calls get this error for about 160
- * ms during a membership change, and after cpg_leave until Corosync has delivered the leave.
+ * Repeats `attempt` with growing pauses as long as it fails with CS_ERR_TRY_AGAIN. Calls get this error for
+ * about 160 ms during a membership change, and after cpg_leave until Corosync has delivered the leave.
  *
  * @throws {CorosyncError} `CS_ERR_TRY_AGAIN`: `attempt` has not succeeded within `timeoutMs`
  */

@@ -8,8 +8,8 @@ test('`within` returns the replacement if the work takes too long', async () => 
 })
 
 test('`within` returns a result that arrived in time, even if it is read after the time limit', async () => {
-  // After the loop, both the time limit and `work` are due. Because of `await turn()`, Node.js handles the time limit
-  // first. `within` must still return the result of `work`.
+  // After the loop, both the time limit and `work` are due. Because of `await turn()`, Node.js handles the
+  // time limit first. `within` must still return the result of `work`.
   await turn()
   const work = turn('in time')
   const response = within(1, work, () => 'late')

@@ -1,6 +1,6 @@
 /**
- * Returns the result of `work`, or of `otherwise()` if `work` takes longer than `ms`. A result that arrives in time
- * counts, even if this process is busy and reads it late.
+ * Returns the result of `work`, or of `otherwise()` if `work` takes longer than `ms`. A result that arrives
+ * in time counts, even if this process is busy and reads it late.
  */
 export async function within<T>(ms: number, work: Promise<T>, otherwise: () => T | Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined

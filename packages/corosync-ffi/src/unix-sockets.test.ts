@@ -1,4 +1,5 @@
-// Tests addresses, errors and `unixListener`. test/deploy/notify-systemd.long.test.ts shows that datagrams arrive.
+// Tests addresses, errors and `unixListener`. test/deploy/notify-systemd.long.test.ts shows that datagrams
+// arrive.
 
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
@@ -26,7 +27,10 @@ test('if nobody listens, sendUnixDatagram throws an error that names the socket 
   throws(() => sendUnixDatagram('@quorate-nobody', Buffer.from('x')), /ECONNREFUSED/)
 })
 
-/** An abstract name of the maximum length. Node 20 pads shorter ones with NULs, which makes them different names. */
+/**
+ * An abstract name of the maximum length. Node 20 pads shorter ones with NULs, which makes them different
+ * names.
+ */
 const name = `quorate-listener-test-${process.pid}`.padEnd(107, '-')
 
 async function listen(backlog: number): Promise<Server> {

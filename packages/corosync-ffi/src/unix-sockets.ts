@@ -9,11 +9,11 @@ const sockCloexec = 0o2000000
 const nameBytesMax = 107
 
 /**
- * Sends a datagram to the Unix socket `name`: a path, or a name in the abstract namespace with a leading `@`. Waits
- * while the receiver's queue is full, as sd_notify(3) does.
+ * Sends a datagram to the Unix socket `name`: a path, or a name in the abstract namespace with a leading `@`.
+ * Waits while the receiver's queue is full, as sd_notify(3) does.
  *
- * @throws {Error} `name` is too long, or a system call failed. The system's error has a `code`, such as `ECONNREFUSED`
- * if nobody listens
+ * @throws {Error} `name` is too long, or a system call failed. The system's error has a `code`, such as
+ * `ECONNREFUSED` if nobody listens
  */
 export function sendUnixDatagram(name: string, bytes: Uint8Array): void {
   const address = unixAddress(name)
@@ -60,8 +60,8 @@ const solSocket = 1
 const peerCredentials = process.arch === 'ppc64' ? 21 : 17
 
 /**
- * Returns the process that listens on the Unix stream socket `name`, or `null` if there is none. The kernel responds
- * (SO_PEERCRED in unix(7)), so this does not wait for that process.
+ * Returns the process that listens on the Unix stream socket `name`, or `null` if there is none. The kernel
+ * responds (SO_PEERCRED in unix(7)), so this does not wait for that process.
  *
  * @throws {Error} with the system's `code`: `EAGAIN` (the queue of connections is full), `EACCES`, …
  */
@@ -79,7 +79,10 @@ export function unixListener(name: string): UnixPeer | null {
   }
 }
 
-/** Returns the process that was listening when the socket `fd` connected. A socket without one has the uid 2^32 - 1. */
+/**
+ * Returns the process that was listening when the socket `fd` connected. A socket without one has the uid
+ * 2^32 - 1.
+ */
 export function unixPeer(fd: number): UnixPeer {
   // struct ucred: pid, uid, gid.
   const credentials = new Uint32Array(3)

@@ -5,12 +5,16 @@ import { CorosyncError } from '@quorate/corosync-ffi'
 /** CPG is service 2 of Corosync. */
 const prefix = 'stats.ipcs.service2.'
 
-/** The latest `look` of this process. Only one `look` runs at a time, so that a hung daemon blocks only one thread. */
+/**
+ * The latest `look` of this process. Only one `look` runs at a time, so that a hung daemon blocks only one
+ * thread.
+ */
 let lastLook: Promise<unknown> = Promise.resolve()
 
 /**
- * Finds processes on this node that leave their CPG messages unread. Corosync queues those messages without a limit,
- * and shows the length of each queue in its statistics (docs/internals/corosync.md, "Configuration: CMAP").
+ * Finds processes on this node that leave their CPG messages unread. Corosync queues those messages without a
+ * limit, and shows the length of each queue in its statistics (docs/internals/corosync.md, "Configuration:
+ * CMAP").
  *
  * If the daemon hangs, `close` can interrupt a read, but not an attempt to connect. So `open` connects to the
  * statistics, and `look` only reads them.

@@ -1,8 +1,9 @@
-// A TypeScript binding for libcpg, the client library of Corosync's closed process groups (CPG). A process opens a
-// `Cpg`, joins a named group and multicasts messages, which Corosync delivers to all members, including the sender, in
-// the same order. libcpg reports messages and membership changes through the three callbacks at the end of this file,
-// which copy their arguments out of native memory and call the `CpgHandlers`. membership.ts builds Quorate's transport
-// on this class, and docs/internals/corosync.md lists the places where libcpg behaves unexpectedly.
+// A TypeScript binding for libcpg, the client library of Corosync's closed process groups (CPG). A process
+// opens a `Cpg`, joins a named group and multicasts messages, which Corosync delivers to all members,
+// including the sender, in the same order. libcpg reports messages and membership changes through the three
+// callbacks at the end of this file, which copy their arguments out of native memory and call the
+// `CpgHandlers`. membership.ts builds Quorate's transport on this class, and docs/internals/corosync.md lists
+// the places where libcpg behaves unexpectedly.
 
 import type { Member } from '@quorate/core'
 import type { GroupChange, LeaveReason, RingId } from '@quorate/core/ports'
@@ -43,7 +44,8 @@ import {
  * - `JOIN`: it called cpg_join.
  * - `LEAVE`: it called cpg_leave.
  * - `NODEDOWN`: its node left the ring.
- * - `NODEUP`: its node joined the ring. When two rings merge, each side reports the other's processes with this reason.
+ * - `NODEUP`: its node joined the ring. When two rings merge, each side reports the other's processes with
+ *   this reason.
  * - `PROCDOWN`: it exited, or closed its connection without cpg_leave.
  * - `UNDEFINED`: no reason is given, which is the case for every process in `members`.
  */
@@ -125,9 +127,9 @@ const leaveTimeoutMs = 1000
 /**
  * A connection to the closed process group service of this node's Corosync.
  *
- * Methods that return a promise wait for the daemon on another thread. Synchronous methods call libcpg on this thread
- * and, with the exception of `mcast`, can block for as long as the daemon hangs. All libcpg errors are thrown as
- * `CorosyncError`.
+ * Methods that return a promise wait for the daemon on another thread. Synchronous methods call libcpg on
+ * this thread and, with the exception of `mcast`, can block for as long as the daemon hangs. All libcpg
+ * errors are thrown as `CorosyncError`.
  *
  * @example
  * const cpg = await Cpg.open({ deliver: (message) => console.log(message.from.nodeid, message.bytes) })
@@ -143,8 +145,8 @@ export class Cpg extends Handle<CpgReceiver> {
   /**
    * Connects to the local daemon: cpg_model_initialize(3).
    *
-   * @throws {CorosyncError} `LIBRARY_MISSING`; `CS_ERR_LIBRARY`: corosync is not running; `CS_ERR_ACCESS`: this user
-   * may not connect
+   * @throws {CorosyncError} `LIBRARY_MISSING`; `CS_ERR_LIBRARY`: corosync is not running; `CS_ERR_ACCESS`:
+   * this user may not connect
    */
   static async open(handlers: CpgHandlers = {}, options: HandleOptions = {}): Promise<Cpg> {
     checkObject('cpg_model_initialize', 'handlers', handlers, ['deliver', 'confchg', 'totemConfchg', 'down'])
@@ -189,7 +191,9 @@ export class Cpg extends Handle<CpgReceiver> {
     return this.#atomicBytesMax[0] as number
   }
 
-  /** cpg_flow_control_state_get(3). Corosync always returns `DISABLED`; rely on the result of `mcast` instead. */
+  /**
+   * cpg_flow_control_state_get(3). Corosync always returns `DISABLED`; rely on the result of `mcast` instead.
+   */
   get flowControlState(): 'DISABLED' | 'ENABLED' {
     const state = new Int32Array(1)
     this.call('cpg_flow_control_state_get', state)
@@ -197,12 +201,13 @@ export class Cpg extends Handle<CpgReceiver> {
   }
 
   /**
-   * Joins a group: cpg_join(3). Retries for up to 10 s if the ring is changing, or if a handle that this process closed
-   * is still leaving the group. A handle can join only once, because a second join would loop for ever inside libcpg.
+   * Joins a group: cpg_join(3). Retries for up to 10 s if the ring is changing, or if a handle that this
+   * process closed is still leaving the group. A handle can join only once, because a second join would loop
+   * for ever inside libcpg.
    *
    * @throws {QuorateError} `BadOption`: the name is not a valid group name
-   * @throws {CorosyncError} `CS_ERR_EXIST`: this process is already in the group; `CS_ERR_BAD_OPERATION`: this handle
-   * has joined before
+   * @throws {CorosyncError} `CS_ERR_EXIST`: this process is already in the group; `CS_ERR_BAD_OPERATION`:
+   * this handle has joined before
    */
   async join(group: string): Promise<void> {
     const name = encodeName(group)
@@ -222,8 +227,8 @@ export class Cpg extends Handle<CpgReceiver> {
   }
 
   /**
-   * Leaves the group: cpg_leave(3). Close the handle afterwards, because it keeps receiving messages and cannot join
-   * again.
+   * Leaves the group: cpg_leave(3). Close the handle afterwards, because it keeps receiving messages and
+   * cannot join again.
    */
   async leave(): Promise<void> {
     this.#requireJoined('cpg_leave')
@@ -233,11 +238,12 @@ export class Cpg extends Handle<CpgReceiver> {
   }
 
   /**
-   * Multicasts the buffers to the group as one message: cpg_mcast_joined(3). Returns true if the message was sent, and
-   * false if flow control, a membership change or a hung daemon prevented it, in which case you should try again.
+   * Multicasts the buffers to the group as one message: cpg_mcast_joined(3). Returns true if the message was
+   * sent, and false if flow control, a membership change or a hung daemon prevented it, in which case you
+   * should try again.
    *
-   * @throws {RangeError} there are more than 63 buffers, or the message is longer than `atomicBytesMax` (libcpg would
-   * split it into fragments, which new members miss)
+   * @throws {RangeError} there are more than 63 buffers, or the message is longer than `atomicBytesMax`
+   * (libcpg would split it into fragments, which new members miss)
    * @throws {CorosyncError} `CS_ERR_NOT_EXIST`: not joined (libcpg would drop the message and return CS_OK)
    */
   mcast(bytes: Uint8Array | readonly Uint8Array[], guarantee: CpgGuarantee = 'AGREED'): boolean {
@@ -263,7 +269,9 @@ export class Cpg extends Handle<CpgReceiver> {
     return decodeAddresses(list, count[0] as number).map(({ nodeid, pid }) => ({ nodeid, pid }))
   }
 
-  /** Lists the groups of the cluster and their members: cpg_iteration_initialize(3), _next(3), _finalize(3). */
+  /**
+   * Lists the groups of the cluster and their members: cpg_iteration_initialize(3), _next(3), _finalize(3).
+   */
   groups(type: 'NAME_ONLY' | 'ALL'): CpgGroupMember[]
   groups(type: 'ONE_GROUP', group: string): CpgGroupMember[]
   groups(type: keyof typeof iterationTypes, group?: string): CpgGroupMember[] {
@@ -287,8 +295,9 @@ export class Cpg extends Handle<CpgReceiver> {
   }
 
   /**
-   * Leaves the group and frees the handle: cpg_finalize(3). Takes a few seconds at most, even if the daemon hangs.
-   * During a blocking dispatch, `close` cannot wait for the leave, so the other members see the reason PROCDOWN.
+   * Leaves the group and frees the handle: cpg_finalize(3). Takes a few seconds at most, even if the daemon
+   * hangs. During a blocking dispatch, `close` cannot wait for the leave, so the other members see the reason
+   * PROCDOWN.
    */
   override async close(): Promise<void> {
     if (this.open && this.#phase === 'joined' && !this.blocking) {

@@ -1,6 +1,7 @@
-// The format of CPG messages. A CPG message contains one message of the transport, a fragment of a long message, or a
-// pack of several small messages. Its first four bytes are 'Q', 'c', the version of the format, and the kind. Messages
-// that start differently come from other applications in the same group. Numbers are little-endian.
+// The format of CPG messages. A CPG message contains one message of the transport, a fragment of a long
+// message, or a pack of several small messages. Its first four bytes are 'Q', 'c', the version of the format,
+// and the kind. Messages that start differently come from other applications in the same group. Numbers are
+// little-endian.
 //
 //   kind 0, whole:     the message
 //   kind 1, fragment:  uint32 message number, uint32 index, uint32 count, then this part of the message
@@ -24,7 +25,9 @@ export const packLengthBytes = 4
 
 export const wholeHeader: Uint8Array = Uint8Array.of(...magic, 0)
 
-/** A part of a long message. `number` identifies the message, and stays the same if the sender starts over. */
+/**
+ * A part of a long message. `number` identifies the message, and stays the same if the sender starts over.
+ */
 export interface Fragment {
   readonly type: 'fragment'
   readonly number: number
@@ -152,9 +155,9 @@ interface Unfinished {
 }
 
 /**
- * The number of fragments per message is limited, because even tiny fragments cost memory. A message may have one
- * fragment for each `bytesPerPart` bytes of the longest allowed message, and `extraParts` more. Our own fragments are
- * about a megabyte long.
+ * The number of fragments per message is limited, because even tiny fragments cost memory. A message may have
+ * one fragment for each `bytesPerPart` bytes of the longest allowed message, and `extraParts` more. Our own
+ * fragments are about a megabyte long.
  */
 const bytesPerPart = 4096
 const extraParts = 64
@@ -167,8 +170,8 @@ const nameOf = ({ nodeid, pid }: Member): string => `${nodeid}:${pid}`
  * A message is delivered only if all its fragments arrive in one view. With each view, every member drops its
  * unfinished messages, and their senders start over from the first fragment (send-queue.ts).
  *
- * A member can skip that view in a gap (F4), and so complete a message that its sender then repeats. It recognizes the
- * repetition by the message's number.
+ * A member can skip that view in a gap (F4), and so complete a message that its sender then repeats. It
+ * recognizes the repetition by the message's number.
  */
 export class Reassembly {
   readonly #messageBytesMax: number
@@ -208,7 +211,10 @@ export class Reassembly {
     return Buffer.concat(message.parts, message.bytes)
   }
 
-  /** Forgets the senders that are gone for good. A sender on a lost node may still return and repeat its message. */
+  /**
+   * Forgets the senders that are gone for good. A sender on a lost node may still return and repeat its
+   * message.
+   */
   forget(departed: readonly Departed[]): void {
     for (const member of departed) {
       if (member.reason !== 'node-lost') this.#lastCompleted.delete(nameOf(member))

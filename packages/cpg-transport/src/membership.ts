@@ -1,9 +1,9 @@
-// The core of the CPG transport: one process's membership in a group, from the join to the leave. Incoming CPG messages
-// arrive at `#deliver`, which splits packs of small messages and reassembles fragmented ones (frames.ts), so that the
-// listener receives each message as it was sent. Changes of the group and of the ring go through `ViewMerger` and reach
-// the listener as views. Outgoing messages pass through a queue (send-queue.ts), and are retried if Corosync cannot
-// take them yet. A membership does not survive the death of the daemon, so channel.ts creates a new one when the daemon
-// is back.
+// The core of the CPG transport: one process's membership in a group, from the join to the leave. Incoming
+// CPG messages arrive at `#deliver`, which splits packs of small messages and reassembles fragmented ones
+// (frames.ts), so that the listener receives each message as it was sent. Changes of the group and of the
+// ring go through `ViewMerger` and reach the listener as views. Outgoing messages pass through a queue
+// (send-queue.ts), and are retried if Corosync cannot take them yet. A membership does not survive the death
+// of the daemon, so channel.ts creates a new one when the daemon is back.
 
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -42,7 +42,9 @@ interface MembershipListener {
 
 /** How long a join may wait for its first view. Several ring changes in a row can delay it. */
 const firstViewTimeoutMs = 30_000
-/** How long `close` keeps sending queued messages. A ring change takes less with Corosync's default timeouts. */
+/**
+ * How long `close` keeps sending queued messages. A ring change takes less with Corosync's default timeouts.
+ */
 const flushTimeoutMs = 10_000
 const flushPauseMs = 2
 /** How long sending may block the event loop in one turn. */
@@ -51,8 +53,8 @@ const turnMs = 5
 const untimedMax = 32
 
 /**
- * A single membership in a group. It lasts until `close`, unless the daemon dies or removes this process from the group
- * first, in which case the channel creates a new one.
+ * A single membership in a group. It lasts until `close`, unless the daemon dies or removes this process from
+ * the group first, in which case the channel creates a new one.
  */
 export class Membership {
   readonly #self: Member
@@ -98,8 +100,8 @@ export class Membership {
   }
 
   static async open(options: MembershipOptions, listener: MembershipListener): Promise<Membership> {
-    // The daemon reports the current ring only once, possibly before the `Membership` is constructed, so ring changes
-    // are buffered until the real handler is in place.
+    // The daemon reports the current ring only once, possibly before the `Membership` is constructed, so ring
+    // changes are buffered until the real handler is in place.
     const rings: CpgTotemConfchg[] = []
     const handlers: CpgHandlers & QuorumHandlers = { totemConfchg: (change) => rings.push(change) }
     const consumers = await Consumers.open()
@@ -117,7 +119,10 @@ export class Membership {
     return membership
   }
 
-  /** Joins `group`, and resolves once the first view has been reported. After a failure, only `close` may be called. */
+  /**
+   * Joins `group`, and resolves once the first view has been reported. After a failure, only `close` may be
+   * called.
+   */
   async join(group: string): Promise<void> {
     const firstView = new Promise<void>((resolve, reject) => {
       this.#firstView = { resolve, reject }
@@ -151,7 +156,10 @@ export class Membership {
     return this.#consumers.look()
   }
 
-  /** Sends the queued messages, leaves the group and frees the handles, all within 15 s, even if the daemon hangs. */
+  /**
+   * Sends the queued messages, leaves the group and frees the handles, all within 15 s, even if the daemon
+   * hangs.
+   */
   async close(): Promise<void> {
     const endMs = performance.now() + flushTimeoutMs
     while (this.#phase === 'member' && !this.#queue.empty && performance.now() < endMs) {
@@ -188,8 +196,8 @@ export class Membership {
   }
 
   /**
-   * Reports a view to the listener. A message never spans two views, because at each view all members drop the
-   * fragments of incomplete messages, and the senders start those messages over.
+   * Reports a view to the listener. A message never spans two views, because at each view all members drop
+   * the fragments of incomplete messages, and the senders start those messages over.
    */
   #view(view: TransportEvent | undefined): void {
     if (view === undefined || this.#phase === 'over') return
@@ -212,7 +220,8 @@ export class Membership {
     if (frame === undefined) this.#warnOfForeign(message)
     if (frame?.type === 'whole') this.#emit({ type: 'message', from: message.from, bytes: frame.bytes })
     if (frame?.type === 'pack') {
-      // The messages in a pack share one buffer, so transferring one to another thread would empty the others.
+      // The messages in a pack share one buffer, so transferring one to another thread would empty the
+      // others.
       markAsUntransferable(message.bytes.buffer)
       for (const bytes of frame.messages) this.#emit({ type: 'message', from: message.from, bytes })
     }
@@ -223,7 +232,10 @@ export class Membership {
     if (this.#queue.needsFlush) this.#flushSoon()
   }
 
-  /** Warns, only once, that another application or a later version of this transport is using the same group name. */
+  /**
+   * Warns, only once, that another application or a later version of this transport is using the same group
+   * name.
+   */
   #warnOfForeign({ group, from, bytes }: CpgMessage): void {
     if (this.#warned) return
     this.#warned = true
@@ -241,7 +253,9 @@ export class Membership {
     this.#flush()
   }
 
-  /** Flushes in a microtask, so that all messages that the running code queues until then are sent together. */
+  /**
+   * Flushes in a microtask, so that all messages that the running code queues until then are sent together.
+   */
   #flushSoon(): void {
     if (this.#flushPending) return
     this.#flushPending = true
@@ -262,8 +276,8 @@ export class Membership {
   }
 
   /**
-   * Returns false if nothing was sent. A dead daemon is not treated as an error here, because the dispatch loop will
-   * notice it and end the membership.
+   * Returns false if nothing was sent. A dead daemon is not treated as an error here, because the dispatch
+   * loop will notice it and end the membership.
    */
   #multicast(buffers: readonly Uint8Array[]): boolean {
     try {
@@ -275,10 +289,11 @@ export class Membership {
   }
 
   /**
-   * Returns whether sending has used up its share of this turn of the event loop. Without this limit, a fast sender
-   * would starve everything else in the process, including the delivery of its own messages.
+   * Returns whether sending has used up its share of this turn of the event loop. Without this limit, a fast
+   * sender would starve everything else in the process, including the delivery of its own messages.
    *
-   * The clock is read only after `untimedMax` messages, because timing every turn would cost a tenth of the throughput.
+   * The clock is read only after `untimedMax` messages, because timing every turn would cost a tenth of the
+   * throughput.
    */
   #isTurnOver(): boolean {
     if (this.#untimed < untimedMax) {
@@ -315,8 +330,8 @@ function throwNoView(): never {
 }
 
 /**
- * Warns that Corosync has no quorum provider, which leaves `quorate` at `null` in every view. We cannot fall back on
- * `quorum_getquorate`, because without a provider it returns true on every node, even in a minority.
+ * Warns that Corosync has no quorum provider, which leaves `quorate` at `null` in every view. We cannot fall
+ * back on `quorum_getquorate`, because without a provider it returns true on every node, even in a minority.
  */
 function warnOfNoQuorum(): void {
   const message =
@@ -334,8 +349,9 @@ const retryPauseMs = 1
 const retryPauseMsMax = 20
 
 /**
- * Retries sending with exponential backoff, because Corosync does not signal when it has room again. Each `start`
- * schedules one call of `attempt`, and the delay doubles each time, up to `retryPauseMsMax`, until `stop` resets it.
+ * Retries sending with exponential backoff, because Corosync does not signal when it has room again. Each
+ * `start` schedules one call of `attempt`, and the delay doubles each time, up to `retryPauseMsMax`, until
+ * `stop` resets it.
  */
 export class RetryTimer {
   readonly #attempt: () => void

@@ -41,7 +41,8 @@ export interface QuorumHandlers {
 }
 
 /**
- * CS_TRACK_*. `CURRENT` reports only the current state, and `CHANGES_ONLY` only later changes. `CHANGES` reports both.
+ * CS_TRACK_*. `CURRENT` reports only the current state, and `CHANGES_ONLY` only later changes. `CHANGES`
+ * reports both.
  */
 const trackFlags = { CURRENT: 1, CHANGES: 2, CHANGES_ONLY: 4 } as const
 export type TrackFlag = keyof typeof trackFlags
@@ -51,8 +52,8 @@ const quorumSet = 1
 /** A connection to the quorum service of this node's Corosync. Every failure is a `CorosyncError`. */
 export class Quorum extends Handle<QuorumHandlers> {
   /**
-   * `'set'` if a quorum provider such as votequorum is configured. Without one it is `'free'`, and every node is
-   * quorate.
+   * `'set'` if a quorum provider such as votequorum is configured. Without one it is `'free'`, and every node
+   * is quorate.
    */
   readonly type: 'set' | 'free'
 
@@ -177,7 +178,8 @@ export class VoteQuorum extends Handle {
   /**
    * Connects: votequorum_initialize(3).
    *
-   * @throws {CorosyncError} `CS_ERR_LIBRARY`: corosync is not running, or corosync.conf has no quorum provider
+   * @throws {CorosyncError} `CS_ERR_LIBRARY`: corosync is not running, or corosync.conf has no quorum
+   * provider
    */
   static async open(): Promise<VoteQuorum> {
     // votequorum_callbacks_t: three pointers. All are null, so there is nothing to dispatch.

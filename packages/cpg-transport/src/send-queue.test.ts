@@ -12,7 +12,10 @@ const wholeBytesMax = atomicBytesMax - wholeHeaderBytes
 class Daemon {
   room = Number.POSITIVE_INFINITY
   attempts = 0
-  /** Accepted CPG messages: a whole message as its text, a fragment as number:index/count=part, a pack as text+text. */
+  /**
+   * Accepted CPG messages: a whole message as its text, a fragment as number:index/count=part, a pack as
+   * text+text.
+   */
   readonly taken: string[] = []
   readonly fragments: Fragment[] = []
   readonly queue: SendQueue
@@ -298,13 +301,15 @@ test('a long message keeps its place between small ones', () => {
   equal(daemon.taken, ['a+b', ...attempt, 'c+d'])
 })
 
-// Random runs of send queues and reassembly on a simulated daemon. Members join and leave, a view can come between any
-// two CPG messages, and the daemon often refuses messages. The test checks that all members of a view deliver the same
-// messages. Each sender's messages must arrive once and in order.
+// Random runs of send queues and reassembly on a simulated daemon. Members join and leave, a view can come
+// between any two CPG messages, and the daemon often refuses messages. The test checks that all members of a
+// view deliver the same messages. Each sender's messages must arrive once and in order.
 
 const limits = { atomicBytesMax, packBytesMax: atomicBytesMax, queueBytesMax: 400, queueMessagesMax: 8 }
 
-/** Returns numbers below `limit`, the same in every run: the upper bits of a linear congruential generator. */
+/**
+ * Returns numbers below `limit`, the same in every run: the upper bits of a linear congruential generator.
+ */
 function randomNumbers(seed: number): (limit: number) => number {
   let state = BigInt(seed)
   return (limit) => {
@@ -418,7 +423,10 @@ class Group {
     this.#view()
   }
 
-  /** Removes a member and its messages in flight. The others may keep the beginning of a message without its end. */
+  /**
+   * Removes a member and its messages in flight. The others may keep the beginning of a message without its
+   * end.
+   */
   #leave(member: Process): void {
     this.#compareViews()
     this.#members = this.#members.filter((other) => other !== member)

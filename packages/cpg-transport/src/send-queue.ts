@@ -16,8 +16,8 @@ export interface SendQueueLimits {
   /** Size of the largest CPG message. */
   readonly atomicBytesMax: number
   /**
-   * Maximum size of a pack: one CPG message that contains several small messages. At most `atomicBytesMax`. A message
-   * that fills a pack alone is sent immediately. With 0, messages are not packed.
+   * Maximum size of a pack: one CPG message that contains several small messages. At most `atomicBytesMax`. A
+   * message that fills a pack alone is sent immediately. With 0, messages are not packed.
    */
   readonly packBytesMax: number
   /** Maximum size of the queue in bytes. An empty queue accepts a message of any size. */
@@ -32,23 +32,30 @@ interface LongMessage {
   readonly count: number
   /** Number of fragments sent. */
   sent: number
-  /** True once this process has received this attempt's first fragment. The next view then restarts the message. */
+  /**
+   * True once this process has received this attempt's first fragment. The next view then restarts the
+   * message.
+   */
   partlyDelivered: boolean
 }
 
 /**
  * The messages that were accepted but not yet sent to the daemon, in order.
  *
- * - A message over the atomic size is sent in fragments, and starts over if a view interrupts it (frames.ts). To keep
- *   the order, later messages wait until this process has received the last fragment.
- * - Small messages wait for the next `flush` and are sent in packs. This raises their throughput (bench/transport.ts).
+ * - A message over the atomic size is sent in fragments, and starts over if a view interrupts it (frames.ts).
+ *   To keep the order, later messages wait until this process has received the last fragment.
+ * - Small messages wait for the next `flush` and are sent in packs. This raises their throughput
+ *   (bench/transport.ts).
  */
 export class SendQueue {
   readonly #multicast: Multicast
   readonly #limits: SendQueueLimits
   readonly #packMemory: Buffer
   #waiting: Uint8Array[] = []
-  /** Number of messages at the front of `#waiting` that were sent. They are removed once they are half of the array. */
+  /**
+   * Number of messages at the front of `#waiting` that were sent. They are removed once they are half of the
+   * array.
+   */
   #gone = 0
   /** Size of the waiting messages and of the long message in flight. */
   #bytes = 0
@@ -90,8 +97,8 @@ export class SendQueue {
   }
 
   /**
-   * Returns false if the queue is full. Copies the message unless it is sent immediately. A small message is sent by
-   * the next `flush`, or when the waiting messages fill a pack.
+   * Returns false if the queue is full. Copies the message unless it is sent immediately. A small message is
+   * sent by the next `flush`, or when the waiting messages fill a pack.
    */
   send(bytes: Uint8Array): boolean {
     const small = this.#isSmall(bytes)
@@ -115,7 +122,9 @@ export class SendQueue {
     }
   }
 
-  /** Called when one of our own fragments was delivered here. `complete` is true if it completed its message. */
+  /**
+   * Called when one of our own fragments was delivered here. `complete` is true if it completed its message.
+   */
   delivered({ number, index }: Pick<Fragment, 'number' | 'index'>, complete: boolean): void {
     if (this.#long?.number !== number) return
 
@@ -127,7 +136,10 @@ export class SendQueue {
     this.flush()
   }
 
-  /** Called after each view. Views make all members drop unfinished messages, so a partly delivered one starts over. */
+  /**
+   * Called after each view. Views make all members drop unfinished messages, so a partly delivered one starts
+   * over.
+   */
   viewChanged(): void {
     if (this.#long?.partlyDelivered !== true) return
 
@@ -179,8 +191,8 @@ export class SendQueue {
   }
 
   /**
-   * Sends the remaining fragments of the long message. Returns true if there is no long message. Otherwise the next
-   * message must wait until `delivered` is called for the last fragment.
+   * Sends the remaining fragments of the long message. Returns true if there is no long message. Otherwise
+   * the next message must wait until `delivered` is called for the last fragment.
    */
   #flushLong(): boolean {
     const long = this.#long

@@ -1,4 +1,5 @@
-// C structures that libcpg and libquorum read and write. All have natural alignment and the byte order of this host.
+// C structures that libcpg and libquorum read and write. All have natural alignment and the byte order of
+// this host.
 
 import { isUint8Array } from 'node:util/types'
 import { checkGroupName, type RingId } from '@quorate/core/ports'
@@ -68,7 +69,10 @@ export function encodeModelV1(callbacks: readonly bigint[], flags = 0): BigUint6
   return data
 }
 
-/** Returns memory for a struct cpg_iteration_description_t: struct cpg_name group; uint32_t nodeid; uint32_t pid. */
+/**
+ * Returns memory for a struct cpg_iteration_description_t: struct cpg_name group; uint32_t nodeid; uint32_t
+ * pid.
+ */
 export function descriptionMemory(): Uint32Array {
   return new Uint32Array(nameBytes / 4 + 2)
 }

@@ -13,17 +13,19 @@ export interface CpgTransportOptions {
   /** Messages that may wait for the daemon before `send` returns false. Default: 65,536. */
   readonly queueMessagesMax?: number | undefined
   /**
-   * Largest size of a pack in bytes. A pack is one CPG message that contains several small messages. They share one
-   * buffer when they are delivered, so keeping one of them keeps the memory of all. 0 sends each message separately.
-   * Default: 16 KiB.
+   * Largest size of a pack in bytes. A pack is one CPG message that contains several small messages. They
+   * share one buffer when they are delivered, so keeping one of them keeps the memory of all. 0 sends each
+   * message separately. Default: 16 KiB.
    */
   readonly packBytesMax?: number | undefined
   /**
-   * TCP port of the direct channel, on the addresses of Corosync's links. Members may use different ports. Choose a
-   * fixed port if a firewall must allow it. Default: 0, which means any free port.
+   * TCP port of the direct channel, on the addresses of Corosync's links. Members may use different ports.
+   * Choose a fixed port if a firewall must allow it. Default: 0, which means any free port.
    */
   readonly directPort?: number | undefined
-  /** Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it. */
+  /**
+   * Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it.
+   */
   readonly waitOn?: 'loop' | 'thread' | undefined
 }
 
@@ -74,7 +76,10 @@ export function cpgTransport({
   }
 }
 
-/** Warns if the daemon does not respond for 10 s. The client library waits for a hung daemon without a timeout. */
+/**
+ * Warns if the daemon does not respond for 10 s. The client library waits for a hung daemon without a
+ * timeout.
+ */
 async function warnIfSilent<T>(work: Promise<T>): Promise<T> {
   const timer = setTimeout(() => {
     process.emitWarning(

@@ -1,24 +1,24 @@
-// A lease as its holder sees it: the right to do something for a limited time. Effects, leadership, lock sessions and
-// the handlers of jobs all use this class.
+// A lease as its holder sees it: the right to do something for a limited time. Effects, leadership, lock
+// sessions and the handlers of jobs all use this class.
 //
 //   granted or renewed      `signal` fires      `expiresAtNs`: others may take over
 //   |--- work --------------|--- graceMs -------|
 //
-// A timer is not enough to end a lease. After a pause of the process, the holder may continue before the timer fires.
-// So a lease reads the clock whenever somebody asks.
+// A timer is not enough to end a lease. After a pause of the process, the holder may continue before the
+// timer fires. So a lease reads the clock whenever somebody asks.
 
 import { allowManyListeners, checkSignalOption } from '@quorate/util'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {
   /**
-   * Fires when the holder must stop its work. If the lease expired while the process was paused, `aborted` is true even
-   * before any timer has run.
+   * Fires when the holder must stop its work. If the lease expired while the process was paused, `aborted` is
+   * true even before any timer has run.
    */
   readonly signal: AbortSignal
   /**
-   * Returns the time by which all work must have stopped, on the clock of `process.hrtime.bigint()`. 0 if that time has
-   * passed. Each renewal postpones this time.
+   * Returns the time by which all work must have stopped, on the clock of `process.hrtime.bigint()`. 0 if
+   * that time has passed. Each renewal postpones this time.
    */
   expiresAtNs(): bigint
 }
@@ -69,7 +69,8 @@ export interface LeaseOptions {
 }
 
 /**
- * A lease that is correct even after a pause of the process. Dispose of it, or call `end`, once the work is over.
+ * A lease that is correct even after a pause of the process. Dispose of it, or call `end`, once the work is
+ * over.
  *
  * ```ts
  * using lease = new Lease({ within: [attempt.lease, lock] })
@@ -122,7 +123,10 @@ export class Lease implements HeldLease, Disposable {
     this.dispose()
   }
 
-  /** Frees the timer and the listeners. The signal does not fire any more. Unlike `using`, this also works in jsdom. */
+  /**
+   * Frees the timer and the listeners. The signal does not fire any more. Unlike `using`, this also works in
+   * jsdom.
+   */
   dispose(): void {
     this.#isFollowed = false
     this.#cancelTimer()
@@ -151,8 +155,9 @@ export class Lease implements HeldLease, Disposable {
 }
 
 /**
- * A lease that somebody else grants and renews. The grantor counts from the moment at which it receives a request. The
- * holder must count from the moment at which it sent that request, so that its own lease expires first.
+ * A lease that somebody else grants and renews. The grantor counts from the moment at which it receives a
+ * request. The holder must count from the moment at which it sent that request, so that its own lease expires
+ * first.
  */
 export class RenewableLease extends Lease {
   readonly #term: { expiresAtMs: number }
@@ -169,7 +174,10 @@ export class RenewableLease extends Lease {
     return this.#term.expiresAtMs
   }
 
-  /** Postpones the end of the lease. Has no effect if the signal has fired, or if the lease already lasts longer. */
+  /**
+   * Postpones the end of the lease. Has no effect if the signal has fired, or if the lease already lasts
+   * longer.
+   */
   extend(expiresAtMs: number): void {
     if (!this.signal.aborted) this.#term.expiresAtMs = Math.max(this.#term.expiresAtMs, expiresAtMs)
   }

@@ -65,9 +65,15 @@ export interface PlaygroundState {
   /** Where the nodes run. */
   readonly stage: 'memory' | 'corosync'
   readonly nodes: readonly PlaygroundNode[]
-  /** The last entry after which all nodes were seen with the same digest; `null` while a node is down or behind. */
+  /**
+   * The last entry after which all nodes were seen with the same digest; `null` while a node is down or
+   * behind.
+   */
   readonly agreement: { readonly index: number; readonly digest: string } | null
-  /** True if the digests differed when all nodes were last seen at the same entry. A reducer is not deterministic then. */
+  /**
+   * True if the digests differed when all nodes were last seen at the same entry. A reducer is not
+   * deterministic then.
+   */
   readonly hasDiverged: boolean
   /** Empty if the service has no tour. */
   readonly tour: readonly PlaygroundStep[]

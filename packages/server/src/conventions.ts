@@ -1,4 +1,5 @@
-// Exports of `@quorate/server/conventions`: optional helpers, with which a service behaves like locks, jobs and the store.
+// Exports of `@quorate/server/conventions`: optional helpers, with which a service behaves like locks, jobs
+// and the store.
 
 export { checkUnrestricted } from './access/prefixes.ts'
 export { condition } from './adapters/http/conditions.ts'

@@ -4,7 +4,8 @@ export type { Identity } from '@quorate/client'
 export { Scope } from './access/prefixes.ts'
 export type { Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
-// The modules with an empty export add fields to other types, which the published declarations would otherwise lack.
+// The modules with an empty export add fields to other types, which the published declarations would
+// otherwise lack.
 export type {} from './adapters/http/access.ts'
 export type {} from './adapters/http/hand-written.ts'
 export { type ServiceCli, serve } from './cli/serve.ts'

@@ -1,5 +1,5 @@
-// The contents of a data directory, except for the payloads of the entries. Writing and reading apply the same
-// operations here, so both lead to the same contents.
+// The contents of a data directory, except for the payloads of the entries. Writing and reading apply the
+// same operations here, so both lead to the same contents.
 
 import type { Index } from '@quorate/core'
 import type { Chain, Entry, Position, StorageWrite } from '@quorate/core/ports'
@@ -37,7 +37,10 @@ export class Contents {
     archives: [],
   }
   #record: Uint8Array | null = null
-  /** Chains of the entries, kept because the operations `truncate` and `forget` contain the chain at their index. */
+  /**
+   * Chains of the entries, kept because the operations `truncate` and `forget` contain the chain at their
+   * index.
+   */
   readonly #chains = new IndexedValues<Chain>()
   #runs: Run[] = []
 
@@ -67,8 +70,8 @@ export class Contents {
   }
 
   /**
-   * Archives the contents, and continues with empty ones. The archive ends with `segment` and `lastBatch`. The caller
-   * must start a new segment. Returns whether there was anything to archive.
+   * Archives the contents, and continues with empty ones. The archive ends with `segment` and `lastBatch`.
+   * The caller must start a new segment. Returns whether there was anything to archive.
    */
   archive(segment: number, lastBatch: number): boolean {
     const { owner, snapshot, archives } = this.#head
@@ -142,8 +145,8 @@ export class Contents {
 }
 
 /**
- * Estimates the size of a write's operations. The result can be too low if the name of the state machine has hundreds
- * of bytes.
+ * Estimates the size of a write's operations. The result can be too low if the name of the state machine has
+ * hundreds of bytes.
  */
 export function estimatedBytes({ record, append = [] }: PreparedWrite): number {
   const entries = append.reduce((sum, { payload }) => sum + entryHeadBytes + payload.length, 0)
@@ -158,7 +161,8 @@ export class IndexedValues<Value> {
   values: Fifo<Value> = new Fifo()
 
   /**
-   * Sets the value at `index`, and drops all later ones. If there is a gap before `index`, drops the earlier ones, too.
+   * Sets the value at `index`, and drops all later ones. If there is a gap before `index`, drops the earlier
+   * ones, too.
    */
   set(index: Index, value: Value): void {
     const { start, end } = this.values

@@ -1,5 +1,5 @@
-// Damages the files of a storage, for example by flipping single bits. Reading the storage must then report the damage,
-// or return the right contents.
+// Damages the files of a storage, for example by flipping single bits. Reading the storage must then report
+// the damage, or return the right contents.
 
 import {
   closeSync,

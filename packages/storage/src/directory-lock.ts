@@ -1,10 +1,11 @@
 // Ensures that only one process uses a data directory. Each process listens on its own Unix socket in the
-// folder `lock`. It has the lock if no other process listens on a socket there. The kernel closes the socket when the
-// process ends, even by SIGKILL. The lock works across the containers of a host. Only users who can enter the folder
-// can take the lock.
+// folder `lock`. It has the lock if no other process listens on a socket there. The kernel closes the socket
+// when the process ends, even by SIGKILL. The lock works across the containers of a host. Only users who can
+// enter the folder can take the lock.
 //
-// Root takes the lock in the directories of other users, who can replace any name there with a symbolic link at any
-// moment. So this code reaches the folder only through a descriptor, and changes nothing through a link.
+// Root takes the lock in the directories of other users, who can replace any name there with a symbolic link
+// at any moment. So this code reaches the folder only through a descriptor, and changes nothing through a
+// link.
 //
 // The directory must not be on a network file system.
 
@@ -34,12 +35,14 @@ export interface DirectoryLock {
   release(): Promise<void>
 }
 
-/** `TIME.PID` of the listening process. TIME is when it started to take the lock, in nanoseconds since boot. */
+/**
+ * `TIME.PID` of the listening process. TIME is when it started to take the lock, in nanoseconds since boot.
+ */
 type SocketName = `${bigint}.${number}`
 
 /**
- * Number of attempts to take the lock while another process has a newer socket. That process normally gives up. If it
- * stays until the last attempt, it already has the lock.
+ * Number of attempts to take the lock while another process has a newer socket. That process normally gives
+ * up. If it stays until the last attempt, it already has the lock.
  */
 const attemptsMax = 100
 const pauseMs = 10
@@ -61,8 +64,9 @@ export async function lockDirectory(
     for (let attempt = 1; ; attempt++) {
       const other = await findOther(opened.path, name)
       if (other === undefined) return lock
-      // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If that
-      // process stays, it already has the lock: it started after us, but searched before our socket existed.
+      // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If
+      // that process stays, it already has the lock: it started after us, but searched before our socket
+      // existed.
       if (timeOf(other) < timeOf(name) || attempt === attemptsMax) {
         throw rejection(inUse(Number(other.split('.')[1])))
       }
@@ -75,9 +79,9 @@ export async function lockDirectory(
 }
 
 /**
- * Creates a socket under a temporary name, and renames it once this process listens there. Otherwise, another process
- * could find the socket before anybody listens there, and delete it. If this process is killed before the renaming, the
- * temporary name stays. It does no harm, because nobody searches for it.
+ * Creates a socket under a temporary name, and renames it once this process listens there. Otherwise, another
+ * process could find the socket before anybody listens there, and delete it. If this process is killed before
+ * the renaming, the temporary name stays. It does no harm, because nobody searches for it.
  */
 async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLock> {
   const server = createServer((connection) => connection.destroy())
@@ -99,8 +103,8 @@ async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLo
   server.unref()
   return {
     async release() {
-      // If the file system became read-only after an error, the name stays. The next process deletes it, since nobody
-      // listens there.
+      // If the file system became read-only after an error, the name stays. The next process deletes it,
+      // since nobody listens there.
       await unlink(path).catch(() => {})
       await new Promise((closed) => server.close(closed))
       folder.close()
@@ -110,12 +114,14 @@ async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLo
 
 const hasProc = (): boolean => existsSync('/proc/self/fd')
 
-/** Linux's O_PATH, which Node.js does not name. It opens a file of any kind, but not for reading or writing. */
+/**
+ * Linux's O_PATH, which Node.js does not name. It opens a file of any kind, but not for reading or writing.
+ */
 const onlyPath = 0o10000000
 
 /**
- * Lets all users connect to a socket, because they must notice a lock that root has taken. The option `writableAll` of
- * `listen` would follow a link that has replaced the socket, and make any file writable.
+ * Lets all users connect to a socket, because they must notice a lock that root has taken. The option
+ * `writableAll` of `listen` would follow a link that has replaced the socket, and make any file writable.
  */
 function openToAll(socket: string): void {
   if (!hasProc()) {
@@ -139,8 +145,8 @@ async function findOther(folder: string, own: SocketName): Promise<SocketName | 
   for (const name of readdirSync(folder).filter(isSocketName)) {
     if (name === own) continue
     if (await isListening(join(folder, name))) return name
-    // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require` of a
-    // linked package fails (`statValues` in `fs.realpathSync`).
+    // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require`
+    // of a linked package fails (`statValues` in `fs.realpathSync`).
     await unlink(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
       // Another process has already deleted the socket.
       if (error.code !== 'ENOENT') throw error
@@ -149,7 +155,9 @@ async function findOther(folder: string, own: SocketName): Promise<SocketName | 
   return undefined
 }
 
-/** Returns whether a process listens on a socket. An error such as EAGAIN, for a full queue, also means yes. */
+/**
+ * Returns whether a process listens on a socket. An error such as EAGAIN, for a full queue, also means yes.
+ */
 function isListening(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const connection = connect(path, () => {
@@ -163,7 +171,10 @@ function isListening(path: string): Promise<boolean> {
 }
 
 interface OpenFolder {
-  /** Leads to the folder even if its name is replaced. It is short, because a socket's path has at most 107 bytes. */
+  /**
+   * Leads to the folder even if its name is replaced. It is short, because a socket's path has at most 107
+   * bytes.
+   */
   readonly path: string
   close(): void
 }
@@ -187,7 +198,10 @@ function openFolder(folder: string): OpenFolder {
   return { path, close: () => closeSync(fd) }
 }
 
-/** Without /proc, as on macOS, a link gives the short path. It follows names, so it is safe only in our own directory. */
+/**
+ * Without /proc, as on macOS, a link gives the short path. It follows names, so it is safe only in our own
+ * directory.
+ */
 function linkFolder(folder: string): OpenFolder {
   const { uid } = statSync(dirname(folder))
   if (uid !== process.getuid?.()) {

@@ -1,6 +1,6 @@
 // The directory of a replica. It contains `storage` and the folder `lock` (directory-lock.ts). A new
-// storage is built under another name, and renamed once it is complete. So a crash at any moment leaves a directory
-// that can be opened.
+// storage is built under another name, and renamed once it is complete. So a crash at any moment leaves a
+// directory that can be opened.
 
 import {
   accessSync,
@@ -36,15 +36,16 @@ export const isStorage = (path: string): boolean => existsSync(join(storageFolde
 /**
  * Checks that the directory can be used, and creates it if it is missing.
  *
- * @throws {QuorateError} `BadOption`: it cannot be used; `VersionTooNew`: it has a newer format; `Malformed`: it is
- * damaged
+ * @throws {QuorateError} `BadOption`: it cannot be used; `VersionTooNew`: it has a newer format; `Malformed`:
+ * it is damaged
  */
 export async function checkDirectory(path: string): Promise<void> {
   await makeDirectory(path)
   checkAccess(path)
   // A service's `--dev` keeps its separate data in the same directory.
   const foreign = listContents(path).find((name) => !names.includes(name) && !name.startsWith('dev-'))
-  // A new directory with other files is probably the wrong one. But no stray file may keep a replica from starting.
+  // A new directory with other files is probably the wrong one. But no stray file may keep a replica from
+  // starting.
   if (foreign !== undefined && isStorage(path)) {
     process.emitWarning(`${path} holds '${foreign}', which is not part of its data. Move it elsewhere`, {
       code: 'QUORATE_UNKNOWN_FILE',
@@ -61,8 +62,8 @@ export async function checkDirectory(path: string): Promise<void> {
 }
 
 /**
- * Rejects a directory that contains a symbolic link, through which its owner could lead root to other files. The
- * directory itself may be a link.
+ * Rejects a directory that contains a symbolic link, through which its owner could lead root to other files.
+ * The directory itself may be a link.
  */
 export function rejectLinks(
   path: string,
@@ -78,7 +79,9 @@ export function rejectLinks(
   throw rejection(path, `holds the symbolic link '${link.name}'`, hint)
 }
 
-/** Returns nothing for a folder that is missing or closed to this user. Later steps report this if it matters. */
+/**
+ * Returns nothing for a folder that is missing or closed to this user. Later steps report this if it matters.
+ */
 function listFolder(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true })
@@ -146,8 +149,8 @@ export async function ensureStorage(path: string): Promise<void> {
   rmSync(unfinished, { recursive: true, force: true })
   if (existsSync(storageFolder(path))) return
   mkdirSync(unfinished, { mode: 0o700 })
-  // The first segment is created right away. Otherwise a data directory that lost all segments would look like a new
-  // one.
+  // The first segment is created right away. Otherwise a data directory that lost all segments would look
+  // like a new one.
   const firstSegment = toSectors(1, Buffer.concat(new Contents().beginSegment(1)))
   const options = { mode: 0o600, flush: true }
   await writeFile(join(unfinished, formatName), formatText, options)

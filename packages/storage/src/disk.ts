@@ -54,7 +54,9 @@ export async function bytesAt(file: FileHandle, at: number, length: number): Pro
   return bytes.subarray(0, count)
 }
 
-/** Syncs a file, even if another process wrote it. For a folder, syncs its list of names, including deletions. */
+/**
+ * Syncs a file, even if another process wrote it. For a folder, syncs its list of names, including deletions.
+ */
 export async function syncFile(path: string): Promise<void> {
   await using file = await open(path, 'r')
   await file.sync()

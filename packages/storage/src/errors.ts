@@ -2,7 +2,9 @@
 
 import { QuorateError } from '@quorate/core'
 
-/** A file does not contain what was written. {@link damaged} turns this into an error that names the storage. */
+/**
+ * A file does not contain what was written. {@link damaged} turns this into an error that names the storage.
+ */
 export class Damage extends Error {}
 
 /** Returns the error for a failed write. All later writes fail with the same error. */

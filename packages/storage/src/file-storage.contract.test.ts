@@ -1,5 +1,5 @@
-// The storage contract on plain files. Here, a crash only closes the storage. kill.test.ts kills processes, and
-// power-loss.test.ts simulates power losses.
+// The storage contract on plain files. Here, a crash only closes the storage. kill.test.ts kills processes,
+// and power-loss.test.ts simulates power losses.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -66,15 +66,18 @@ export class FileStorage implements Storage {
     return this.#opened.contents.head.archives.length
   }
 
-  /** Returns the contents that replicas have archived in this directory, oldest first (`StorageWrite.archive`). */
+  /**
+   * Returns the contents that replicas have archived in this directory, oldest first
+   * (`StorageWrite.archive`).
+   */
   archives(): Promise<readonly Stored[]> {
     const { path, contents } = this.#opened
     return readArchives(path, contents.head.archives)
   }
 
   /**
-   * Calls `listener` after each batch of writes, with the time that the disk took to write and sync it, in milliseconds.
-   * The listener must not throw.
+   * Calls `listener` after each batch of writes, with the time that the disk took to write and sync it, in
+   * milliseconds. The listener must not throw.
    */
   onSync(listener: (durationMs: number) => void): void {
     this.#syncListeners.push(listener)
@@ -130,7 +133,8 @@ export class FileStorage implements Storage {
     }
     try {
       const { operations } = batch
-      // While the disk is busy, check that the directory is still in its place. This check takes no extra time.
+      // While the disk is busy, check that the directory is still in its place. This check takes no extra
+      // time.
       await Promise.all([operations.length > 0 && this.#append(Buffer.concat(operations)), log.checkPlace()])
       await this.#settle(count)
       for (const snapshot of batch.replaced) await snapshots.delete(snapshot)
@@ -159,8 +163,8 @@ export class FileStorage implements Storage {
       return true
     }
     const isFirst = batch.operations.length === 0
-    // Snapshots and archives start a new batch. Otherwise earlier writes would wait until the snapshot is on disk, or
-    // be missing from the archive.
+    // Snapshots and archives start a new batch. Otherwise earlier writes would wait until the snapshot is on
+    // disk, or be missing from the archive.
     if (!isFirst && (write.archive || write.snapshot !== undefined)) return false
     const prepared: PreparedWrite = {
       ...write,
@@ -176,13 +180,16 @@ export class FileStorage implements Storage {
     return true
   }
 
-  /** Starts a new segment. With `archive`, also archives the contents. Returns false if nothing was archived. */
+  /**
+   * Starts a new segment. With `archive`, also archives the contents. Returns false if nothing was archived.
+   */
   async #startSegment(batch: Batch, archive = false): Promise<boolean> {
     const { log, contents } = this.#opened
     const { segment, lastBatch } = log
     await log.startNextSegment()
-    // Archive only after `startNextSegment`, which can throw, for example if the disk is full. If the contents were
-    // archived before the error, `#commit` would find an empty log, and delete segments that are still needed.
+    // Archive only after `startNextSegment`, which can throw, for example if the disk is full. If the
+    // contents were archived before the error, `#commit` would find an empty log, and delete segments that
+    // are still needed.
     const isArchived = archive && contents.archive(segment, lastBatch)
     add(batch, contents.beginSegment(log.segment))
     if (isArchived) log.keepOlder()
@@ -191,7 +198,8 @@ export class FileStorage implements Storage {
 
   /** Calls `done` for the first `count` pending writes. */
   async #settle(count: number, error?: Error): Promise<void> {
-    // `done` must not run in the same turn as `write`. After a failure, no disk access separates them, so wait here.
+    // `done` must not run in the same turn as `write`. After a failure, no disk access separates them, so
+    // wait here.
     if (error !== undefined) await turn()
     // Each callback runs separately: if one throws, the others are still called.
     for (const { done } of this.#pending.splice(0, count)) queueMicrotask(() => done(error))

@@ -8,9 +8,9 @@
 // | `receiving`           | a snapshot that is not complete; deleted when the storage is opened                       |
 // | `spare`               | a segment that is being filled with zeros; deleted when the storage is opened             |
 //
-// A batch contains the writes that went to disk together. After a crash, either all of them are there, or none. A batch
-// is a list of operations (operations.ts), each with its kind (1 byte) and length (4 bytes). Batches are numbered
-// without a gap, through all segments.
+// A batch contains the writes that went to disk together. After a crash, either all of them are there, or
+// none. A batch is a list of operations (operations.ts), each with its kind (1 byte) and length (4 bytes).
+// Batches are numbered without a gap, through all segments.
 //
 // | operation  | content                                         | effect                                     |
 // | ---------- | ----------------------------------------------- | ------------------------------------------ |
@@ -23,11 +23,13 @@
 // | `entry`    | chain (8 bytes), payload                        | appends an entry                           |
 // | `forget`   | position P                                      | deletes the entries up to P                |
 //
-// Each segment starts with a `head`, and with a `record` if there is one. So an older segment is needed only for its
-// entries. Once all its entries are forgotten, the segment is deleted or reused. The oldest segments go first.
+// Each segment starts with a `head`, and with a `record` if there is one. So an older segment is needed only
+// for its entries. Once all its entries are forgotten, the segment is deleted or reused. The oldest segments
+// go first.
 //
-// A write with `archive` archives the content of the storage, and starts an empty log in a new segment. The archived
-// snapshot and segments are never deleted. Each `head` lists the archives, with the last segment of each.
+// A write with `archive` archives the content of the storage, and starts an empty log in a new segment. The
+// archived snapshot and segments are never deleted. Each `head` lists the archives, with the last segment of
+// each.
 //
 // The last segment may have no complete batch yet. Its file then starts with zeros, with an incomplete
 // batch, or with a batch of the older segment whose file was reused.
@@ -63,8 +65,8 @@ const what = 'the storage of a Quorate replica, by @quorate/storage'
 export const formatText: string = `${JSON.stringify({ what, format })}\n`
 
 /**
- * @throws {QuorateError} `VersionTooNew`: the format is newer; `Malformed`: the file is unreadable or names no format;
- * `BadOption`: this user may not read the file
+ * @throws {QuorateError} `VersionTooNew`: the format is newer; `Malformed`: the file is unreadable or names
+ * no format; `BadOption`: this user may not read the file
  */
 export function checkFormat(path: string): void {
   const file = join(storageFolder(path), formatName)

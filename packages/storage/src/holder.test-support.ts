@@ -1,4 +1,5 @@
-// Test program: opens the storage at the given path, prints `open`, and keeps the storage open until it is killed.
+// Test program: opens the storage at the given path, prints `open`, and keeps the storage open until it is
+// killed.
 
 import { openStorage } from './open-storage.ts'
 

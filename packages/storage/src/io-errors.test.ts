@@ -1,5 +1,6 @@
-// Each test makes one kind of system call fail. If a write fails, every later write must fail with the same error. All
-// confirmed writes must be there after a restart. small-disk.test.ts has disks that are really full.
+// Each test makes one kind of system call fail. If a write fails, every later write must fail with the same
+// error. All confirmed writes must be there after a restart. small-disk.test.ts has disks that are really
+// full.
 // Needs its own process: it replaces functions of node:fs for good.
 
 import fs from 'node:fs'

@@ -1,5 +1,5 @@
-// Kills processes that write as fast as they can. Every confirmed write is there afterwards, in order, and each write
-// is there as a whole or not at all. QUORATE_STORAGE_KILLS=200 kills 200 processes.
+// Kills processes that write as fast as they can. Every confirmed write is there afterwards, in order, and
+// each write is there as a whole or not at all. QUORATE_STORAGE_KILLS=200 kills 200 processes.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -19,8 +19,8 @@ const killsPerDirectory = 8
 const writer = fileURLToPath(new URL('writer.test-support.ts', import.meta.url))
 
 /**
- * Kills a process after `ms` of writing. A `loud` process prints the number of each confirmed write, and this function
- * returns the last one. For a `silent` process, it returns 0.
+ * Kills a process after `ms` of writing. A `loud` process prints the number of each confirmed write, and this
+ * function returns the last one. For a `silent` process, it returns 0.
  */
 async function writeUntilKilled(
   path: string,
@@ -76,7 +76,8 @@ for (let first = 0; first < kills; first += killsPerDirectory) {
         const ms = 20 + ((kill * 37) % 150)
         const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
         const count = await checked(folder.path, twin)
-        // `count` can be below `confirmed` if the last writes were snapshot chunks, which have no `StorageRecord`.
+        // `count` can be below `confirmed` if the last writes were snapshot chunks, which have no
+        // `StorageRecord`.
         assert.ok(
           count >= lastWithRecord(seed, confirmed),
           `${confirmed} writes were confirmed, but only ${count} are on disk`,

@@ -29,7 +29,10 @@ test.after.each(() => {
   syncBuiltinESMExports()
 })
 
-/** Creates a storage, and returns a folder elsewhere. Its one file has a name like the socket of an ended process. */
+/**
+ * Creates a storage, and returns a folder elsewhere. Its one file has a name like the socket of an ended
+ * process.
+ */
 async function prepare(path: string): Promise<string> {
   await (await openStorage({ path })).close()
   const elsewhere = `${path}.elsewhere`

@@ -1,6 +1,6 @@
-// Writes batches to segments. Node.js cannot reserve disk space, so a new segment is filled with zeros before it is
-// used. A write then does not change the file's length, and syncs only its own pages. Old segments are reused, because
-// they need no zeros.
+// Writes batches to segments. Node.js cannot reserve disk space, so a new segment is filled with zeros before
+// it is used. A write then does not change the file's length, and syncs only its own pages. Old segments are
+// reused, because they need no zeros.
 
 import { closeSync, constants, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
@@ -12,8 +12,8 @@ import type { Recovered } from './recover.ts'
 import { bytesOnDisk, toSectors } from './sectors.ts'
 
 /**
- * Size of a segment, unless one batch needs more. Larger segments would not fit small disks. Smaller ones would often
- * be full before the next segment is prepared.
+ * Size of a segment, unless one batch needs more. Larger segments would not fit small disks. Smaller ones
+ * would often be full before the next segment is prepared.
  */
 export const segmentBytes: number = 4 * 1024 * 1024
 
@@ -28,7 +28,10 @@ interface OpenSegment {
 
 export class LogWriter {
   readonly #folder: string
-  /** Descriptor of the folder. While it is open, a folder that replaces this one cannot get the same inode number. */
+  /**
+   * Descriptor of the folder. While it is open, a folder that replaces this one cannot get the same inode
+   * number.
+   */
   readonly #folderDescriptor: number
   readonly #space: DiskSpace
   #lastBatch: number
@@ -36,11 +39,14 @@ export class LogWriter {
   #older: number[]
   /** Number of a segment whose entries are all forgotten. Its file becomes the next segment. */
   #reusable: number | null = null
-  /** The segment in use; `null` until the first `startNextSegment`, since no segment is continued after a restart. */
+  /**
+   * The segment in use; `null` until the first `startNextSegment`, since no segment is continued after a
+   * restart.
+   */
   #current: OpenSegment | null = null
   /**
-   * The next segment, which is prepared in the background. `null` while the current segment is empty, because recovery
-   * can skip one empty segment, but not two.
+   * The next segment, which is prepared in the background. `null` while the current segment is empty, because
+   * recovery can skip one empty segment, but not two.
    */
   #next: Promise<OpenSegment> | null
 
@@ -58,7 +64,10 @@ export class LogWriter {
     return new LogWriter(folder, space, recovered, next)
   }
 
-  /** Number of the segment in use. Before the first `startNextSegment`, number of the last segment with batches. */
+  /**
+   * Number of the segment in use. Before the first `startNextSegment`, number of the last segment with
+   * batches.
+   */
   get segment(): number {
     return this.#current?.number ?? (this.#older.at(-1) as number)
   }
@@ -84,7 +93,9 @@ export class LogWriter {
     this.#next = null
   }
 
-  /** Appends a batch. Resolves once it is on disk. Call it for one batch at a time, and not after an error. */
+  /**
+   * Appends a batch. Resolves once it is on disk. Call it for one batch at a time, and not after an error.
+   */
   async append(batch: Buffer): Promise<void> {
     const segment = this.#current as OpenSegment
     const bytes = toSectors(this.#lastBatch + 1, batch)
@@ -99,8 +110,8 @@ export class LogWriter {
   }
 
   /**
-   * Prepares the next segment in the background. Call `checkPlace` first: if another storage has replaced this
-   * directory, the new segment would overwrite a segment of that storage.
+   * Prepares the next segment in the background. Call `checkPlace` first: if another storage has replaced
+   * this directory, the new segment would overwrite a segment of that storage.
    */
   prepareNext(): void {
     if (this.#next !== null || this.#current === null) return
@@ -110,11 +121,11 @@ export class LogWriter {
   }
 
   /**
-   * Checks that the directory is still at its path. A restart would lose all writes to a directory that was deleted,
-   * moved or replaced.
+   * Checks that the directory is still at its path. A restart would lose all writes to a directory that was
+   * deleted, moved or replaced.
    *
-   * Never call `stat` for the segment in use. After a `stat`, Linux also stores the file's modification time with the
-   * next write, which then takes a quarter longer.
+   * Never call `stat` for the segment in use. After a `stat`, Linux also stores the file's modification time
+   * with the next write, which then takes a quarter longer.
    *
    * @throws {DirectoryGone} the directory is no longer at its path
    */
@@ -133,8 +144,8 @@ export class LogWriter {
   }
 
   /**
-   * Deletes or reuses the segments before `first`. The oldest go first, so that no gap arises. Readers would take a gap
-   * for the start of the log.
+   * Deletes or reuses the segments before `first`. The oldest go first, so that no gap arises. Readers would
+   * take a gap for the start of the log.
    */
   async release(first: number): Promise<void> {
     while ((this.#older[0] ?? first) < first) {

@@ -1,5 +1,5 @@
-// Opens new and existing directories. If a directory cannot be opened, the error says why and what to do, and nothing
-// in the directory is changed.
+// Opens new and existing directories. If a directory cannot be opened, the error says why and what to do, and
+// nothing in the directory is changed.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'

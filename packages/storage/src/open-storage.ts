@@ -22,8 +22,9 @@ import { Snapshots } from './snapshots.ts'
  * const replica = await openReplica({ machine, group: 'service', transport: cpgTransport(), storage })
  * ```
  *
- * @throws {QuorateError} `BadOption`: an option or the directory cannot be used, or another process uses the storage;
- * `VersionTooNew`: its format is newer; `Malformed`: it is damaged; `StorageFailed`: it cannot be created or read
+ * @throws {QuorateError} `BadOption`: an option or the directory cannot be used, or another process uses the
+ * storage; `VersionTooNew`: its format is newer; `Malformed`: it is damaged; `StorageFailed`: it cannot be
+ * created or read
  */
 export async function openStorage(options: StorageOptions): Promise<FileStorage> {
   const { path, diskBytesMax } = completeOptions(options)
@@ -42,8 +43,8 @@ async function openLocked(path: string, diskBytesMax: number): Promise<FileStora
     const folder = storageFolder(path)
     const recovered = await readCurrent(path)
     const stored = storedOf(path, recovered)
-    // After a kill, or if the directory was just copied, some files may be in the page cache only. Sync them before
-    // `tidy` deletes the files that they replace.
+    // After a kill, or if the directory was just copied, some files may be in the page cache only. Sync them
+    // before `tidy` deletes the files that they replace.
     for (const name of readdirSync(folder)) await syncFile(join(folder, name))
     for (const each of [folder, path]) await syncFile(each)
     tidy(folder, recovered)
@@ -72,8 +73,8 @@ function tidy(folder: string, { contents, segments, usedBytes }: Recovered): voi
     ...numbersOf(names, 'snapshot')
       .filter((id) => !kept.includes(id))
       .map(snapshotName),
-    // A segment after `last` has no complete batch. `LogWriter.open` creates it again, so the old file must not count
-    // as used space.
+    // A segment after `last` has no complete batch. `LogWriter.open` creates it again, so the old file must
+    // not count as used space.
     ...numbersOf(names, 'log')
       .filter((number) => number > last || (number > archived && number < first))
       .map(segmentName),
@@ -87,8 +88,8 @@ export const bytesIn = (folder: string): number =>
 
 export interface StorageOptions {
   /**
-   * Absolute path of a directory for this one replica, on a local file system. It may be missing, empty, or hold the
-   * storage that the replica had before.
+   * Absolute path of a directory for this one replica, on a local file system. It may be missing, empty, or
+   * hold the storage that the replica had before.
    */
   readonly path: string
   /** Limit of the disk space in bytes. A write that would exceed it stops the replica. Default: no limit. */

@@ -21,7 +21,10 @@ export interface Archive {
   readonly snapshot: number | null
 }
 
-/** First operation of a segment. Repeats what the storage contains, except the `StorageRecord` and the entries. */
+/**
+ * First operation of a segment. Repeats what the storage contains, except the `StorageRecord` and the
+ * entries.
+ */
 export interface Head {
   readonly segment: number
   readonly owner: StorageOwner | null

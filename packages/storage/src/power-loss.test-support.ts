@@ -1,5 +1,5 @@
-// Simulates what a power loss leaves of the files in a folder. All changes that this process makes to them are
-// recorded. Synced changes survive. Each unsynced change of a name or a sector may survive or be lost.
+// Simulates what a power loss leaves of the files in a folder. All changes that this process makes to them
+// are recorded. Synced changes survive. Each unsynced change of a name or a sector may survive or be lost.
 
 import fs, {
   constants,
@@ -30,7 +30,9 @@ export interface DiskContent {
 type Change =
   | { readonly kind: 'write'; readonly file: number; readonly at: number; readonly bytes: Buffer }
   | { readonly kind: 'truncate'; readonly file: number; readonly length: number }
-  /** `file` gets the name `name`, and loses the name `from`. If `file` is `null`, the name `name` is deleted. */
+  /**
+   * `file` gets the name `name`, and loses the name `from`. If `file` is `null`, the name `name` is deleted.
+   */
   | {
       readonly kind: 'name'
       readonly name: string
@@ -43,12 +45,15 @@ export type DiskEvent =
   /** These changes are on disk from now on. */
   | { readonly kind: 'synced'; readonly changes: readonly DiskEvent[] }
   /**
-   * All writes up to this number are confirmed. They must survive a power loss, except for chunks of an incomplete
-   * snapshot.
+   * All writes up to this number are confirmed. They must survive a power loss, except for chunks of an
+   * incomplete snapshot.
    */
   | { readonly kind: 'report'; readonly number: number }
 
-/** Returns whether an unsynced change, or one sector of a write, survives. `place` is the number of the change. */
+/**
+ * Returns whether an unsynced change, or one sector of a write, survives. `place` is the number of the
+ * change.
+ */
 export type SurvivalRule = (place: number, sector: number) => boolean
 
 export const survivalRules: readonly SurvivalRule[] = [
@@ -144,7 +149,8 @@ function written(
 }
 
 /**
- * Records what this process does to the files of a folder during `run`, and which writes `run` reports as confirmed.
+ * Records what this process does to the files of a folder during `run`, and which writes `run` reports as
+ * confirmed.
  *
  * @param before contents of the disk
  * @param past events since `before`, by processes that were killed without a power loss

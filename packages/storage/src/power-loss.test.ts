@@ -1,6 +1,6 @@
-// Simulates power losses at random moments, even while the storage is opened after an earlier loss. All confirmed
-// writes survive. The first few unconfirmed writes may survive, too, each as a whole. QUORATE_STORAGE_LOSSES=2000 sets
-// the number of losses.
+// Simulates power losses at random moments, even while the storage is opened after an earlier loss. All
+// confirmed writes survive. The first few unconfirmed writes may survive, too, each as a whole.
+// QUORATE_STORAGE_LOSSES=2000 sets the number of losses.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { open } from 'node:fs/promises'
@@ -27,14 +27,17 @@ import { allOf, entries, owner, record, written } from './storage.test-support.t
 import { lastWithRecord, randomOf, Twin, Workload } from './workload.test-support.ts'
 
 const test = suite('a power loss')
-// A life is one run of a process. Its changes to the disk are recorded, so that the test can simulate power losses at
-// several moments of the same life. The next life continues after the last of these losses.
+// A life is one run of a process. Its changes to the disk are recorded, so that the test can simulate power
+// losses at several moments of the same life. The next life continues after the last of these losses.
 const lossesPerLife = isSample ? 3 : 10
 const livesPerDirectory = process.env['QUORATE_TEST_ALL'] === '1' ? 10 : 2
 const losses = Number(process.env['QUORATE_STORAGE_LOSSES'] ?? lossesPerLife * livesPerDirectory)
 const writesPerLife = 60
 
-/** Continues the workload after the earlier lives, with `inFlight` writes at a time. Reports each confirmed write. */
+/**
+ * Continues the workload after the earlier lives, with `inFlight` writes at a time. Reports each confirmed
+ * write.
+ */
 async function runLife(
   path: string,
   seed: number,
@@ -61,7 +64,9 @@ async function runLife(
 const afterWrite = (events: readonly DiskEvent[], place: number): number =>
   events.findIndex(({ kind }, each) => kind === 'write' && each >= place) + 1 || events.length
 
-/** Checks the storage after a loss, and that it accepts writes. Returns the number of the last write in it. */
+/**
+ * Checks the storage after a loss, and that it accepts writes. Returns the number of the last write in it.
+ */
 async function reopened(path: string, expected: readonly unknown[], what: string): Promise<number> {
   const storage = await openStorage({ path })
   const commit = (await storage.load())?.record.commit ?? 0
@@ -146,7 +151,10 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
     const expected: unknown[] = []
     try {
       await (await openStorage({ path })).close()
-      /** Contents after the last power loss, and the events since that loss. Some may be in the page cache only. */
+      /**
+       * Contents after the last power loss, and the events since that loss. Some may be in the page cache
+       * only.
+       */
       let [before, past]: [DiskContent, readonly DiskEvent[]] = [readDisk(folder), []]
       for (let [life, earlierWrites] = [0, 0]; life < livesPerDirectory; life++) {
         const inFlight = 1 + random(20)

@@ -1,5 +1,5 @@
-// Test program in a mount namespace of its own. Reads a storage before and after the file system is mounted read-only,
-// and prints both results as JSON.
+// Test program in a mount namespace of its own. Reads a storage before and after the file system is mounted
+// read-only, and prints both results as JSON.
 
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'

@@ -130,7 +130,8 @@ test('a reader can be closed twice', async ({ folder: { path } }) => {
   await reader.close()
   const file = openSync(path, 'r')
   await reader.close()
-  // `file` reuses a descriptor number of the reader. `closeSync` throws if the second `close` has closed this number.
+  // `file` reuses a descriptor number of the reader. `closeSync` throws if the second `close` has closed this
+  // number.
   closeSync(file)
 })
 

@@ -1,4 +1,5 @@
-// Opens a data directory for reading only. Nothing in the storage is changed, and no replica can open it meanwhile.
+// Opens a data directory for reading only. Nothing in the storage is changed, and no replica can open it
+// meanwhile.
 
 import { accessSync, constants, statSync } from 'node:fs'
 import type { Stored } from '@quorate/core/ports'
@@ -10,17 +11,18 @@ import { bytesIn } from './open-storage.ts'
 import { readArchives, readCurrent, storedOf } from './recover.ts'
 
 /**
- * Opens the storage in a directory for reading. No replica can use it until the reader is closed. If the file system is
- * mounted read-only, the reader cannot lock the storage. Then make sure that no replica uses it through another mount.
+ * Opens the storage in a directory for reading. No replica can use it until the reader is closed. If the file
+ * system is mounted read-only, the reader cannot lock the storage. Then make sure that no replica uses it
+ * through another mount.
  *
  * ```ts
  * await using reader = await readStorage('/var/lib/service/replica')
  * const stored = await reader.load()
  * ```
  *
- * @throws {QuorateError} `BadOption`: there is no storage, it contains a symbolic link, this user may not open it, or
- * another process uses it; `VersionTooNew`: it has a newer format; `Malformed`: it is damaged; `StorageFailed`: it
- * cannot be read
+ * @throws {QuorateError} `BadOption`: there is no storage, it contains a symbolic link, this user may not
+ * open it, or another process uses it; `VersionTooNew`: it has a newer format; `Malformed`: it is damaged;
+ * `StorageFailed`: it cannot be read
  */
 export async function readStorage(path: string): Promise<StorageReader> {
   checkThere(path)

@@ -1,4 +1,5 @@
-// Recovers the contents of a data directory, or of an archive, from its segments. Nothing in the storage is changed.
+// Recovers the contents of a data directory, or of an archive, from its segments. Nothing in the storage is
+// changed.
 
 import { readdirSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -13,7 +14,10 @@ import { type Archive, type Head, operationsIn } from './operations.ts'
 import { SectorReader } from './sectors.ts'
 import { storedSnapshot } from './snapshots.ts'
 
-/** After this many operations, the event loop gets a turn, so that other replicas of this process can continue. */
+/**
+ * After this many operations, the event loop gets a turn, so that other replicas of this process can
+ * continue.
+ */
 const operationsInTurn = 500
 
 export interface Recovered {
@@ -92,8 +96,8 @@ function checkSize(name: string, bytes: number): void {
 }
 
 /**
- * Returns the segments after `archive`, up to `last`. The oldest ones may have been deleted, so this counts back from
- * `last` to the first number that is missing.
+ * Returns the segments after `archive`, up to `last`. The oldest ones may have been deleted, so this counts
+ * back from `last` to the first number that is missing.
  */
 function segmentsAfter(segments: readonly number[], archive: Archive | undefined, last: number): number[] {
   const numbers: number[] = []
@@ -108,7 +112,9 @@ async function readerOf(folder: string, segment: number): Promise<SectorReader> 
   return new SectorReader(name, await readFile(name))
 }
 
-/** Returns the head of a segment, or `undefined` if it has no complete batch since it was created or reused. */
+/**
+ * Returns the head of a segment, or `undefined` if it has no complete batch since it was created or reused.
+ */
 async function readHead(folder: string, segment: number): Promise<Head | undefined> {
   const reader = await readerOf(folder, segment)
   return headIn(reader.next(reader.number), segment)

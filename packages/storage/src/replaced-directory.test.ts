@@ -1,5 +1,5 @@
-// Deletes, moves or replaces a directory while a replica uses it. The next write must fail, since it would be lost at a
-// restart.
+// Deletes, moves or replaces a directory while a replica uses it. The next write must fail, since it would be
+// lost at a restart.
 
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -95,7 +95,8 @@ test('an open storage does not overwrite another storage that was moved to its p
   folder: { path },
 }) => {
   const other = `${path}-other`
-  // Each opening begins a new segment. Without a check, the open storage's next segment would overwrite one of these.
+  // Each opening begins a new segment. Without a check, the open storage's next segment would overwrite one
+  // of these.
   for (const each of entries(4)) {
     const storage = await openStorage({ path: other })
     await written(storage, { owner, record: record(7), append: [each] })

@@ -1,21 +1,22 @@
-// A batch (format.ts) is stored in sectors of 512 bytes. Each sector has a checksum, the batch's number, and its
-// place in the batch.
+// A batch (format.ts) is stored in sectors of 512 bytes. Each sector has a checksum, the batch's number, and
+// its place in the batch.
 //
-// A disk writes a sector as a whole or not at all. So after a power loss, each sector of an unfinished write is either
-// new or unchanged, and a wrong checksum always means damage. With one checksum for the whole batch, a damaged last
-// batch would look like an unfinished write. It would be dropped, although it may be a confirmed write.
+// A disk writes a sector as a whole or not at all. So after a power loss, each sector of an unfinished write
+// is either new or unchanged, and a wrong checksum always means damage. With one checksum for the whole
+// batch, a damaged last batch would look like an unfinished write. It would be dropped, although it may be a
+// confirmed write.
 //
-// Batches are padded to sectors, not to pages of 4 KiB: a million small batches take 0.5 GB instead of 4 GB. So the
-// page of a new batch may also contain confirmed batches, and the disk writes their unchanged bytes again. That is
-// safe if the disk writes whole sectors. Otherwise, the checksums reveal the damage.
+// Batches are padded to sectors, not to pages of 4 KiB: a million small batches take 0.5 GB instead of 4 GB.
+// So the page of a new batch may also contain confirmed batches, and the disk writes their unchanged bytes
+// again. That is safe if the disk writes whole sectors. Otherwise, the checksums reveal the damage.
 
 import { crc32 } from 'node:zlib'
 import { Damage } from './errors.ts'
 
 export const sectorBytes = 512
 
-// A sector contains a checksum (4 bytes), the number of the batch (6), the place of the sector in the batch (4), and
-// content. These are their offsets.
+// A sector contains a checksum (4 bytes), the number of the batch (6), the place of the sector in the batch
+// (4), and content. These are their offsets.
 const numberAt = 4
 const placeAt = 10
 const contentAt = 14
@@ -85,8 +86,8 @@ export class SectorReader {
   }
 
   /**
-   * Joins the content of the sectors up to `end` in place. Allocating memory for each of a million batches would be
-   * slow.
+   * Joins the content of the sectors up to `end` in place. Allocating memory for each of a million batches
+   * would be slow.
    */
   #unpack(end: number, length: number): Buffer {
     const begin = this.#unpacked
@@ -99,8 +100,8 @@ export class SectorReader {
   }
 
   /**
-   * Checks the sectors after the last batch. A reused segment still has older batches there. After a power loss, there
-   * may also be an unfinished write.
+   * Checks the sectors after the last batch. A reused segment still has older batches there. After a power
+   * loss, there may also be an unfinished write.
    *
    * @param number number that the next batch would have
    * @throws {Damage} a sector is damaged, or belongs to a later batch

@@ -1,6 +1,7 @@
-// Simulated runs of the protocol write to simulated disks. This test makes the same writes to real storages and loses
-// power at random moments. The storage must then contain what the simulated disk promises: all confirmed writes, and
-// perhaps the first few unconfirmed ones, each as a whole. QUORATE_STORAGE_LOSSES=2000 sets the number of losses.
+// Simulated runs of the protocol write to simulated disks. This test makes the same writes to real storages
+// and loses power at random moments. The storage must then contain what the simulated disk promises: all
+// confirmed writes, and perhaps the first few unconfirmed ones, each as a whole. QUORATE_STORAGE_LOSSES=2000
+// sets the number of losses.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'

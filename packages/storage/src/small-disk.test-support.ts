@@ -1,5 +1,5 @@
-// Test program in a mount namespace of its own: fills a storage on a small file system, which later becomes read-only.
-// Prints the outcome as JSON.
+// Test program in a mount namespace of its own: fills a storage on a small file system, which later becomes
+// read-only. Prints the outcome as JSON.
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Full and read-only disks, and diskBytesMax. Writes that do not fit fail, but all confirmed writes are kept. Once
-// there is space again, the storage can be opened and written.
+// Full and read-only disks, and diskBytesMax. Writes that do not fit fail, but all confirmed writes are kept.
+// Once there is space again, the storage can be opened and written.
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -103,7 +103,9 @@ export class Snapshots {
   }
 }
 
-/** Starts a sync in the background after each `unsyncedBytesMax` bytes. Waits if the previous one still runs. */
+/**
+ * Starts a sync in the background after each `unsyncedBytesMax` bytes. Waits if the previous one still runs.
+ */
 async function syncSometimes(receiving: Receiving, bytes: number): Promise<void> {
   receiving.unsyncedBytes += bytes
   if (receiving.unsyncedBytes < unsyncedBytesMax) return

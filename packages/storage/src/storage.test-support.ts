@@ -67,7 +67,8 @@ export const record = (commit: number): StorageRecord => ({
 /**
  * Returns an entry after `chain`.
  *
- * @param bytes size of the payload, at least 7. A longer payload ends with zeros, and its body cannot be decoded
+ * @param bytes size of the payload, at least 7. A longer payload ends with zeros, and its body cannot be
+ * decoded
  */
 export function entry(chain: Chain, timeMs: number, bytes = 7): Entry {
   // A TICK entry: type 3, and a time of 32 bits.

@@ -1,6 +1,6 @@
-// Random writes to a storage and to the in-memory disk, with restarts in between and an invalid write now and then.
-// Both must have the same contents after each restart, and refuse the same writes. A failure names its seed, and
-// QUORATE_SEED=N repeats that run alone.
+// Random writes to a storage and to the in-memory disk, with restarts in between and an invalid write now and
+// then. Both must have the same contents after each restart, and refuse the same writes. A failure names its
+// seed, and QUORATE_SEED=N repeats that run alone.
 
 import { MemoryDisk, type Storage } from '@quorate/core'
 import { type Entry, emptyChain, type Position, type StorageWrite } from '@quorate/core/ports'

@@ -1,13 +1,13 @@
-// A random but repeatable workload of all kinds of writes, and what a storage must contain after each of them. The
-// in-memory disk computes these contents.
+// A random but repeatable workload of all kinds of writes, and what a storage must contain after each of
+// them. The in-memory disk computes these contents.
 
 import { MemoryDisk, type Storage } from '@quorate/core'
 import { type Entry, emptyChain, type Position, type StorageWrite } from '@quorate/core/ports'
 import { comparable, comparableAll, entry, owner, record, written } from './storage.test-support.ts'
 
 /**
- * An endless series of writes, numbered from 1. In the `StorageRecord` of write `n`, `commit` is `n`. Writes of
- * snapshot chunks have no `StorageRecord`.
+ * An endless series of writes, numbered from 1. In the `StorageRecord` of write `n`, `commit` is `n`. Writes
+ * of snapshot chunks have no `StorageRecord`.
  */
 export class Workload {
   readonly #random: (below: number) => number
@@ -15,8 +15,8 @@ export class Workload {
   #start: Position = { index: 0, chain: emptyChain }
   #entries: Entry[] = []
   /**
-   * Remaining writes of a snapshot. No other write comes between them. So a test that continues after the last
-   * stored `StorageRecord` repeats all chunks of an unfinished snapshot.
+   * Remaining writes of a snapshot. No other write comes between them. So a test that continues after the
+   * last stored `StorageRecord` repeats all chunks of an unfinished snapshot.
    */
   readonly #following: StorageWrite[] = []
 
@@ -37,7 +37,9 @@ export class Workload {
     }
   }
 
-  /** Returns the first chunk of a snapshot, and queues its other writes. Some snapshots are never completed. */
+  /**
+   * Returns the first chunk of a snapshot, and queues its other writes. Some snapshots are never completed.
+   */
   #chunks(): StorageWrite {
     const chunks: StorageWrite[] = []
     for (let offset = 0, left = 1 + this.#random(5); left > 0; left--) {
@@ -135,7 +137,9 @@ export class Twin {
   }
 }
 
-/** Returns random whole numbers below a bound, the same for the same seed: a linear congruential generator. */
+/**
+ * Returns random whole numbers below a bound, the same for the same seed: a linear congruential generator.
+ */
 export function randomOf(seed: number): (below: number) => number {
   let state = seed >>> 0
   return (below) => {

@@ -1,5 +1,5 @@
-// Test program: continues a workload as fast as it can until it is killed. With `loud` it prints the number of each
-// confirmed write.
+// Test program: continues a workload as fast as it can until it is killed. With `loud` it prints the number
+// of each confirmed write.
 
 import { writeSync } from 'node:fs'
 import { openStorage } from './open-storage.ts'

@@ -1,5 +1,5 @@
-// This entry point is for Quorate's own nemesis (`npm run nemesis`), and for Quorate's tests on real clusters.
-// Applications should not use it, because it can change with any version.
+// This entry point is for Quorate's own nemesis (`npm run nemesis`), and for Quorate's tests on real
+// clusters. Applications should not use it, because it can change with any version.
 
 export { violationInOrder } from './checker/known-order.ts'
 export { type Wait, waitFor } from './cluster/wait.ts'

@@ -1,5 +1,5 @@
-// This entry point is for Quorate's own simulation of the protocol (`npm run simulate`). It can change with any
-// version, so applications should use `simulate` from `@quorate/testkit`.
+// This entry point is for Quorate's own simulation of the protocol (`npm run simulate`). It can change with
+// any version, so applications should use `simulate` from `@quorate/testkit`.
 
 export { run as simulateFile } from './simulate/cli/run.ts'
 export type { Played } from './simulate/replicas/play.ts'

@@ -1,8 +1,8 @@
 type Holder = Record<string | symbol, unknown>
 
 /**
- * Returns an object that creates each of its functions when it is first looked up, such as `submit`. The functions are
- * ordinary properties afterwards, so a test can replace them with spies.
+ * Returns an object that creates each of its functions when it is first looked up, such as `submit`. The
+ * functions are ordinary properties afterwards, so a test can replace them with spies.
  *
  * @param create may throw if the name is wrong
  */

@@ -1,6 +1,6 @@
 /**
- * Lets `instanceof` accept the errors that another copy of the same package has created. A bundler makes such copies, for
- * example one for each route. Subclasses keep the usual rule, unless they call this, too.
+ * Lets `instanceof` accept the errors that another copy of the same package has created. A bundler makes such
+ * copies, for example one for each route. Subclasses keep the usual rule, unless they call this, too.
  *
  * @param name of the class, which a minifier may rename
  */

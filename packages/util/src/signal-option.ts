@@ -1,4 +1,5 @@
-// Checks the option `signal` for all packages. A call that got a bare signal as its options would never be aborted.
+// Checks the option `signal` for all packages. A call that got a bare signal as its options would never be
+// aborted.
 
 /** Also accepts a signal of another realm, such as that of jsdom. */
 const isSignal = (value: unknown): boolean =>
@@ -6,7 +7,9 @@ const isSignal = (value: unknown): boolean =>
 
 const describeType = (value: unknown): string => (value === null ? 'null' : typeof value)
 
-/** Returns an error message, or `null` if `options` is an object whose `signal` is absent or an `AbortSignal`. */
+/**
+ * Returns an error message, or `null` if `options` is an object whose `signal` is absent or an `AbortSignal`.
+ */
 export function signalOptionProblem(options: unknown): string | null {
   if (typeof options !== 'object' || options === null) {
     return `The options must be an object, such as { signal } (got ${describeType(options)})`

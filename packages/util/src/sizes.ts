@@ -1,8 +1,8 @@
 // Sizes as people write them.
 
 /**
- * Returns the bytes of a size such as `512KiB`, `2Gi` or `1.5 GB`; `NaN` if `text` is not a size. As in Kubernetes, a
- * unit with an `i` is a power of 1024, and the others are powers of 1000.
+ * Returns the bytes of a size such as `512KiB`, `2Gi` or `1.5 GB`; `NaN` if `text` is not a size. As in
+ * Kubernetes, a unit with an `i` is a power of 1024, and the others are powers of 1000.
  *
  * @param bareBytes the unit of a bare number
  */

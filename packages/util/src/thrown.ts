@@ -1,5 +1,6 @@
-// Describes thrown values for all packages, also in browsers. An error's own message often lacks the reason: `fetch`
-// has it in `cause`, and a connection to a host with several addresses fails with an empty `AggregateError`.
+// Describes thrown values for all packages, also in browsers. An error's own message often lacks the reason:
+// `fetch` has it in `cause`, and a connection to a host with several addresses fails with an empty
+// `AggregateError`.
 
 const unreadable = 'The thrown value cannot be read. Throw an Error'
 
@@ -39,7 +40,10 @@ function ownStack(thrown: unknown): string {
   return `${stack}`.includes(message) ? stack : `${message}\n${stack}`
 }
 
-/** Returns the stacks of a thrown value and of its causes. Omits other properties, which may hold secrets. Never throws. */
+/**
+ * Returns the stacks of a thrown value and of its causes. Omits other properties, which may hold secrets.
+ * Never throws.
+ */
 export function stackOf(thrown: unknown): string {
   try {
     return unwrap(thrown).map(ownStack).join('\nCaused by: ')

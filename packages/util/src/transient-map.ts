@@ -1,9 +1,9 @@
 /**
  * A `Map` for entries that come and go all the time, such as open requests.
  *
- * Once a `Map` is old, V8 keeps its outgrown hash tables until the next full collection. The deleted entries in them,
- * and all that they refer to, survive the cheap collections of young objects. So this map moves its entries into a new
- * `Map` from time to time. Do not call `set` while iterating.
+ * Once a `Map` is old, V8 keeps its outgrown hash tables until the next full collection. The deleted entries
+ * in them, and all that they refer to, survive the cheap collections of young objects. So this map moves its
+ * entries into a new `Map` from time to time. Do not call `set` while iterating.
  */
 export class TransientMap<Key, Value> {
   #map = new Map<Key, Value>()

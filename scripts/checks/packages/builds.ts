@@ -1,4 +1,5 @@
-// Builds a service with real packages that need their own files, and follows each advice. Needs the npm registry.
+// Builds a service with real packages that need their own files, and follows each advice. Needs the npm
+// registry.
 
 import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

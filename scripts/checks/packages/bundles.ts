@@ -1,4 +1,5 @@
-// Bundles the packed client for Node.js, as applications do, and lets the bundle call a real node. Needs the npm registry.
+// Bundles the packed client for Node.js, as applications do, and lets the bundle call a real node. Needs the
+// npm registry.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,5 +1,5 @@
-// Writes the declarations of a user's packages, which can import only their direct dependencies, as under pnpm. The
-// compiler fails if an inferred type has no name in these. Needs the npm registry.
+// Writes the declarations of a user's packages, which can import only their direct dependencies, as under
+// pnpm. The compiler fails if an inferred type has no name in these. Needs the npm registry.
 
 import { copyFileSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -15,7 +15,9 @@ type Sources = Readonly<Record<string, string>>
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-/** Returns the template and the examples, also those of the documentation. They export all that they declare. */
+/**
+ * Returns the template and the examples, also those of the documentation. They export all that they declare.
+ */
 function readExamples(): Sources {
   const files = ['scripts/create/template', 'examples']
     .flatMap((folder) => pathsBelow(folder, '.ts'))

@@ -1,5 +1,5 @@
-// Installs tarballs as a user would: unpacked below `node_modules`, with their programs in `.bin`. Other dependencies
-// are linked from the workspace, so no registry is needed.
+// Installs tarballs as a user would: unpacked below `node_modules`, with their programs in `.bin`. Other
+// dependencies are linked from the workspace, so no registry is needed.
 
 import { existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'

@@ -60,6 +60,7 @@ export async function checkJsdom(
   const given = JSON.stringify({ entryPoints, urls: [group.url(3), group.url(1)] })
   await group.crash(3)
   const runner = [process.execPath, ...command.split(' '), `--testTimeout=${hangLimitMs}`]
-  // An earlier build with Vite in this process leaves NODE_ENV=production, in which vitest loads no module of Node.js.
+  // An earlier build with Vite in this process leaves NODE_ENV=production, in which vitest loads no module of
+  // Node.js.
   await run('env', ['NODE_ENV=test', `QUORATE_TEST=${given}`, ...runner], project)
 }

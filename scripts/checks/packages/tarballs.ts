@@ -7,8 +7,8 @@ import { run, tool } from '@quorate/test-support/tools'
 import { packageFolders, root } from '@quorate/test-support/workspace'
 
 /**
- * Builds packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack` would keep
- * `workspace:*` and ignore `publishConfig.exports`.
+ * Builds packages of `workspace`, and writes their tarballs into `folder`. Uses pnpm, because `npm pack`
+ * would keep `workspace:*` and ignore `publishConfig.exports`.
  *
  * @param only folders of the packages to pack, with those that they depend on. Default: all
  */
@@ -35,8 +35,9 @@ function addDependencies(folder: string): string[] {
 }
 
 /**
- * Like `packPackages`, for installs without a registry. The packages name each other as optional peers, which no package
- * manager fetches. Otherwise, whoever registers the scope `@quorate` could supply the code. Returns the names of the tarballs.
+ * Like `packPackages`, for installs without a registry. The packages name each other as optional peers, which
+ * no package manager fetches. Otherwise, whoever registers the scope `@quorate` could supply the code.
+ * Returns the names of the tarballs.
  */
 export async function packUnpublished(folder: string, only?: readonly string[]): Promise<string[]> {
   const packed = temporaryFolder('packed')
@@ -73,8 +74,8 @@ export async function installUnpublished(project: string, only?: readonly string
 }
 
 /**
- * Packs the packages in a copy of the workspace, so that other runs and builds are not disturbed. The copy uses the
- * dependencies of the original, and is removed when this process exits.
+ * Packs the packages in a copy of the workspace, so that other runs and builds are not disturbed. The copy
+ * uses the dependencies of the original, and is removed when this process exits.
  */
 export async function packCopy(): Promise<{ workspace: string; tarballs: readonly string[] }> {
   const workspace = temporaryFolder('packages')

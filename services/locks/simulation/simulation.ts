@@ -1,5 +1,5 @@
-// The lock service on simulated replicas, with crashes, partitions and lost disks. Clients do not always learn the
-// results of their commands.
+// The lock service on simulated replicas, with crashes, partitions and lost disks. Clients do not always
+// learn the results of their commands.
 //
 // npm run simulate -- --machine services/locks/simulation/simulation.ts --seeds 20000
 
@@ -17,7 +17,10 @@ import { locks } from '../src/machine/machine.ts'
 import { defaultSettings } from '../src/machine/settings.ts'
 import { type ReadonlyLockState, type Request, requestKey, type Want } from '../src/machine/state.ts'
 
-/** Runs are small, so that many can be played. Bugs depend on the order of commands, not on the size of the group. */
+/**
+ * Runs are small, so that many can be played. Bugs depend on the order of commands, not on the size of the
+ * group.
+ */
 const scale = { nodes: 3, learners: 0, steps: 200 }
 
 export default function play(seeds: { readonly seed: number; readonly seeds: number }): SimulationResult {
@@ -110,8 +113,9 @@ function wantOf(random: Random, lock: string): Want {
 type Granted = Extract<LockEvent, { type: 'granted' }>
 
 /**
- * Checks the invariants of a simulated run. Some invariants compare two moments, so the witness remembers what it has
- * seen. All replicas apply the same log, so each entry is checked only once, on the first replica that shows it.
+ * Checks the invariants of a simulated run. Some invariants compare two moments, so the witness remembers
+ * what it has seen. All replicas apply the same log, so each entry is checked only once, on the first replica
+ * that shows it.
  */
 class Witness {
   readonly #clients: Clients
@@ -179,8 +183,8 @@ class Witness {
   }
 
   /**
-   * Checks that no request overtook an earlier one for the same lock. Reentrant requests may, because their owner
-   * already held the lock.
+   * Checks that no request overtook an earlier one for the same lock. Reentrant requests may, because their
+   * owner already held the lock.
    */
   #overtaken(requests: readonly Request[]): string | undefined {
     const since = ({ sequence }: Request): number => this.#since.get(sequence) as number

@@ -31,9 +31,15 @@ export class CommandLost extends Error {
   override readonly name = 'CommandLost'
 }
 
-/** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends instantly. */
+/**
+ * SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends
+ * instantly.
+ */
 const leadNs = 100_000_000n
-/** Interval in milliseconds at which the launcher receives all deadlines again, since leases may have been extended. */
+/**
+ * Interval in milliseconds at which the launcher receives all deadlines again, since leases may have been
+ * extended.
+ */
 const renewMs = 200
 /** The launcher ends if it receives a longer request. */
 const requestBytesMax = 4 * 2 ** 20

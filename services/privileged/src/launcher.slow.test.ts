@@ -65,8 +65,9 @@ test('a command cannot join the process group of another command', async () => {
 })
 
 test('a command that reads its own output does not hold up the others', async () => {
-  // Each command takes its output away again, and is then silent. The long variable spreads the starts over several turns
-  // of the launcher. So the launcher is busy between seeing that there is output, and reading it.
+  // Each command takes its output away again, and is then silent. The long variable spreads the starts over
+  // several turns of the launcher. So the launcher is busy between seeing that there is output, and reading
+  // it.
   const thief = `exec perl -e 'open IN, "</dev/stdout"; syswrite STDOUT, "x";
     select undef, undef, undef, rand 0.05; sysread IN, $_, 1; sleep 1000'`
   const env = { PATH, LONG: 'x'.repeat(4_000) }

@@ -13,8 +13,8 @@ export interface Launcher {
   /** Users that commands can run as at present. The first is the default. */
   readonly users: readonly string[]
   /**
-   * Runs a command. Resolves when all of its processes have ended, including those in the background. If it cannot be
-   * executed, its output says why, and its exit code is 126.
+   * Runs a command. Resolves when all of its processes have ended, including those in the background. If it
+   * cannot be executed, its output says why, and its exit code is 126.
    *
    * @throws {CommandLost} the lease was extended too late, or the launcher has ended
    * @throws {Error} the user is not permitted, or no process can be started
@@ -61,7 +61,9 @@ class OwnLauncher implements Launcher {
   }
 }
 
-/** Runs commands as the user of this process. Its launcher is a child, which starts with the first command. */
+/**
+ * Runs commands as the user of this process. Its launcher is a child, which starts with the first command.
+ */
 export const ownLauncher: Launcher = new OwnLauncher()
 
 export interface PrivilegedOptions {
@@ -75,8 +77,8 @@ export interface PrivilegedOptions {
 const reconnectMs = 1_000
 
 /**
- * Lets the privileged process run commands. While it cannot be reached, there are no users, and no commands run. The
- * connection lasts until this process ends, but keeps it alive only while commands run.
+ * Lets the privileged process run commands. While it cannot be reached, there are no users, and no commands
+ * run. The connection lasts until this process ends, but keeps it alive only while commands run.
  */
 export class PrivilegedLauncher implements Launcher {
   users: readonly string[] = []
@@ -103,7 +105,8 @@ export class PrivilegedLauncher implements Launcher {
     socket.on('error', ({ message }) => {
       reason = message
     })
-    // This listener precedes that of the connection. So the users are gone before a lost command can be repeated.
+    // This listener precedes that of the connection. So the users are gone before a lost command can be
+    // repeated.
     socket.on('close', () => {
       this.#connection = undefined
       this.#setUsers([])

@@ -1,11 +1,12 @@
 // The launcher: the program that starts and ends the commands of jobs. It runs as root.
 //
-// With a file of users as its argument, it is the privileged process, and runs commands as these users. Without an
-// argument, it runs commands as its own user. README.md says what it trusts, and why it is written in Perl.
-// It is a string, and no .pl file, so that a bundler includes it in a user's application without a special loader.
+// With a file of users as its argument, it is the privileged process, and runs commands as these users.
+// Without an argument, it runs commands as its own user. README.md says what it trusts, and why it is written
+// in Perl. It is a string, and no .pl file, so that a bundler includes it in a user's application without a
+// special loader.
 //
-// Requests arrive on stdin, and responses leave on stdout. Each message is a list of strings. The message and each
-// string start with their length in 4 bytes. ID is a number that the service chooses for a run.
+// Requests arrive on stdin, and responses leave on stdout. Each message is a list of strings. The message and
+// each string start with their length in 4 bytes. ID is a number that the service chooses for a run.
 //
 //   start ID DEADLINE USER DIRECTORY COUNT ARGUMENT… NAME=VALUE…
 //                         USER and DIRECTORY are empty for the defaults. COUNT is the number of arguments
@@ -17,8 +18,8 @@
 //   refused ID REASON     the command was not started
 //   ended ID STATUS LATE  all processes have ended. STATUS is that of wait(2). LATE is 1 if the deadline had passed
 //
-// CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a PID
-// namespace:
+// CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a
+// PID namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- services/privileged
 
 import { readVariable, type SystemCalls } from '@quorate/lease/internal/process/perl'

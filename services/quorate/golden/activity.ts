@@ -1,4 +1,5 @@
-// The work that the golden files record. It runs each command of the machine, and leaves an entry in each table.
+// The work that the golden files record. It runs each command of the machine, and leaves an entry in each
+// table.
 
 import type { Work } from '@quorate/client'
 import { Table } from '@quorate/core'
@@ -113,7 +114,9 @@ async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: Abor
 /** This table has entries only while a session with thousands of requests is being cleared. */
 const transient = ['locks.ended']
 
-/** Returns the tables that are empty in the backup, and the commands that the log lacks after its snapshot. */
+/**
+ * Returns the tables that are empty in the backup, and the commands that the log lacks after its snapshot.
+ */
 export function findUnrecorded(backedUp: unknown, { snapshot, start, entries }: Stored): string[] {
   const empty = Object.entries(backedUp as Record<string, object>).flatMap(([part, fields]) =>
     Object.entries(fields)

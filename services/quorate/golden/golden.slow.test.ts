@@ -1,4 +1,5 @@
-// This version must understand what each released version has stored and sent (docs/operations/compatibility.md).
+// This version must understand what each released version has stored and sent
+// (docs/operations/compatibility.md).
 
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -18,7 +19,9 @@ const releases = readdirSync(golden).filter((name) => /^\d/.test(name))
 const minorOf = (release: string): string => release.split('.', 2).join('.')
 const minors = [...new Set(releases.map(minorOf))].sort(new Intl.Collator('en', { numeric: true }).compare)
 
-/** Starts a group on the storages, and checks what record.ts has written. The clients use the recorded token. */
+/**
+ * Starts a group on the storages, and checks what record.ts has written. The clients use the recorded token.
+ */
 async function checkServices(storages: string): Promise<void> {
   await using opened = await openGroup(storages)
   const { store, locks, jobs } = opened

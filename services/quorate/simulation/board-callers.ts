@@ -1,4 +1,5 @@
-// Watches and live values. Each result must equal a fresh evaluation, while callers change and readers are slow.
+// Watches and live values. Each result must equal a fresh evaluation, while callers change and readers are
+// slow.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -30,7 +31,10 @@ const show = (value: unknown): string => inspect(value, { maxStringLength: 3, br
 const describe = ({ name, input }: Watched, value: unknown): string =>
   `The watch ${name}(${show(input)}) has ${show(value)}`
 
-/** One user's copy of one watch. The user's first token expires soon, and the second may name another organisation. */
+/**
+ * One user's copy of one watch. The user's first token expires soon, and the second may name another
+ * organisation.
+ */
 class Reader {
   readonly watched: Watched
   /** The organisation of each token so far. */
@@ -76,7 +80,10 @@ class Reader {
     }
   }
 
-  /** For a caller that sees no positions. The value must not be older than the last one, nor than `revisionMin`. */
+  /**
+   * For a caller that sees no positions. The value must not be older than the last one, nor than
+   * `revisionMin`.
+   */
   checkSince(revisionMin: number, orgs: readonly string[]): void {
     const from = this.#index
     this.#index = this.#states.findIndex(
@@ -224,7 +231,10 @@ export function createBoardWorkload(): Workload {
   }
 }
 
-/** A node sends a change within this time, in milliseconds. A heartbeat, which could hide a lost wake-up, takes longer. */
+/**
+ * A node sends a change within this time, in milliseconds. A heartbeat, which could hide a lost wake-up,
+ * takes longer.
+ */
 const wakeMs = 250
 
 /** Opens each watch on a healthy cluster, and checks that each command reaches all of them immediately. */

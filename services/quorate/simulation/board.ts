@@ -1,4 +1,5 @@
-// A service with several tenants. It has a watch for each way to read a table, and commands for each way to change one.
+// A service with several tenants. It has a watch for each way to read a table, and commands for each way to
+// change one.
 
 import { type Caller, defineMachine, type StateOf, Table } from '@quorate/core'
 import { defineService, query, type User } from '@quorate/server'
@@ -133,7 +134,10 @@ export function pickWatch(random: Random, name: WatchName = random.pick(watchNam
   return { name, input: { from, below, rank: random.below(ranks) } }
 }
 
-/** Returns the input of one command. A few make all rows so large that a slow reader's stream fills up in their middle. */
+/**
+ * Returns the input of one command. A few make all rows so large that a slow reader's stream fills up in
+ * their middle.
+ */
 export function pickEdits(random: Random): z.infer<typeof edit>[] {
   if (random.oneIn(50)) {
     return keys.map((key) => ({

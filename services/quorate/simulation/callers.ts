@@ -6,7 +6,10 @@ import type { Simulated } from './service.ts'
 
 export type Action<Client> = (client: Client, acting: Acting<Simulated>) => unknown
 
-/** Returns an `act` that keeps one client. It plays the actions in random order, but each once before any repeats. */
+/**
+ * Returns an `act` that keeps one client. It plays the actions in random order, but each once before any
+ * repeats.
+ */
 export function takeTurns<Client>(
   open: (options: ClientOptions, acting: Acting<Simulated>) => Client,
   actions: readonly Action<Client>[],

@@ -34,7 +34,10 @@ export class Dashboard {
     this.#calls = new ServiceCalls(new Nodes(this.#nodes, options), 'board')
   }
 
-  /** Adds values that never change. This takes the interval of heartbeats, so that each stream has its own timing. */
+  /**
+   * Adds values that never change. This takes the interval of heartbeats, so that each stream has its own
+   * timing.
+   */
   async subscribe(count: number): Promise<void> {
     for (let rank = 0; rank < count; rank++) {
       const live = this.#calls.live('has', { from: 'none', below: '', rank })
@@ -66,10 +69,16 @@ export class Dashboard {
 
 const values = 12
 
-/** A retired WebSocket stays open until its last stream has ended. Over HTTP, each value may have a connection to each URL. */
+/**
+ * A retired WebSocket stays open until its last stream has ended. Over HTTP, each value may have a connection
+ * to each URL.
+ */
 const openMax = { webSockets: 6, connections: 6 * values }
 
-/** Requests that each value may cost: at the start of a fault, and in each second until the client has recovered. */
+/**
+ * Requests that each value may cost: at the start of a fault, and in each second until the client has
+ * recovered.
+ */
 const requestsMax = { perFault: 15, perSecond: 4 }
 
 /** A client notices a silent connection, and replaces it, within this many milliseconds. */

@@ -1,4 +1,5 @@
-// Follows the ledger's events. A stream may fail, but must never skip, repeat or invent an event (C5.3 of docs/internals/calls.md).
+// Follows the ledger's events. A stream may fail, but must never skip, repeat or invent an event (C5.3 of
+// docs/internals/calls.md).
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'

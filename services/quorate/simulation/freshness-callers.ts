@@ -1,5 +1,5 @@
-// Two guarantees that all services share. Whichever node is asked, a query or a new watch includes each command that was
-// confirmed before. And a client that gives up early still tells the true outcome.
+// Two guarantees that all services share. Whichever node is asked, a query or a new watch includes each
+// command that was confirmed before. And a client that gives up early still tells the true outcome.
 
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, type Connection, connect, ServiceError, StoreClient } from '@quorate/client'
@@ -50,7 +50,10 @@ export function createFreshnessWorkload(): Workload {
     confirmed.revision = Math.max(confirmed.revision, revision)
   }
 
-  /** A client stays with the node that has last responded. So each action has a new one, which asks a random node first. */
+  /**
+   * A client stays with the node that has last responded. So each action has a new one, which asks a random
+   * node first.
+   */
   const reader: SimulatedCaller<Simulated> = {
     async act(acting) {
       const {

@@ -62,7 +62,9 @@ export function createJobWorkload(): Workload {
   /** The latest end of a lease that a node has granted, by the token of its attempt. */
   const grantedUntilMs = new Map<number, number>()
 
-  /** The handler must stop before its lease ends at the node, however long the node's response has travelled. */
+  /**
+   * The handler must stop before its lease ends at the node, however long the node's response has travelled.
+   */
   async function guardLease(execution: Execution, token: number): Promise<void> {
     const findLeftMs = (): number => (grantedUntilMs.get(token) ?? 0) - performance.now()
     while (findLeftMs() > 0 && execution.end === null) await sleep(findLeftMs())

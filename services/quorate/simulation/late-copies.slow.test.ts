@@ -1,5 +1,5 @@
-// Takes the commands of `admin` from the code. A late copy of a confirmed command changes nothing, or else C4.7 of
-// docs/internals/calls.md names the command with its risk.
+// Takes the commands of `admin` from the code. A late copy of a confirmed command changes nothing, or else
+// C4.7 of docs/internals/calls.md names the command with its risk.
 // Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
 import { strict as assert } from 'node:assert'

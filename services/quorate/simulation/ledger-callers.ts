@@ -79,7 +79,8 @@ export function createLedgerWorkload(): Workload & { task(key: string, signal: A
     callers: {
       ann: { act },
       bob: { act, burst: 20 },
-      // Only its bursts cost much: 15 s on each replica. They start with cheap commands, which must not mislead the node.
+      // Only its bursts cost much: 15 s on each replica. They start with cheap commands, which must not
+      // mislead the node.
       cruncher: {
         burst: 150,
         async act({ client, random, run }) {

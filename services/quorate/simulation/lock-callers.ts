@@ -147,7 +147,8 @@ export function createLockWorkload(): Workload {
 
   async function hold(session: Session, { random, run }: Acting<Simulated>): Promise<void> {
     const waitMs = random.pick([0, 3_000, 60_000])
-    // An abandoned request may be granted later. The client must then release it, although the session lives on.
+    // An abandoned request may be granted later. The client must then release it, although the session lives
+    // on.
     const signal = AbortSignal.timeout(random.oneIn(3) ? random.below(3_000) : 600_000)
     const lock = await session
       .acquire(random.pick(['db', ['db', 'db/log']]), { waitMs, signal })
@@ -168,7 +169,10 @@ export function createLockWorkload(): Workload {
     await lock.release()
   }
 
-  /** Concurrent commands of one session overtake each other, so a lost response makes some of them `superseded`. */
+  /**
+   * Concurrent commands of one session overtake each other, so a lost response makes some of them
+   * `superseded`.
+   */
   async function holdSeveral(locks: LockClient, { name, random, run }: Acting<Simulated>): Promise<void> {
     await Promise.all(
       [1, 2, 3, 4].map(async () => {

@@ -1,4 +1,5 @@
-// Users who share a client, and users who lose their access. No row and no command may cross from one identity to another.
+// Users who share a client, and users who lose their access. No row and no command may cross from one
+// identity to another.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'

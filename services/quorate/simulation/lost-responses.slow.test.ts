@@ -1,4 +1,5 @@
-// Takes every command of every client, loses its response, and rejects its retry. The caller must never hear `unapplied`.
+// Takes every command of every client, loses its response, and rejects its retry. The caller must never hear
+// `unapplied`.
 // Needs its own process: a real timer of an earlier test must not fire on virtual time.
 
 import { strict as assert } from 'node:assert'

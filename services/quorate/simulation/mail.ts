@@ -1,4 +1,5 @@
-// A service whose users log in and out, move to other organisations, and get banned. Each organisation has one mailbox.
+// A service whose users log in and out, move to other organisations, and get banned. Each organisation has
+// one mailbox.
 
 import { type Caller, defineMachine, Table } from '@quorate/core'
 import { defineService, operationsOf, type User } from '@quorate/server'

@@ -1,4 +1,5 @@
-// Observes the calls that the nodes serve. The operations come from the code: the seeds play each, or `notPlayed` says why not.
+// Observes the calls that the nodes serve. The operations come from the code: the seeds play each, or
+// `notPlayed` says why not.
 
 import { Dispatcher } from '@quorate/server/internal'
 

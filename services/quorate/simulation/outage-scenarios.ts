@@ -1,5 +1,5 @@
-// Outages that nobody announces: hung daemons, lost connections, suspended hosts and gateways. They are part of the
-// scenarios of scenarios.ts.
+// Outages that nobody announces: hung daemons, lost connections, suspended hosts and gateways. They are part
+// of the scenarios of scenarios.ts.
 
 import { strict as assert } from 'node:assert'
 import { connect } from '@quorate/client'

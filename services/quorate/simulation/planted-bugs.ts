@@ -1,4 +1,5 @@
-// Seeded faults without a scenario. Random seeds must notice each, which shows that the workloads and their checks are sharp.
+// Seeded faults without a scenario. Random seeds must notice each, which shows that the workloads and their
+// checks are sharp.
 
 import type { SeededFault } from './seeded-faults.ts'
 
@@ -20,7 +21,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
         text: 'this.node.read(timed)',
         becomes: 'this.node.replica.status.primary ? timed(this.node.state) : this.node.read(timed)',
       },
-      // Watches share that method, and must keep their barrier. Otherwise, their checks could fail before those of queries.
+      // Watches share that method, and must keep their barrier. Otherwise, their checks could fail before
+      // those of queries.
       { file: `${dispatch}/watches/open-watch.ts`, text: 'await call.read(', becomes: 'await node.read(' },
     ],
   },

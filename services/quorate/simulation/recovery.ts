@@ -1,5 +1,6 @@
-// An operator forces or restores the group while its clients run. Both lose confirmed commands, and the new log then reuses
-// their indexes. No client may mix the two histories: watches start over, events fail, and tokens and revisions keep rising.
+// An operator forces or restores the group while its clients run. Both lose confirmed commands, and the new
+// log then reuses their indexes. No client may mix the two histories: watches start over, events fail, and
+// tokens and revisions keep rising.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -169,7 +170,9 @@ class Clients {
     this.#lastRevision = revision
   }
 
-  /** A recovery can forget a grant, so two holders may overlap. Their fencing tokens must still order them. */
+  /**
+   * A recovery can forget a grant, so two holders may overlap. Their fencing tokens must still order them.
+   */
   async #hold(locks: LockClient): Promise<void> {
     const lastToken = this.#lastToken
     await using lock = await locks.acquire('db', { waitMs: 5_000 })

@@ -1,5 +1,5 @@
-// The promises of the clients, each with the faults that once broke it. scenarios.slow.test.ts plays them, and
-// seeded-faults.long.test.ts plays them with faulty code.
+// The promises of the clients, each with the faults that once broke it. scenarios.slow.test.ts plays them,
+// and seeded-faults.long.test.ts plays them with faulty code.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -24,7 +24,10 @@ import { withdrawalScenarios } from './withdrawal-scenarios.ts'
 
 const behind = (way: 'balancer' | 'proxies'): SceneOptions[] => bothChannels.map((each) => ({ ...each, way }))
 
-/** Starts a command whose response is lost, and waits until the group has applied it. Returns its later outcome. */
+/**
+ * Starts a command whose response is lost, and waits until the group has applied it. Returns its later
+ * outcome.
+ */
 async function loseResponse(scene: Scene, command: () => unknown): Promise<{ outcome: Promise<string> }> {
   const { replica } = scene.cluster.service(2)
   const before = replica.status.appliedCommands
@@ -307,7 +310,8 @@ export const scenarios: Readonly<Record<string, () => Promise<void>>> = {
       cluster.balancer.healthy = healthy.slice(2)
       const session = await scene.act(() => new LockClient(scene.options).openSession({ ttlMs: 15_000 }))
       cluster.pause(3)
-      // Other clients take turns, too. So this one can get node 3 again and again, until its lease has almost ended.
+      // Other clients take turns, too. So this one can get node 3 again and again, until its lease has almost
+      // ended.
       for (let ms = 0; ms < 9_500; ms += 10) {
         cluster.balancer.healthy = healthy.slice(2)
         await cluster.clock.advance(10)

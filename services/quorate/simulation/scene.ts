@@ -52,7 +52,10 @@ export class Scene {
     for (const { peer } of this.cluster.listConnections(this.process)) if (peer) peer.isMuted = true
   }
 
-  /** Holds back what the client sends on its current connections, for `ms` from now. Over HTTP, its probes would get through. */
+  /**
+   * Holds back what the client sends on its current connections, for `ms` from now. Over HTTP, its probes
+   * would get through.
+   */
   delayRequests(ms: number): void {
     for (const socket of this.cluster.listConnections(this.process)) socket.arrivalMs = performance.now() + ms
   }

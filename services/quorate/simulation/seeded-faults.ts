@@ -1,4 +1,5 @@
-// Small changes that each break one promise of the client, the server or a service. The simulation must notice them.
+// Small changes that each break one promise of the client, the server or a service. The simulation must
+// notice them.
 
 /** Replaces a string that occurs once in a file. */
 export interface SourceEdit {

@@ -22,7 +22,10 @@ interface PlayOptions extends Pick<SimulateServiceOptions<Simulated>, 'seed' | '
   readonly isComplete?: boolean
 }
 
-/** Every ninth seed forces or restores its group. This is coprime to the number of workloads, so each keeps its turns. */
+/**
+ * Every ninth seed forces or restores its group. This is coprime to the number of workloads, so each keeps
+ * its turns.
+ */
 const recoveryInterval = 9
 
 export default async function play({
@@ -48,7 +51,8 @@ export default async function play({
     board,
     createLoginWorkload(directory),
   ]
-  // Each workload has its turn, and others join it at random. With few, a run is short, and the faults hit each caller often.
+  // Each workload has its turn, and others join it at random. With few, a run is short, and the faults hit
+  // each caller often.
   const workloads = all.filter((_, place) => isComplete || place === seed % all.length || random.oneIn(12))
   using calls = new ServedCalls((...call) => {
     for (const each of workloads) each.served?.(...call)

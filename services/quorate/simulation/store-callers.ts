@@ -63,7 +63,9 @@ class Registers {
     })
   }
 
-  /** A call that claims to be `unapplied` leaves the history. If somebody reads its value, the check fails. */
+  /**
+   * A call that claims to be `unapplied` leaves the history. If somebody reads its value, the check fails.
+   */
   async #record(
     client: string,
     input: RegisterInput<Value>,
@@ -141,7 +143,10 @@ class Copy {
 
 const ttlMs = 3_000
 
-/** One caller owns the keys below `t/` and `p/`. Each action has new ones, which a late copy of a call cannot touch. */
+/**
+ * One caller owns the keys below `t/` and `p/`. Each action has new ones, which a late copy of a call cannot
+ * touch.
+ */
 const ownerActions: readonly Action<StoreClient>[] = [
   async (store, { client, random }) => {
     const key = `t/${random.bits32()}`

@@ -136,7 +136,8 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
       await cluster.clock.advance(3_000)
       assert.equal(snapshots.length, count, `The value has changed while ${outage}`)
       await cluster.repair()
-      // A simulated host never accepts a connection that was opened while it was off. Such an attempt takes `deadlineMs`.
+      // A simulated host never accepts a connection that was opened while it was off. Such an attempt takes
+      // `deadlineMs`.
       await cluster.until('the value is live again', () => live.getSnapshot().isLive, 35_000)
     }
     assert.ok(snapshots.every(({ value, error }) => value === first && error === undefined))

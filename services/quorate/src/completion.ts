@@ -1,8 +1,9 @@
-// `quorate completion`: lets a shell complete commands, options, and the names of locks, keys, jobs and settings.
+// `quorate completion`: lets a shell complete commands, options, and the names of locks, keys, jobs and
+// settings.
 //
-// The scripts are our own, because those of libraries such as @bomb.sh/tab have two faults. They keep the shell from
-// completing file names. And they evaluate the names of locks, keys and jobs as shell code, although other users choose
-// these names.
+// The scripts are our own, because those of libraries such as @bomb.sh/tab have two faults. They keep the
+// shell from completing file names. And they evaluate the names of locks, keys and jobs as shell code,
+// although other users choose these names.
 
 import { homedir } from 'node:os'
 import { type ClientOptions, JobClient, LockClient, StoreClient } from '@quorate/client'
@@ -20,15 +21,16 @@ import { findCommand, GroupClient, listSettings } from '@quorate/server/internal
 import { addConnectionOptions, collect } from './connection.ts'
 
 /**
- * Each script passes the words up to the cursor to `quorate complete`. Without candidates, the shell offers files.
+ * Each script passes the words up to the cursor to `quorate complete`. Without candidates, the shell offers
+ * files.
  *
- * Bash splits `COMP_WORDS` not only at spaces, but also at `@`, `=` and `:`. So its script splits the typed line
- * itself, at spaces. Of a word such as `ann@h`, Bash replaces only the last part, `@h` (`$2`). So the script cuts `ann`
- * off the start of each candidate.
+ * Bash splits `COMP_WORDS` not only at spaces, but also at `@`, `=` and `:`. So its script splits the typed
+ * line itself, at spaces. Of a word such as `ann@h`, Bash replaces only the last part, `@h` (`$2`). So the
+ * script cuts `ann` off the start of each candidate.
  *
- * Zsh can load its script in two ways. With `source`, the script only has to register the function `_quorate`. But if
- * the Debian package has installed the script, zsh runs it as the function `_quorate` at the first press of Tab, and
- * expects candidates.
+ * Zsh can load its script in two ways. With `source`, the script only has to register the function
+ * `_quorate`. But if the Debian package has installed the script, zsh runs it as the function `_quorate` at
+ * the first press of Tab, and expects candidates.
  */
 const scripts = {
   bash: `_quorate() {
@@ -124,7 +126,8 @@ const expand = (word: string): string =>
 const keysMax = 5_000
 
 /**
- * Returns the locks, keys, jobs or settings that start with `prefix`, or nothing for commands that need no such names.
+ * Returns the locks, keys, jobs or settings that start with `prefix`, or nothing for commands that need no
+ * such names.
  */
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {
   const names: string[] = []

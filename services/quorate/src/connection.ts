@@ -25,7 +25,9 @@ export const quorate: ServiceInfo = {
   nameEffects: (keys) => keys.filter((key) => !namesOwnRun(key)).map((key) => key.replace(/^jobs\//, '')),
 }
 
-/** Returns whether a string names the run of a job that has started this command. It would wait for itself. */
+/**
+ * Returns whether a string names the run of a job that has started this command. It would wait for itself.
+ */
 export function namesOwnRun(text: string): boolean {
   const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
   return run !== undefined && text.includes(`run ${run} of ${job}`)

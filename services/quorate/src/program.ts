@@ -26,7 +26,10 @@ const drainNotes = `
 A run of a job that needs this node waits for it, for as long as the missedFor of its job. Applications
 with handlers move to other nodes. "quorate job stop" stops a run that takes too long.`
 
-/** Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names them. */
+/**
+ * Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names
+ * them.
+ */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
   const cli = createCli('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.').addHelpText(
     'after',

@@ -1,5 +1,5 @@
-// Runs one node of `npm start -- --corosync` on a real Corosync daemon. on-corosync.ts starts this process, sends it a
-// listening socket, and then calls its methods.
+// Runs one node of `npm start -- --corosync` on a real Corosync daemon. on-corosync.ts starts this process,
+// sends it a listening socket, and then calls its methods.
 
 import type { Server } from 'node:net'
 import { Cmap } from '@quorate/cmap-config'
@@ -10,7 +10,8 @@ import { Probe } from '@quorate/server/internal/playground'
 import { openStorage } from '@quorate/storage'
 import { service } from '../src/serve.ts'
 
-// Ctrl-C at the terminal also reaches this process. Ignore it: the node runs until its parent process disconnects.
+// Ctrl-C at the terminal also reaches this process. Ignore it: the node runs until its parent process
+// disconnects.
 process.on('SIGINT', () => {})
 process.on('disconnect', () => process.exit())
 

@@ -1,4 +1,5 @@
-// `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until Ctrl-C.
+// `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until
+// Ctrl-C.
 
 import { interruption, phraseForCli } from '@quorate/server/internal'
 import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/server/internal/command-line'

@@ -1,8 +1,8 @@
-// The nodes of `npm start -- --corosync`: three real Corosync daemons, each in its own network namespace, and one
-// process per replica.
+// The nodes of `npm start -- --corosync`: three real Corosync daemons, each in its own network namespace, and
+// one process per replica.
 //
-// Clients outside a namespace cannot reach the sockets that its processes open. So this process opens the listening
-// sockets and passes them to the nodes. A socket stays in the network in which it was opened.
+// Clients outside a namespace cannot reach the sockets that its processes open. So this process opens the
+// listening sockets and passes them to the nodes. A socket stays in the network in which it was opened.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

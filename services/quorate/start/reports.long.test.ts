@@ -1,4 +1,5 @@
-// The nodes of a playground report the faults that a visitor causes, and nothing that the playground itself does.
+// The nodes of a playground report the faults that a visitor causes, and nothing that the playground itself
+// does.
 
 import type { Status } from '@quorate/client'
 import { actions, nodeids, openMemoryStage, Playground } from '@quorate/server/internal/playground'

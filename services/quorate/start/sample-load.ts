@@ -1,5 +1,5 @@
-// The light load of the playground: some keys, two workers that compete for a lock, and a few jobs. These are ordinary
-// clients, which fail over when a node crashes.
+// The light load of the playground: some keys, two workers that compete for a lock, and a few jobs. These are
+// ordinary clients, which fail over when a node crashes.
 
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'

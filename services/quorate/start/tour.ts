@@ -1,6 +1,6 @@
-// The guided tour of the playground, which `npm start -- --once` prints. Visitors may cause faults between the steps,
-// so each step first restores what it needs. An outcome stays on the page while the sample load continues, so it
-// must not name a current index or digest.
+// The guided tour of the playground, which `npm start -- --once` prints. Visitors may cause faults between
+// the steps, so each step first restores what it needs. An outcome stays on the page while the sample load
+// continues, so it must not name a current index or digest.
 
 import { addAbortListener } from 'node:events'
 import { StoreClient } from '@quorate/client'

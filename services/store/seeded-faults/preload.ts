@@ -1,5 +1,5 @@
-// Adds a bug to the store of one `quorate serve` process, which loads this module before the CLI. An environment
-// variable names the bug. The nemesis must notice it (docs/internals/nemesis.md).
+// Adds a bug to the store of one `quorate serve` process, which loads this module before the CLI. An
+// environment variable names the bug. The nemesis must notice it (docs/internals/nemesis.md).
 
 import { KeyValueStore } from '../src/server/key-value-store.ts'
 import { Watches } from '../src/server/watches.ts'
@@ -17,7 +17,10 @@ export const seededFaults = {
       return transact.call(this, call, transaction, { ...options, stale })
     }
   },
-  /** A watch wakes a moment after a change, which is allowed. But its notices of progress do not wait for that. */
+  /**
+   * A watch wakes a moment after a change, which is allowed. But its notices of progress do not wait for
+   * that.
+   */
   'early-progress'(): void {
     Watches.prototype.open = function (options) {
       const watch = open.call(this, { ...options, wake: () => void setTimeout(options.wake, 1) })

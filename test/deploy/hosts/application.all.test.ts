@@ -1,5 +1,5 @@
-// "On a cluster" of docs/guides/application.md: the Hono example runs in the guide's unit. The hosts lack Quorate's package, and
-// their Corosync has its default timeouts.
+// "On a cluster" of docs/guides/application.md: the Hono example runs in the guide's unit. The hosts lack
+// Quorate's package, and their Corosync has its default timeouts.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,7 +28,10 @@ ${ids.map((id) => `  node {\n    nodeid: ${id}\n    ring0_addr: 10.0.0.${id}\n  
 
 let lastToken = 0
 
-/** Waits until the application has held its lock on each of these hosts. A lost state would lower the fencing token. */
+/**
+ * Waits until the application has held its lock on each of these hosts. A lost state would lower the fencing
+ * token.
+ */
 async function takeTurns(...hostIds: number[]): Promise<void> {
   for (const id of hostIds) {
     const response = await untilOutput(id, 'curl -sS -XPOST http://127.0.0.1:3000/report', /fencingToken/)

@@ -5,7 +5,9 @@ import { host, pidOf, putJob, runJob } from './set-up.ts'
 
 const asNobody = 'setpriv --reuid=nobody --regid=nogroup --clear-groups'
 
-/** Runs a script as `nobody` on host 1, and as a default job on all hosts. It must print no name of an attack. */
+/**
+ * Runs a script as `nobody` on host 1, and as a default job on all hosts. It must print no name of an attack.
+ */
 export async function runAsAttackers(script: string): Promise<void> {
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
   is(await host(1).run(`${asNobody} sh /usr/local/bin/attack; true`), 'nobody\n')

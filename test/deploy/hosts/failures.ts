@@ -57,7 +57,8 @@ test('/healthz fails with `no-response` until corosync has excluded a dead host,
     seen.push(await healthOf(1))
     return seen.length > 1 && seen.at(-1) === 'ok'
   }, 'host 1 is healthy without host 3')
-  // On a busy host, corosync may have excluded host 3 before the first check, which may then meet the handshake.
+  // On a busy host, corosync may have excluded host 3 before the first check, which may then meet the
+  // handshake.
   if (seen[0] !== 'ok' && seen[0] !== 'no-quorum') is(seen[0], 'no-response')
   is((await put).code, 0, (await put).stderr)
 })

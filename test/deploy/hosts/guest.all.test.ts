@@ -89,7 +89,10 @@ test("after Pacemaker's fencing, each service continues on the survivor", async 
   await untilNotesReady(1)
 })
 
-/** Commands that operators run on a host that has started alone. Some of these fail by design, for example with `two_node`. */
+/**
+ * Commands that operators run on a host that has started alone. Some of these fail by design, for example
+ * with `two_node`.
+ */
 const recoveryCommands = [
   'pcs quorum status',
   'corosync-quorumtool -s',

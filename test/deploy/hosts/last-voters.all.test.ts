@@ -1,5 +1,5 @@
-// A sweep of the commands that take a voter away. One of three voters is gone, so both groups need node 2. No command may
-// stop a group without a word.
+// A sweep of the commands that take a voter away. One of three voters is gone, so both groups need node 2. No
+// command may stop a group without a word.
 
 import { equal, is, match, not } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'

@@ -1,4 +1,5 @@
-// Broken links of Corosync: `status` names them, its advice helps, and root's commands use the links that are left.
+// Broken links of Corosync: `status` names them, its advice helps, and root's commands use the links that are
+// left.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'

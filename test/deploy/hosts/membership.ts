@@ -79,7 +79,9 @@ test('two hosts join at the same time, through different hosts', async () => {
   await untilLists('1,3,6,7', 4)
 })
 
-/** Lets host 4 remove itself and join again with this node id, while host 3 lacks the first network, or both. */
+/**
+ * Lets host 4 remove itself and join again with this node id, while host 3 lacks the first network, or both.
+ */
 async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promise<void> {
   await cluster.partition([[1, 2, 4], [3]])
   if (lost === 'both links') await setSecondNetwork(3, 'down')

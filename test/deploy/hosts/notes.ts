@@ -30,7 +30,10 @@ export async function copyNotes(file: string, version: 1 | 2, code: string = '')
   }
 }
 
-/** Checks that a command exits with 1, and says why. Its stdout must match `output`, or else be empty. Returns its message. */
+/**
+ * Checks that a command exits with 1, and says why. Its stdout must match `output`, or else be empty. Returns
+ * its message.
+ */
 export async function checkFails(
   id: number,
   command: string,

@@ -1,5 +1,5 @@
-// One of two hosts with pcs and the policy `votequorum` is alone. Each test follows the advice that Quorate prints, or
-// that of docs/operations/pacemaker.md, until both hosts vote again.
+// One of two hosts with pcs and the policy `votequorum` is alone. Each test follows the advice that Quorate
+// prints, or that of docs/operations/pacemaker.md, until both hosts vote again.
 
 import { is, match, not } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'

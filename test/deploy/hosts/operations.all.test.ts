@@ -1,5 +1,5 @@
-// Causes the problems that the operator's pages describe, and follows their advice. These suites share one cluster to
-// save time, but each can also run alone:
+// Causes the problems that the operator's pages describe, and follows their advice. These suites share one
+// cluster to save time, but each can also run alone:
 //
 //   node --import tsx --conditions=@quorate/source test/deploy/hosts/maintenance.ts
 

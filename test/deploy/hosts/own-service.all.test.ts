@@ -1,4 +1,5 @@
-// The second week of a user's service on three hosts: a bad build, a new host, and the removal of the package.
+// The second week of a user's service on three hosts: a bad build, a new host, and the removal of the
+// package.
 
 import { is, match, not } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'

@@ -1,4 +1,5 @@
-// The package on a cluster that pcs has made. Such a cluster does not start at boot, unless its operator asks for that.
+// The package on a cluster that pcs has made. Such a cluster does not start at boot, unless its operator asks
+// for that.
 
 import { equal, is, match } from 'uvu/assert'
 import { bootPcsCluster, greeting, host, hostSuite, hosts, untilReady } from './set-up.ts'

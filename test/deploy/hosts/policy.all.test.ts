@@ -1,4 +1,5 @@
-// Follows docs/operations/pacemaker.md: chooses the policy on two hosts of a running cluster, changes it, and adds a third host.
+// Follows docs/operations/pacemaker.md: chooses the policy on two hosts of a running cluster, changes it, and
+// adds a third host.
 
 import type { Status } from '@quorate/client'
 import { equal, is, match, not } from 'uvu/assert'

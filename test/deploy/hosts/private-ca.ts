@@ -1,4 +1,5 @@
-// Certificates from the operator's own CA. Everything that asks other nodes either works, or says that it does not.
+// Certificates from the operator's own CA. Everything that asks other nodes either works, or says that it
+// does not.
 
 import { is, match, not } from 'uvu/assert'
 import { home } from '../../support/deploy/host.ts'
@@ -59,7 +60,8 @@ test("the hosts return to the group's CA", async () => {
     await each.run('sed -i /^QUORATE_TLS_/d /etc/default/quorate; systemctl restart quorate')
   }
   await untilReady()
-  // A node certifies itself once its replica has the group's CA. So its port opens a moment after it is ready.
+  // A node certifies itself once its replica has the group's CA. So its port opens a moment after it is
+  // ready.
   await waitUntil(async () => /^ok +peers /m.test(await doctor()), doctor)
 })
 

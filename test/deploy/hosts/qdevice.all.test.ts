@@ -1,5 +1,6 @@
-// Two hosts without Pacemaker, as in a small Proxmox cluster, and a third one with corosync-qnetd. They run Quorate and
-// a user's service with the policy `votequorum`. Each test follows the advice that Quorate prints.
+// Two hosts without Pacemaker, as in a small Proxmox cluster, and a third one with corosync-qnetd. They run
+// Quorate and a user's service with the policy `votequorum`. Each test follows the advice that Quorate
+// prints.
 
 import { is, match, not, ok } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
@@ -60,7 +61,10 @@ async function loseSecond(): Promise<string> {
   return readAdvice(await untilOutput(1, 'quorate status', /This node has all data/), 'certainly off')
 }
 
-/** Host a continues alone, and loses power. Host b returns, and is forced. Returns the output of `quorate force`. */
+/**
+ * Host a continues alone, and loses power. Host b returns, and is forced. Returns the output of
+ * `quorate force`.
+ */
 async function forceSecond(): Promise<string> {
   await host(1).run(await loseSecond())
   await write(1, 'abandoned')

@@ -1,4 +1,5 @@
-// The hosts that the suites of one test file share, and the functions that run the code blocks of a page on them.
+// The hosts that the suites of one test file share, and the functions that run the code blocks of a page on
+// them.
 
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -64,7 +65,10 @@ export async function addSecondAddress(id: number): Promise<void> {
   is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
 }
 
-/** Cuts a host off from the network 10.0.1.0/24, or connects it again. Packets to a wrong MAC address are lost silently. */
+/**
+ * Cuts a host off from the network 10.0.1.0/24, or connects it again. Packets to a wrong MAC address are lost
+ * silently.
+ */
 export async function setSecondNetwork(id: number, state: 'up' | 'down'): Promise<void> {
   const point = async (from: number, to: number): Promise<void> => {
     const mac = `02:00:00:00:0${state === 'up' ? 0 : 1}:0${to}`
@@ -121,7 +125,10 @@ export function freshCluster(): Promise<void> {
   return fresh
 }
 
-/** Waits until all nodes take work, and the group has no problem. Two hosts with the default policy always have one. */
+/**
+ * Waits until all nodes take work, and the group has no problem. Two hosts with the default policy always
+ * have one.
+ */
 export const untilReady = (): Promise<void> =>
   waitUntil(
     async () =>
@@ -137,7 +144,10 @@ export const listRuns = async (job: string): Promise<string[]> =>
     ([, status]) => `${status}`,
   )
 
-/** Starts a command as a job on one host, and waits until it runs. On the other hosts, the job ends immediately. */
+/**
+ * Starts a command as a job on one host, and waits until it runs. On the other hosts, the job ends
+ * immediately.
+ */
 export async function startJob(
   name: string,
   hostName: string,
@@ -222,7 +232,10 @@ async function untilPrinted(commands: Block | undefined, { text, like }: Block):
   })
 }
 
-/** Replaces everything that is different at each run: hashes, numbers, the width of columns, and which node leads. */
+/**
+ * Replaces everything that is different at each run: hashes, numbers, the width of columns, and which node
+ * leads.
+ */
 const shapeOf = (output: string): string =>
   output
     .replaceAll(/[0-9a-f]{64}/g, '0')
@@ -255,7 +268,10 @@ export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app
 /** Place of the first block of section 2. */
 export const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
 
-/** Runs a command as a job on each host. Returns the exit code of `quorate job run`, and all that it has printed. */
+/**
+ * Runs a command as a job on each host. Returns the exit code of `quorate job run`, and all that it has
+ * printed.
+ */
 export async function runJob(command: string, fields: object = {}): Promise<[number | null, string]> {
   await putJob('probe', { command, ...fields })
   const { code, stdout, stderr } = await host(1).exec('quorate job run probe --wait')

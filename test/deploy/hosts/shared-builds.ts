@@ -1,5 +1,5 @@
-// The Debian system and the packages for booted hosts. They take minutes to build, so the test files of one run share
-// them. The first file that needs a build makes it, while the others wait.
+// The Debian system and the packages for booted hosts. They take minutes to build, so the test files of one
+// run share them. The first file that needs a build makes it, while the others wait.
 
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// Maintenance of two hosts with pcs and the policy `votequorum` (docs/operations/pacemaker.md). It needs no operator, and
-// interrupts nothing on the other host.
+// Maintenance of two hosts with pcs and the policy `votequorum` (docs/operations/pacemaker.md). It needs no
+// operator, and interrupts nothing on the other host.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match, not, ok } from 'uvu/assert'
@@ -24,7 +24,10 @@ const put = (key: string, value: string): string =>
 
 const canWrite = async (id: number): Promise<boolean> => (await host(id).exec(put('probe', 'x'))).code === 0
 
-/** Runs `work` while this host holds a lock and writes. Checks that no write fails, and that the other host gets them. */
+/**
+ * Runs `work` while this host holds a lock and writes. Checks that no write fails, and that the other host
+ * gets them.
+ */
 async function whileWriting(id: number, work: () => Promise<unknown>): Promise<void> {
   await host(id).run('rm -f done count')
   const loop = `until [ -e done ]; do n=$((n+1)); ${put('count', '$n')} >&2; echo $n >count; sleep 0.1; done`

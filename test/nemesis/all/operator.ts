@@ -63,7 +63,8 @@ export class Operator {
     const random = this.#random
     const nodes = urls.map((_, place) => place + 1)
     const node = random.pick(nodes.filter((each) => task !== 'restart' || each !== steadyNode))
-    // One node gets all requests of a task. Otherwise, a paused node could later carry out a step that is long undone.
+    // One node gets all requests of a task. Otherwise, a paused node could later carry out a step that is
+    // long undone.
     const url = random.pick(urls)
     const lastsMs = random.below(pauseMsMax)
     await sleep(random.below(pauseMsMax))
@@ -133,7 +134,10 @@ export class Operator {
   }
 }
 
-/** A node gives up a request by itself before this time, in ms. So no request of a finished step is left in it. */
+/**
+ * A node gives up a request by itself before this time, in ms. So no request of a finished step is left in
+ * it.
+ */
 const responseTimeoutMs = 30_000
 
 async function request<Result>(url: string, call: (admin: AdminClient) => Promise<Result>): Promise<Result> {

@@ -1,4 +1,5 @@
-// Reports the memory and the open files of one `quorate serve` process, which loads this module before the program.
+// Reports the memory and the open files of one `quorate serve` process, which loads this module before the
+// program.
 
 import { readdirSync } from 'node:fs'
 import { getHeapCodeStatistics } from 'node:v8'

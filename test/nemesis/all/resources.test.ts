@@ -2,7 +2,10 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { Resources, steadyNode } from './resources.ts'
 
-/** Returns whether the goal is judged, and whether it is missed. The code, and the heap of another node, always grow fast. */
+/**
+ * Returns whether the goal is judged, and whether it is missed. The code, and the heap of another node,
+ * always grow fast.
+ */
 function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean, boolean] {
   const resources = new Resources()
   for (let minute = 0; minute <= minutes; minute += 0.25) {

@@ -54,7 +54,10 @@ export class Resources {
     return `heap ${heapMb.toFixed(1)} MB, code ${codeMb.toFixed(1)} MB, resident ${residentMb.toFixed(0)} MB, ${files} files, disk ${diskMb.toFixed(1)} MB`
   }
 
-  /** Growth of the steady node's heap without code after `warmMinutes`; `null` if the run was too short to say. */
+  /**
+   * Growth of the steady node's heap without code after `warmMinutes`; `null` if the run was too short to
+   * say.
+   */
   get heapMbPerMinute(): number | null {
     const warm = this.samples.filter(({ node, minute }) => node === steadyNode && minute >= warmMinutes)
     if ((warm.at(-1)?.minute ?? 0) < warmMinutes + judgedMinutesMin) return null

@@ -1,4 +1,5 @@
-// One round of `--service all`: the workloads of the store, the locks and the jobs, from their start to their verdicts.
+// One round of `--service all`: the workloads of the store, the locks and the jobs, from their start to their
+// verdicts.
 
 import type { Findings, Nemesis, Workload } from '@quorate/testkit'
 import type { ServiceProcess } from '../../support/service-process.ts'
@@ -10,7 +11,10 @@ import type { Setting, WorkloadKind } from '../workload.ts'
 
 export type RoundFigures = Readonly<Record<'responded' | 'events' | 'leases' | 'grants' | 'attempts', number>>
 
-/** The store's clients pause ten times as long as when they are alone, which leaves processor time for the others. */
+/**
+ * The store's clients pause ten times as long as when they are alone, which leaves processor time for the
+ * others.
+ */
 const pauseMsMax = 500
 
 /** Returns the seeded fault of the run, if it belongs to this workload. */

@@ -1,5 +1,6 @@
-// The workload for long runs: keys, watches, locks and jobs on one cluster of `quorate serve`, while an operator works
-// on it. Its history is judged and dropped in rounds, so the run can last for hours. See docs/internals/nemesis.md.
+// The workload for long runs: keys, watches, locks and jobs on one cluster of `quorate serve`, while an
+// operator works on it. Its history is judged and dropped in rounds, so the run can last for hours. See
+// docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import { JobClient, type JobSpec, StoreClient } from '@quorate/client'
@@ -104,7 +105,9 @@ class AllWorkload implements Workload<AllStats> {
     return this.#beginRound()
   }
 
-  /** The operator's work overlaps one episode. So its time limits are not used up by one fault after another. */
+  /**
+   * The operator's work overlaps one episode. So its time limits are not used up by one fault after another.
+   */
   async beforeEpisode(episode: number): Promise<void> {
     const { journal } = this.#setting
     await this.#operator.finish()

@@ -34,7 +34,10 @@ exit "$code"`
 /** Returns the seconds since the host booted. The commands record their times in the same way. */
 export const uptimeS = (): number => Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
 
-/** Returns the handler `work`, which appends the same lines as a command. Its input is its duration in seconds. */
+/**
+ * Returns the handler `work`, which appends the same lines as a command. Its input is its duration in
+ * seconds.
+ */
 export const createHandler =
   (record: string): Handler =>
   async ({ job, run, attempt, token, dueMs, node, input, signal }) => {
@@ -52,8 +55,8 @@ export const createHandler =
   }
 
 /**
- * Lets a command outlive its lease, by hiding it from the launcher that would kill it. The launcher finds processes by
- * their cgroup, which root can leave, or by their session and `QUORATE_RUN_MARK`.
+ * Lets a command outlive its lease, by hiding it from the launcher that would kill it. The launcher finds
+ * processes by their cgroup, which root can leave, or by their session and `QUORATE_RUN_MARK`.
  */
 export const withoutLease = (command: string): string =>
   `env --unset=QUORATE_RUN_MARK setsid --wait sh -c '${`${leaveCgroup}\n${command}`.replaceAll("'", `'\\''`)}'`
@@ -124,13 +127,15 @@ export interface RecordedAttempt {
   /** Exit code, or `null` if the command was killed before it finished. */
   code: number | null
   /**
-   * Whether this attempt continued after a later attempt of the run had begun. Other systems can refuse the requests of
-   * the older attempt, because its token is lower.
+   * Whether this attempt continued after a later attempt of the run had begun. Other systems can refuse the
+   * requests of the older attempt, because its token is lower.
    */
   overlapsNext: boolean
 }
 
-/** Reads the record. Its last line may be incomplete. Returns the attempts in the order in which they began. */
+/**
+ * Reads the record. Its last line may be incomplete. Returns the attempts in the order in which they began.
+ */
 export function attemptsIn(record: string): RecordedAttempt[] {
   const attempts = new Map<string, RecordedAttempt>()
   /** Highest token of each run. */

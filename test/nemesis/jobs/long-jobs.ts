@@ -1,5 +1,6 @@
-// The bystanders of the job service: on each node, one job with a lock and one without. Their commands run until a file
-// appears. A run that is lost does not start again, so only a command that was never ended succeeds.
+// The bystanders of the job service: on each node, one job with a lock and one without. Their commands run
+// until a file appears. A run that is lost does not start again, so only a command that was never ended
+// succeeds.
 
 import { existsSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -1,5 +1,5 @@
-// Judges small histories. Some are correct, and the others have one mistake. The job `a` is due every 10 seconds during
-// the first half minute of 1970.
+// Judges small histories. Some are correct, and the others have one mistake. The job `a` is due every 10
+// seconds during the first half minute of 1970.
 
 import type { JobSpec, RunInfo } from '@quorate/client'
 import { test } from 'uvu'
@@ -34,7 +34,9 @@ const fineRecord = ['1 1 1 10.0 begins', '1 1 1 10.5 0', '2 1 2 20.0 begins', '2
 interface Case {
   readonly spec?: JobSpec
   readonly runs?: readonly RunInfo[]
-  /** Each line has a run, an attempt, a token, a time in seconds, and then `begins`, `works` or an exit code. */
+  /**
+   * Each line has a run, an attempt, a token, a time in seconds, and then `begins`, `works` or an exit code.
+   */
   readonly record?: readonly string[]
   readonly suspensions?: readonly Suspension[]
 }

@@ -61,7 +61,10 @@ export function judge({ jobs, runs, attempts, suspensions }: Evidence): string[]
   })
 }
 
-/** A job has one run for each due time. With `nodes: every`, it has at least one, and at most one on each node. */
+/**
+ * A job has one run for each due time. With `nodes: every`, it has at least one, and at most one on each
+ * node.
+ */
 export function* judgeTimes(
   { name, spec, fromMs, untilMs }: PlannedJob,
   runs: readonly RunInfo[],
@@ -82,8 +85,8 @@ export function* judgeTimes(
 }
 
 /**
- * The field `after` names another job. Each run of that job causes one run of this job if its end matches `on`, and
- * otherwise none.
+ * The field `after` names another job. Each run of that job causes one run of this job if its end matches
+ * `on`, and otherwise none.
  */
 function* judgeCauses({ name, spec }: PlannedJob, own: readonly RunInfo[], all: readonly RunInfo[]) {
   const { after, on = 'success' } = spec
@@ -104,8 +107,8 @@ function* judgeAttempts({ spec }: PlannedJob, run: RunInfo, attempts: readonly R
   if (attempts.some(({ attempt }) => attempt > run.attempt)) {
     yield `has recorded more attempts than the history has (${run.attempt})`
   }
-  // If attempt `run.attempt` never began, `run.token` is not its token. But `attempts` then has no attempt with this
-  // number.
+  // If attempt `run.attempt` never began, `run.token` is not its token. But `attempts` then has no attempt
+  // with this number.
   if (attempts.some(({ attempt, token }) => attempt === run.attempt && token !== run.token)) {
     yield `has recorded attempt ${run.attempt} with a token that differs from the history's token ${run.token}`
   }
@@ -118,7 +121,10 @@ function* judgeAttempts({ spec }: PlannedJob, run: RunInfo, attempts: readonly R
   }
 }
 
-/** Runs of a job with `after` may overlap by default, because the job must run for each event of the other job. */
+/**
+ * Runs of a job with `after` may overlap by default, because the job must run for each event of the other
+ * job.
+ */
 const overlapOf = ({ after, overlap = after === undefined ? 'skip' : 'allow' }: JobSpec) => overlap
 
 /** The history says correctly how a run has ended, and the policy permits this end. */
@@ -170,11 +176,12 @@ function* judgeEnd(
 export const setBackMs = 1500
 
 /**
- * Whether a run may have lasted until a time of day. The nemesis sets the clocks back, so `endedMs` can be too low:
+ * Whether a run may have lasted until a time of day. The nemesis sets the clocks back, so `endedMs` can be
+ * too low:
  *
  * - Usually, the clocks go back by `setBackMs`.
- * - If they go back by an hour during the run, `endedMs` can equal `startedMs`: the group records no end before
- *   the start.
+ * - If they go back by an hour during the run, `endedMs` can equal `startedMs`: the group records no end
+ *   before the start.
  * - If they go back by an hour after the run is due, but before it begins, `endedMs` can be below `dueMs`.
  */
 const lastedUntil = ({ dueMs, startedMs, endedMs }: RunInfo, timeMs: number): boolean =>
@@ -185,9 +192,9 @@ const hadBegun = ({ startedMs, attempt }: RunInfo, timeMs: number): boolean =>
   attempt > 1 || (startedMs !== null && startedMs <= timeMs)
 
 /**
- * If two attempts must not overlap, the later one begins after the earlier one has ended, and has the higher token.
- * There is one exception: when a suspended host continues, the commands on it may run for a moment before they are
- * killed. They have the lower token.
+ * If two attempts must not overlap, the later one begins after the earlier one has ended, and has the higher
+ * token. There is one exception: when a suspended host continues, the commands on it may run for a moment
+ * before they are killed. They have the lower token.
  */
 function* judgeOverlaps(
   { name, spec }: PlannedJob,

@@ -1,5 +1,6 @@
-// The workload of scheduled jobs. Each node has `quorate serve`, and the commands of the jobs append to a record
-// outside of the cluster. In the end, the record and the history must agree with the policies. See docs/internals/nemesis.md.
+// The workload of scheduled jobs. Each node has `quorate serve`, and the commands of the jobs append to a
+// record outside of the cluster. In the end, the record and the history must agree with the policies. See
+// docs/internals/nemesis.md.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,8 +23,8 @@ import { NodeService } from './node-service.ts'
 import { judge, judgeTimes, type PlannedJob, type Suspension } from './verdict.ts'
 
 /**
- * Each seeded fault changes the jobs before the service receives them. `judge` gets the original jobs, and must
- * therefore report violations.
+ * Each seeded fault changes the jobs before the service receives them. `judge` gets the original jobs, and
+ * must therefore report violations.
  */
 const seededFaults = {
   'deaf-workers': (spec: JobSpec): JobSpec =>
@@ -39,8 +40,8 @@ export interface JobStats {
   readonly runs: Readonly<Record<string, number>>
   readonly attempts: number
   /**
-   * Number of attempts that continued after the next attempt of the run had begun. Other systems can refuse them by
-   * their lower fencing tokens.
+   * Number of attempts that continued after the next attempt of the run had begun. Other systems can refuse
+   * them by their lower fencing tokens.
    */
   readonly overlaps: number
   /** Number of attempts that handlers have finished. */
@@ -190,8 +191,8 @@ export class JobWorkload implements Workload<JobStats> {
 
   /** Ends the schedules, and waits for the end of all runs. */
   async #endJobs(jobs: readonly Omit<PlannedJob, 'untilMs'>[]): Promise<PlannedJob[]> {
-    // After an outage, the group searches for the times that it has missed. A change of the job ends this search.
-    // So let the search finish first.
+    // After an outage, the group searches for the times that it has missed. A change of the job ends this
+    // search. So let the search finish first.
     await this.nemesis.ask('a run for each time at which a job was due', async () => {
       const runs = await this.#readHistory(this.clients[0] as JobClient)
       const untilMs = Date.now() + this.#clocks.aheadMs - punctualMs

@@ -1,5 +1,5 @@
-// The program of a client process on a node of the cluster. It acquires locks, uses the resource that they protect, and
-// reports each step to the runner. The runner sometimes pauses (SIGSTOP) or kills the process.
+// The program of a client process on a node of the cluster. It acquires locks, uses the resource that they
+// protect, and reports each step to the runner. The runner sometimes pauses (SIGSTOP) or kills the process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
@@ -81,7 +81,8 @@ async function acquire(session: Session, owner: string, key: string): Promise<Lo
 async function use(held: Lock, lock: string): Promise<void> {
   for (let left = draw.below(accessesMax); left > 0; left--) {
     const ownedAtMs = instantMs()
-    // Read `held.signal` each time: its getter checks the clock. After a pause, a stored signal may fire late.
+    // Read `held.signal` each time: its getter checks the clock. After a pause, a stored signal may fire
+    // late.
     if (held.signal.aborted && !isDeaf) return
     await sleep(accessMs)
     send({ type: 'access', lock, token: held.token, ownedAtMs })
@@ -102,8 +103,8 @@ function begin(input: Operation): (output: number | null | boolean | undefined) 
 const examineWaitMs = 10_000
 
 /**
- * Checks that every lock can be acquired at a node, and that none is in use afterwards. Called after all faults have
- * ended. Returns the problems found, in sentences.
+ * Checks that every lock can be acquired at a node, and that none is in use afterwards. Called after all
+ * faults have ended. Returns the problems found, in sentences.
  */
 async function examine(url: string): Promise<string[]> {
   try {

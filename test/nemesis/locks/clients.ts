@@ -25,8 +25,9 @@ const hangMsMax = 1500
 const kinds: readonly Kind[] = ['pause-client', 'pause-client', 'hang-client', 'kill-client']
 
 /**
- * Injects random faults into clients. `pause-client` waits until a client holds a lock, and pauses it until its session
- * has expired. `hang-client` pauses a client for a moment. `kill-client` kills a client and starts another one.
+ * Injects random faults into clients. `pause-client` waits until a client holds a lock, and pauses it until
+ * its session has expired. `hang-client` pauses a client for a moment. `kill-client` kills a client and
+ * starts another one.
  */
 export class Troublemaker {
   readonly counts: Record<Kind, number> = { 'pause-client': 0, 'hang-client': 0, 'kill-client': 0 }
@@ -112,8 +113,8 @@ export class ClientProcess {
   }
 
   /**
-   * Resolves when this client next uses the resource, or when `signal` fires. Just after an access, the client
-   * probably still holds its lock.
+   * Resolves when this client next uses the resource, or when `signal` fires. Just after an access, the
+   * client probably still holds its lock.
    */
   untilAccess(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
@@ -143,7 +144,9 @@ export class ClientProcess {
     await end
   }
 
-  /** Gives an order. Resolves with the problems found, in sentences, or with `[]` if the process has ended. */
+  /**
+   * Gives an order. Resolves with the problems found, in sentences, or with `[]` if the process has ended.
+   */
   order(order: Order): Promise<readonly string[]> {
     return new Promise((resolve) => {
       const hear = (message: unknown): void => {

@@ -1,4 +1,5 @@
-// The bystanders of the lock service: commands under `quorate lock run`, with the default lifetime of sessions.
+// The bystanders of the lock service: commands under `quorate lock run`, with the default lifetime of
+// sessions.
 
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
@@ -9,8 +10,8 @@ import type { Balancer } from '../balancer.ts'
 const timeoutMs = 60_000
 
 /**
- * Each host has two commands. One asks its own node first. The other asks the next node, which may then fail. If there is
- * a balancer, both know only that.
+ * Each host has two commands. One asks its own node first. The other asks the next node, which may then fail.
+ * If there is a balancer, both know only that.
  */
 export class LockedCommands implements Bystanders {
   readonly #nodes: readonly ClusterNode[]

@@ -1,5 +1,5 @@
-// Messages between the runner and the client processes, over Node's IPC channel. All times are taken from the host's
-// monotonic clock.
+// Messages between the runner and the client processes, over Node's IPC channel. All times are taken from the
+// host's monotonic clock.
 
 import type { LockInput } from '@quorate/testkit'
 
@@ -11,7 +11,9 @@ export interface ClientSettings {
   readonly urls: readonly string[]
   /** URL of the node on which the client runs. */
   readonly ownUrl: string
-  /** Whether the client goes on using a resource after it has lost the lock. Set by `--fault deaf-clients`. */
+  /**
+   * Whether the client goes on using a resource after it has lost the lock. Set by `--fault deaf-clients`.
+   */
   readonly isDeaf: boolean
 }
 

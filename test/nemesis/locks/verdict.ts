@@ -1,4 +1,5 @@
-// Judges a run by two records: the history of all operations, and the accesses to the resource that the locks protect.
+// Judges a run by two records: the history of all operations, and the accesses to the resource that the locks
+// protect.
 
 import { Fence, ServiceError } from '@quorate/client'
 import {
@@ -24,8 +25,8 @@ export interface Recorded extends Pick<Begun, 'input' | 'atMs'> {
 const stepsPerOperation = 2000
 
 /**
- * Records the operations of clients with their results. `check` tells whether these results are possible if the
- * operations took effect one after the other.
+ * Records the operations of clients with their results. `check` tells whether these results are possible if
+ * the operations took effect one after the other.
  */
 export class History {
   readonly operations: Recorded[] = []
@@ -60,9 +61,9 @@ export class History {
 const isReleased = ({ input, ended }: Recorded): boolean => input.type === 'release' && ended?.output === true
 
 /**
- * Translates a record for the checker. The end of a session also releases its locks, but no client learns when. So a
- * hold without a confirmed release gets an extra release with an unknown outcome: it may have happened at any time, or
- * never.
+ * Translates a record for the checker. The end of a session also releases its locks, but no client learns
+ * when. So a hold without a confirmed release gets an extra release with an unknown outcome: it may have
+ * happened at any time, or never.
  */
 function operationsOf(
   { client, input, atMs, ended }: Recorded,
@@ -86,8 +87,8 @@ interface Seen extends Access {
 }
 
 /**
- * The resource that the locks protect. It checks fencing tokens with the client library's `Fence`. Its list of accesses
- * shows whether two clients ever held a lock at the same time.
+ * The resource that the locks protect. It checks fencing tokens with the client library's `Fence`. Its list
+ * of accesses shows whether two clients ever held a lock at the same time.
  */
 export class Resource {
   readonly accesses: Seen[] = []
@@ -134,9 +135,10 @@ export class Resource {
 }
 
 /**
- * Returns what is wrong about `late`, which came after `other`, an access with a higher token. The resource must refuse
- * `late`. The client of `late` is at fault only if its last check of the lock succeeded after the other client had
- * acquired the lock. A client that is paused between this check and the access cannot know that it has lost the lock.
+ * Returns what is wrong about `late`, which came after `other`, an access with a higher token. The resource
+ * must refuse `late`. The client of `late` is at fault only if its last check of the lock succeeded after the
+ * other client had acquired the lock. A client that is paused between this check and the access cannot know
+ * that it has lost the lock.
  */
 function violationsOf(late: Seen, other: Seen): string[] {
   const { client, lock, token } = late

@@ -1,5 +1,5 @@
-// The workload of the lock service. Each node has `quorate serve` and a process with clients, and both get faults. See
-// docs/internals/nemesis.md.
+// The workload of the lock service. Each node has `quorate serve` and a process with clients, and both get
+// faults. See docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import {

@@ -1,4 +1,5 @@
-// The end of a run, without faults: all replicas must catch up, have no pending commands, and hold equal states.
+// The end of a run, without faults: all replicas must catch up, have no pending commands, and hold equal
+// states.
 
 import type { Nemesis } from '@quorate/testkit'
 import type { ReplicaProcess, ReplicaSlot, StatusSummary } from '@quorate/testkit/internal/nemesis'

@@ -1,4 +1,5 @@
-// Clients on every node. Each sends an operation to the replica there, waits for the answer, pauses, and continues.
+// Clients on every node. Each sends an operation to the replica there, waits for the answer, pauses, and
+// continues.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -26,7 +27,10 @@ const deadlineMs = 1500
 const pauseMsMax = 50
 /** Pause in ms after a failure, and while a client has nothing to do. */
 const failedPauseMs = 40
-/** One time in `burstEvery`, a client sends `burstSize` operations at once, so that faults hit more operations. */
+/**
+ * One time in `burstEvery`, a client sends `burstSize` operations at once, so that faults hit more
+ * operations.
+ */
 const burstEvery = 8
 const burstSize = 6
 /** Time in ms after which the clients switch to other registers. */

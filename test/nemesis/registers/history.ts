@@ -1,5 +1,6 @@
-// Records what the clients of a run did, and compares it with the final state. This state must contain every confirmed
-// command once, and none that was reported as unapplied. The order of its commands must explain what the clients saw.
+// Records what the clients of a run did, and compares it with the final state. This state must contain every
+// confirmed command once, and none that was reported as unapplied. The order of its commands must explain
+// what the clients saw.
 
 import {
   type RecordedOperation,
@@ -19,7 +20,10 @@ import {
 export interface Recorded {
   readonly client: string
   readonly input: ClientInput
-  /** Instant before the operation was sent to the replica's process. The outcome contains a more exact instant. */
+  /**
+   * Instant before the operation was sent to the replica's process. The outcome contains a more exact
+   * instant.
+   */
   readonly invokedAt: number
   /** `null` if there was no answer. */
   outcome: RegisterResult | null
@@ -144,13 +148,13 @@ function repeated(ids: readonly number[]): number[] {
 }
 
 /**
- * Checks that the order in which the replicas applied the commands explains what the clients saw. The final value of
- * each register counts as one last read.
+ * Checks that the order in which the replicas applied the commands explains what the clients saw. The final
+ * value of each register counts as one last read.
  */
 function orderViolations(operations: readonly Recorded[], { contents, atMs }: FinalState): string[] {
   const registers = Object.entries(contents)
-  // The place of a read is the number of commands that its register had applied by then. The first command gets the
-  // place 0.5, between the reads at 0 and those at 1.
+  // The place of a read is the number of commands that its register had applied by then. The first command
+  // gets the place 0.5, between the reads at 0 and those at 1.
   const places = new Map(
     registers.flatMap(([, { applied }]) => applied.map((id, place) => [id, place + 0.5])),
   )
@@ -165,7 +169,9 @@ function orderViolations(operations: readonly Recorded[], { contents, atMs }: Fi
   return violation === undefined ? [] : [violation]
 }
 
-/** Leaves out operations without effect: reads that returned no value, and commands that are not in the state. */
+/**
+ * Leaves out operations without effect: reads that returned no value, and commands that are not in the state.
+ */
 function place(
   { client, outcome, input, invokedAt: begunAt }: Recorded,
   places: ReadonlyMap<number, number>,

@@ -1,5 +1,5 @@
-// The workload of the framework itself: clients use replicated registers through the replica of their node. See
-// docs/internals/nemesis.md.
+// The workload of the framework itself: clients use replicated registers through the replica of their node.
+// See docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -60,7 +60,9 @@ export const formatEvidence = (
 const program = fileURLToPath(new URL('../../support/programs/replica.ts', import.meta.url))
 const clientsPerNode = 8
 const limits = {
-  /** With so few entries, a replica receives a snapshot after a long absence, and entries after a short one. */
+  /**
+   * With so few entries, a replica receives a snapshot after a long absence, and entries after a short one.
+   */
   retainedEntriesMax: 300,
   /** Small batches need many messages. When a fault begins, some of them arrive and others do not. */
   batchCommandsMax: 2,
@@ -69,8 +71,8 @@ const limits = {
   logBytesMax: 256 * 1024,
 }
 /**
- * Number of episodes between two checks that all replicas are up to date. Commits need only a majority. So without
- * these checks, a replica could be stuck unnoticed until a later fault happens to free it.
+ * Number of episodes between two checks that all replicas are up to date. Commits need only a majority. So
+ * without these checks, a replica could be stuck unnoticed until a later fault happens to free it.
  */
 const wholeEvery = 4
 
@@ -221,7 +223,10 @@ class RegisterWorkload implements Workload<RegisterStats> {
     }
   }
 
-  /** True while a fault keeps the replica dead. Reports that arrive during this time are from before the fault. */
+  /**
+   * True while a fault keeps the replica dead. Reports that arrive during this time are from before the
+   * fault.
+   */
   #isForgetting(node: number): boolean {
     return this.nemesis.faults.some((fault) => killsReplica(fault) && fault.node === node)
   }

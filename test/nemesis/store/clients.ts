@@ -23,7 +23,10 @@ const leaseSeconds = 4
 /** gRPC's code for a put whose lease has expired. */
 const notFound = 5
 
-/** gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`, and ours. Faults cause these. */
+/**
+ * gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`, and ours.
+ * Faults cause these.
+ */
 const isOutage = (error: unknown): boolean =>
   [1, 4, 13, 14, 'unavailable', 'command-expired'].includes((error as { code: number }).code)
 
@@ -93,8 +96,8 @@ export class Clients {
   }
 
   /**
-   * Watches at a node, and records it. Ends after `lastsMs`, at an outage, or when `isOver` says so. Returns the
-   * revision from which to resume, as etcd's client does.
+   * Watches at a node, and records it. Ends after `lastsMs`, at an outage, or when `isOver` says so. Returns
+   * the revision from which to resume, as etcd's client does.
    */
   async watch(
     { name, prefix, from }: Omit<RecordedWatch, 'responses'>,
@@ -148,8 +151,9 @@ export class Clients {
   }
 
   /**
-   * Puts keys with leases, renews each a few times, and abandons it. The expiry enters the history as an operation that
-   * starts one TTL after the last confirmed renewal was sent. So an early expiry is not linearizable.
+   * Puts keys with leases, renews each a few times, and abandons it. The expiry enters the history as an
+   * operation that starts one TTL after the last confirmed renewal was sent. So an early expiry is not
+   * linearizable.
    */
   async #holdLeases(node: number, random: Random): Promise<void> {
     const [client, { signal }] = [`${node}.leases`, this.#stopping]

@@ -1,5 +1,5 @@
-// Sends the model's requests to one node, through etcd's gRPC interface and a client that is not ours. Puts of
-// new keys go through our own client, whose connections break.
+// Sends the model's requests to one node, through etcd's gRPC interface and a client that is not ours. Puts
+// of new keys go through our own client, whose connections break.
 
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js'
 import { StoreClient } from '@quorate/client'
@@ -43,7 +43,10 @@ export class Connection {
     return { revision: response.header.revision, hasChanged, keys: listKeys(response).map(readKey) }
   }
 
-  /** Grants a lease, or renews it if no TTL is given. Returns its TTL in seconds, which is 0 if it has expired. */
+  /**
+   * Grants a lease, or renews it if no TTL is given. Returns its TTL in seconds, which is 0 if it has
+   * expired.
+   */
   async lease(request: { readonly ID: string; readonly TTL?: number }): Promise<{ ID: string; TTL: number }> {
     const { ID, TTL = 0 } = await this.#call(
       'Lease',

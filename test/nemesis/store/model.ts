@@ -1,4 +1,5 @@
-// The requests of the store's clients, and what etcd's model says about them. This shares no code with the store.
+// The requests of the store's clients, and what etcd's model says about them. This shares no code with the
+// store.
 
 export interface KeyValue {
   readonly key: string
@@ -28,7 +29,9 @@ export type Request =
     }
   /** No client sends this: the lease of the put `-id` expires, which deletes its key. */
   | { readonly type: 'expire'; readonly id: number; readonly key: string }
-  /** If `key` has this `modRevision`, deletes a prefix, and puts keys outside of it. Otherwise reads `key`. */
+  /**
+   * If `key` has this `modRevision`, deletes a prefix, and puts keys outside of it. Otherwise reads `key`.
+   */
   | {
       readonly type: 'transaction'
       readonly id: number

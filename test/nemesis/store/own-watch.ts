@@ -1,4 +1,5 @@
-// One watch of our own client, which lasts for the whole run. Unlike the other watchers, it finds the next node itself.
+// One watch of our own client, which lasts for the whole run. Unlike the other watchers, it finds the next
+// node itself.
 
 import { isDeepStrictEqual } from 'node:util'
 import { StoreClient } from '@quorate/client'

@@ -1,5 +1,5 @@
-// Judges a run of the store. The revisions tell in which order the store has applied the changes. The model replays
-// them in this order, and all answers and watches must agree with it.
+// Judges a run of the store. The revisions tell in which order the store has applied the changes. The model
+// replays them in this order, and all answers and watches must agree with it.
 
 import { isDeepStrictEqual } from 'node:util'
 import { type Model, type RecordedOperation, unknownOutput } from '@quorate/testkit'
@@ -67,7 +67,10 @@ const describeWriter = ({ client, request }: Recorded): string =>
 const findCause = ({ key, revision, before, after }: Event) =>
   after ?? (before && key.startsWith(leasedPrefix) ? { value: -before.value, modRevision: revision } : [])
 
-/** Returns the request of each revision, or a violation. Only watches show the revisions of requests without an answer. */
+/**
+ * Returns the request of each revision, or a violation. Only watches show the revisions of requests without
+ * an answer.
+ */
 function findWriters(
   operations: readonly Recorded[],
   watches: readonly RecordedWatch[],
@@ -94,7 +97,9 @@ function findWriters(
   return writers
 }
 
-/** Checks that the history is linearizable in the order of the revisions. The model's state is the revision. */
+/**
+ * Checks that the history is linearizable in the order of the revisions. The model's state is the revision.
+ */
 function judgeResponses(
   operations: readonly Recorded[],
   revisions: ReadonlyMap<Recorded, number>,
@@ -135,7 +140,10 @@ function judgeResponses(
   )
 }
 
-/** Returns the first violation of the guarantees in https://etcd.io/docs/v3.5/learning/api_guarantees/#watch-apis. */
+/**
+ * Returns the first violation of the guarantees in
+ * https://etcd.io/docs/v3.5/learning/api_guarantees/#watch-apis.
+ */
 function judgeWatch(
   { name, prefix, from, responses }: RecordedWatch,
   timeline: Timeline,

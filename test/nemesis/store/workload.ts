@@ -1,5 +1,5 @@
-// The workload of the store. Each node has `quorate serve`. Clients read and change a few keys through etcd's gRPC
-// interface, and watchers follow them from node to node. See docs/internals/nemesis.md.
+// The workload of the store. Each node has `quorate serve`. Clients read and change a few keys through etcd's
+// gRPC interface, and watchers follow them from node to node. See docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import {
@@ -132,7 +132,9 @@ export class StoreWorkload implements Workload<StoreStats> {
     await this.nemesis.untilWorking('a change before the next episode', () => this.#clients.revision > before)
   }
 
-  /** Reads all keys at each node, and then its whole history. That shows the changes which no client has seen. */
+  /**
+   * Reads all keys at each node, and then its whole history. That shows the changes which no client has seen.
+   */
   async recover(): Promise<void> {
     const clients = this.#clients
     await clients.stop()

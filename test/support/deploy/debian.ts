@@ -7,8 +7,9 @@ import { home } from './host.ts'
 const installed = ['ca-certificates', 'curl', 'openssh-server', 'systemd-sysv']
 
 /**
- * Lets root log in from one host to the others. Configures apt to ask no questions and never to retry. Takes the
- * real-time priority from Corosync: four such daemons and those of other tests can starve a small host for minutes.
+ * Lets root log in from one host to the others. Configures apt to ask no questions and never to retry. Takes
+ * the real-time priority from Corosync: four such daemons and those of other tests can starve a small host
+ * for minutes.
  */
 const configureScript = `
   echo 'APT::Get::Assume-Yes "true"; Acquire::Retries "0";' >"$1/etc/apt/apt.conf.d/test"
@@ -19,7 +20,10 @@ const configureScript = `
   cp .ssh/id_ed25519.pub .ssh/authorized_keys
   echo "StrictHostKeyChecking accept-new" >"$1/etc/ssh/ssh_config.d/test.conf"`
 
-/** Downloads the dependencies of Quorate's package, pcs and the qdevice, so that apt can install them without a network. */
+/**
+ * Downloads the dependencies of Quorate's package, pcs and the qdevice, so that apt can install them without
+ * a network.
+ */
 const downloadScript = `
   APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get install --yes --quiet --download-only corosync adduser pcs pacemaker pacemaker-cli-utils \\
     corosync-qdevice corosync-qnetd`

@@ -1,4 +1,5 @@
-// A host as docs/operations/deploy.md describes it: Debian with its own systemd. It uses the network namespace of a `ClusterNode`.
+// A host as docs/operations/deploy.md describes it: Debian with its own systemd. It uses the network
+// namespace of a `ClusterNode`.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,8 +16,8 @@ export const home = '/root'
 const shell = ['env', '-i', `--chdir=${home}`, `HOME=${home}`, 'LANG=C.UTF-8', 'bash', '-lec']
 
 /**
- * Boots a copy of an installed system. The arguments are its folder, the host name and the control groups. All changes
- * are in memory, and are lost when the host is switched off.
+ * Boots a copy of an installed system. The arguments are its folder, the host name and the control groups.
+ * All changes are in memory, and are lost when the host is switched off.
  */
 const bootScript = `
   system=$1 name=$2; shift 2
@@ -151,7 +152,10 @@ const endGroup = `while [ -e "$1" ]; do
   sleep 0.1
 done`
 
-/** Creates a control group in each hierarchy that systemd uses. They are removed after the end of this process. */
+/**
+ * Creates a control group in each hierarchy that systemd uses. They are removed after the end of this
+ * process.
+ */
 function controlGroups(name: string): string[] {
   const hierarchies = ['', 'systemd', 'unified'].map((each) => join('/sys/fs/cgroup', each))
   const groups = hierarchies

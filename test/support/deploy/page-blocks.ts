@@ -1,4 +1,5 @@
-// Reads the code blocks of a page in docs. The marks after the opening fence say what the test does with a block:
+// Reads the code blocks of a page in docs. The marks after the opening fence say what the test does with a
+// block:
 //
 //   file=PATH   write this file on every host
 //   node=N      run the commands on this host; node=all: on all hosts at once; node=each: on one after the other

@@ -38,8 +38,8 @@ const packages: Readonly<Record<string, string>> = {
 }
 
 /**
- * Adds the field `bytes` unless the message has the usual encoding: fields in their order, and no default values. So two
- * equal results had equal bytes.
+ * Adds the field `bytes` unless the message has the usual encoding: fields in their order, and no default
+ * values. So two equal results had equal bytes.
  */
 function decode(type: Type, bytes: Buffer): Message {
   const json = JSON.stringify(

@@ -7,7 +7,9 @@ export type Message = Record<string, any>
 
 const base64 = (text: string): string => Buffer.from(text, 'latin1').toString('base64')
 
-/** etcd's sort is stable only for up to twelve keys. These and the keys of locks and elections are no more. */
+/**
+ * etcd's sort is stable only for up to twelve keys. These and the keys of locks and elections are no more.
+ */
 const keys = ['a', 'a\0', 'a/x', 'a/y', 'b', '\xff', '\xff\xff']
 
 const leases = ['7', '-5', '9223372036854775807']
@@ -18,7 +20,10 @@ export interface Revisions {
   present: number
 }
 
-/** etcd 3.5.16 crashes if a transaction deletes all keys from one on, and then keeps the value or lease of one of them. */
+/**
+ * etcd 3.5.16 crashes if a transaction deletes all keys from one on, and then keeps the value or lease of one
+ * of them.
+ */
 function spareEtcd(transaction: Message): Message {
   const text = JSON.stringify(transaction)
   if (!/"request_delete_range":\{[^}]*"range_end":"AA=="/.test(text)) return transaction
@@ -34,7 +39,9 @@ export class Requests {
     this.#revisions = revisions
   }
 
-  /** Returns a method and its request. The request never waits, and its answer does not depend on the time. */
+  /**
+   * Returns a method and its request. The request never waits, and its answer does not depend on the time.
+   */
   next(): [method: string, request: Message] {
     const kinds: [weight: number, make: () => [string, Message]][] = [
       [24, () => ['KV/Put', this.put()]],
@@ -168,7 +175,8 @@ export class Requests {
     if (kind < 2) return { key: this.#key() }
     if (kind < 3) return { key: base64('a/'), range_end: base64('a0') }
     if (kind < 4) return { key: base64('\0'), range_end: base64('\0') }
-    // If an empty end is sent, etcd takes it for no end at all. Our store takes it for a missing field, as proto3 says.
+    // If an empty end is sent, etcd takes it for no end at all. Our store takes it for a missing field, as
+    // proto3 says.
     return { key: this.#key(), range_end: (kind < 5 ? '' : this.#key()) || base64('\0') }
   }
 

@@ -1,4 +1,5 @@
-// Attacks through HTTP/2 (RFC 9113). They write their frames themselves, because no library misbehaves like this.
+// Attacks through HTTP/2 (RFC 9113). They write their frames themselves, because no library misbehaves like
+// this.
 
 import { type EtcdTarget, listEtcdTargets, listLargeEtcdTargets } from './etcd-targets.ts'
 import type { Attack, Round } from './overload.ts'

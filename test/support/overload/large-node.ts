@@ -1,6 +1,7 @@
-// Test program: one node with all services and a large state, in which the largest things have the name `large`.
-// Its argument is the memory for calls, in megabytes.
-// Sends its URL and socket to the parent. Then answers each message with the part of the time in which it was busy.
+// Test program: one node with all services and a large state, in which the largest things have the name
+// `large`. Its argument is the memory for calls, in megabytes.
+// Sends its URL and socket to the parent. Then answers each message with the part of the time in which it was
+// busy.
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -11,8 +12,8 @@ import { limitGarbage, openNode } from '@quorate/server'
 import { service } from 'quorate'
 
 /**
- * Length of the history, and of the log in memory. The defaults would grow by up to 75 MB with the commands of the
- * attacks, depending on the host's speed. That would hide what the attacks themselves cost.
+ * Length of the history, and of the log in memory. The defaults would grow by up to 75 MB with the commands
+ * of the attacks, depending on the host's speed. That would hide what the attacks themselves cost.
  */
 const keptEntries = 1_000
 
@@ -91,7 +92,8 @@ process.on('message', async () => {
   process.send?.(performance.eventLoopUtilization(before).utilization)
 })
 process.on('disconnect', () => process.exit())
-// Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in a network.
+// Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in
+// a network.
 const path = `\0quorate-overload-${randomUUID()}`
 for (const event of ['connection', 'http2']) {
   const server = createServer((socket) =>

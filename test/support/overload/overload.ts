@@ -1,5 +1,6 @@
-// Attacks a node that has a large state and a process of its own, while a well-behaved client uses it. A sweep of
-// services/quorate checks the node's memory, and bench/overload.ts measures how long that client waits.
+// Attacks a node that has a large state and a process of its own, while a well-behaved client uses it. A
+// sweep of services/quorate checks the node's memory, and bench/overload.ts measures how long that client
+// waits.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -86,7 +87,10 @@ export interface Attack {
   readonly isWebSocket?: true
 }
 
-/** Give each front a node of its own. The peaks of different attacks would add up, because a process keeps freed memory. */
+/**
+ * Give each front a node of its own. The peaks of different attacks would add up, because a process keeps
+ * freed memory.
+ */
 export const fronts = ['routes', 'websocket', 'gateway', 'http2', 'uploads'] as const
 export type Front = (typeof fronts)[number]
 
@@ -138,7 +142,10 @@ function* listGatewayRounds(): Iterable<Round> {
 /** Time after which an attack through HTTP/2 or WebSockets ends if it reads its answers, in milliseconds. */
 const framesAttackMs = 2_000
 
-/** The node's memory for calls. The default depends on the host, and this is the default for a heap of about 340 MB. */
+/**
+ * The node's memory for calls. The default depends on the host, and this is the default for a heap of about
+ * 340 MB.
+ */
 export const callMemoryMb = 48
 
 export interface AttackResult {
@@ -237,7 +244,10 @@ export class OverloadTest implements AsyncDisposable {
     await once(this.#child, 'exit')
   }
 
-  /** Writes and reads a key, also through gRPC and a WebSocket, until the attack is over. Returns the longest wait in milliseconds. */
+  /**
+   * Writes and reads a key, also through gRPC and a WebSocket, until the attack is over. Returns the longest
+   * wait in milliseconds.
+   */
   async #behave(isOver: () => boolean): Promise<number> {
     let longestMs = 0
     const steps = [

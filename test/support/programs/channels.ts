@@ -8,7 +8,9 @@ import { serve } from '../remote.ts'
 const settleMs = 500
 
 serve({
-  /** Opens `count` handles at the same time, checks that they work, and closes them. Does this `rounds` times. */
+  /**
+   * Opens `count` handles at the same time, checks that they work, and closes them. Does this `rounds` times.
+   */
   async openAll(count: number, rounds: number): Promise<void> {
     for (let round = 0; round < rounds; round++) {
       const handles = await Promise.all(Array.from({ length: count }, () => Cpg.open()))

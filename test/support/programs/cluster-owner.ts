@@ -1,5 +1,6 @@
-// A test kills this program, and then checks that nothing is left of its cluster. So the cluster runs not only daemons,
-// but also the relay for impaired packets, and programs on its nodes. The program prints "up" once they have started.
+// A test kills this program, and then checks that nothing is left of its cluster. So the cluster runs not
+// only daemons, but also the relay for impaired packets, and programs on its nodes. The program prints "up"
+// once they have started.
 
 import { CorosyncCluster } from '@quorate/testkit'
 

@@ -1,4 +1,5 @@
-// A program with any number of `CmapConnection`s, which the test uses by name. Unlike a `Cmap`, they do not reconnect.
+// A program with any number of `CmapConnection`s, which the test uses by name. Unlike a `Cmap`, they do not
+// reconnect.
 
 import { readdirSync } from 'node:fs'
 import {

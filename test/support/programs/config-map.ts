@@ -1,5 +1,5 @@
-// A program with any number of `Cmap`s, which the test uses by name. It also runs the test suite for implementations of
-// `ConfigMap`.
+// A program with any number of `Cmap`s, which the test uses by name. It also runs the test suite for
+// implementations of `ConfigMap`.
 
 import { readdirSync } from 'node:fs'
 import {
@@ -19,7 +19,9 @@ import { hangLimitMs } from '../wait-until.ts'
 
 const maps = new Map<string, Cmap>()
 const trackings = new Map<string, Tracking>()
-/** The processes that `killAfter` will kill, by the name of the tracking. `reports` counts down to the kill. */
+/**
+ * The processes that `killAfter` will kill, by the name of the tracking. `reports` counts down to the kill.
+ */
 const doomed = new Map<string, { readonly pid: number; reports: number }>()
 
 const map = (name: string): Cmap => named(maps, name)
@@ -58,13 +60,16 @@ const operations = {
     trackings.set(tracking, begun)
     return begun.entries
   },
-  /** Kills a process when the tracking has reported `reports` more times. Further changes may then be in flight. */
+  /**
+   * Kills a process when the tracking has reported `reports` more times. Further changes may then be in
+   * flight.
+   */
   killAfter(tracking: string, reports: number, pid: number) {
     doomed.set(tracking, { pid, reports })
   },
   /**
-   * Tracks each of these keys, and closes the map when the first change is reported. Reports changes under the name of
-   * the map.
+   * Tracks each of these keys, and closes the map when the first change is reported. Reports changes under
+   * the name of the map.
    */
   async closeAtChange(name: string, keys: readonly string[]) {
     const handler = (changes: CmapChanges): void => {

@@ -1,5 +1,5 @@
-// Runs a node of the group that the argument names, until its standard input closes. Prints each change of the problem that
-// concerns containers.
+// Runs a node of the group that the argument names, until its standard input closes. Prints each change of
+// the problem that concerns containers.
 
 import { once } from 'node:events'
 import { defineMachine } from '@quorate/core'

@@ -47,7 +47,10 @@ const nodes = (list: readonly { nodeid: number }[]): string =>
 const signed = (sign: string, list: readonly CpgAddress[]): string =>
   list.map(({ nodeid, reason }) => ` ${sign}${nodeid} ${reason}`).join('')
 
-/** Formats an event as a line: `confchg 1 2 +2 JOIN`, `totem 1 2 3`, `quorum 1 2 3 yes`, or the text of a message. */
+/**
+ * Formats an event as a line: `confchg 1 2 +2 JOIN`, `totem 1 2 3`, `quorum 1 2 3 yes`, or the text of a
+ * message.
+ */
 function line(event: CpgEvent): string {
   if (event.type === 'confchg') {
     return `confchg ${nodes(event.members)}${signed('-', event.left)}${signed('+', event.joined)}`
@@ -78,8 +81,8 @@ export async function waitForLines(
 }
 
 /**
- * Opens a handle under the name of its group, and joins the group. Then waits for the first `totem` event, unless
- * `autoDispatch` is false.
+ * Opens a handle under the name of its group, and joins the group. Then waits for the first `totem` event,
+ * unless `autoDispatch` is false.
  */
 export async function joinGroup(
   program: CpgProgram,

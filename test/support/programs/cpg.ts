@@ -100,7 +100,9 @@ const cpgOperations = {
     const bytes = Buffer.alloc(length)
     return Array.from({ length: count }, () => handle(name).mcast(bytes)).filter(Boolean).length
   },
-  /** Multicasts PREFIX0, PREFIX1, … about every millisecond, until `stopStream`. Spaces pad them to `length`. */
+  /**
+   * Multicasts PREFIX0, PREFIX1, … about every millisecond, until `stopStream`. Spaces pad them to `length`.
+   */
   stream(name: string, prefix: string, length = 0) {
     let next = 0
     const send = (): void => {
@@ -135,7 +137,9 @@ const cpgOperations = {
     const dispatch = (): unknown => codeOf(() => handle(name).dispatch('ALL'))
     reactions.set(`${name} ${text}`, () => report({ type: dispatch(), name }))
   },
-  /** Multicasts `response` from within the delivery of `text`, or as soon afterwards as the daemon accepts it. */
+  /**
+   * Multicasts `response` from within the delivery of `text`, or as soon afterwards as the daemon accepts it.
+   */
   respondOn(name: string, text: string, response: string) {
     reactions.set(`${name} ${text}`, () => void mcastPatiently(name, Buffer.from(response)))
   },
@@ -163,8 +167,8 @@ const quorumOperations = {
 
 const processOperations = {
   /**
-   * Opens and closes `count` handles. Returns how many native callbacks existed before and after, and how many
-   * descriptors are open at the end.
+   * Opens and closes `count` handles. Returns how many native callbacks existed before and after, and how
+   * many descriptors are open at the end.
    */
   async openMany(count: number) {
     const before = nativeCallbackCount()

@@ -1,5 +1,5 @@
-// A program with a replica on an in-memory disk. The disk outlives the replica, so a node can lose its power and come
-// back with what it had stored. The nodes of corosync.conf vote.
+// A program with a replica on an in-memory disk. The disk outlives the replica, so a node can lose its power
+// and come back with what it had stored. The nodes of corosync.conf vote.
 
 import {
   defineMachine,
@@ -27,7 +27,10 @@ const disk = new MemoryDisk()
 let opened: Replica<typeof machine> | undefined
 let hasCrashed = false
 
-/** A replica that closes would hand over, which needs no disk if it has reserved ballots (R5.46). A crash sends nothing. */
+/**
+ * A replica that closes would hand over, which needs no disk if it has reserved ballots (R5.46). A crash
+ * sends nothing.
+ */
 function muteAfterCrash(transport: Transport): Transport {
   return {
     ...transport,

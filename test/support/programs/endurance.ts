@@ -1,5 +1,5 @@
-// A program that joins and leaves a group many times, or rejoins it when the daemon restarts. It reports which
-// resources it still holds.
+// A program that joins and leaves a group many times, or rejoins it when the daemon restarts. It reports
+// which resources it still holds.
 
 import { readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

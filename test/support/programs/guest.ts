@@ -1,4 +1,5 @@
-// Uses a replica, a node or a client, and prints what has changed in this process between the import and `close`.
+// Uses a replica, a node or a client, and prints what has changed in this process between the import and
+// `close`.
 //
 // Arguments: `replica FOLDER`, `dev`, `corosync` or `client`. It also runs as a worker thread.
 

@@ -8,8 +8,8 @@ import { serve } from '../remote.ts'
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 
 /**
- * Pauses the daemon for 100 ms after each new connection. If the next call blocks the event loop, no timer can fire,
- * and the daemon stays paused.
+ * Pauses the daemon for 100 ms after each new connection. If the next call blocks the event loop, no timer
+ * can fire, and the daemon stays paused.
  */
 function hangAfterEachHandle(daemon: number): void {
   const { callOnThread } = Library.prototype

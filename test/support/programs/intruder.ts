@@ -1,4 +1,5 @@
-// A member of the group of `quorate serve` that submits any command. It bypasses all checks of the HTTP interface.
+// A member of the group of `quorate serve` that submits any command. It bypasses all checks of the HTTP
+// interface.
 
 import { openReplica, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
@@ -6,7 +7,8 @@ import { service } from 'quorate'
 import { serve } from '../remote.ts'
 
 const { machine } = service
-// `submit` accepts only names of reducers. This change makes it accept every name, even Quorate's own `$settle`.
+// `submit` accepts only names of reducers. This change makes it accept every name, even Quorate's own
+// `$settle`.
 Object.assign(machine.functions.reducers, { has: () => true })
 
 let replica: Replica

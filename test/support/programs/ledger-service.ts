@@ -1,4 +1,5 @@
-// The service of exactly-once.long.test.ts. Each result says how often its call was applied, and at which place.
+// The service of exactly-once.long.test.ts. Each result says how often its call was applied, and at which
+// place.
 
 import { defineMachine, Table } from '@quorate/core'
 import { defineService, serve } from '@quorate/server'

@@ -1,4 +1,5 @@
-// A program that follows sections of its node's configuration: `quorate.service`, and some that Corosync itself uses.
+// A program that follows sections of its node's configuration: `quorate.service`, and some that Corosync
+// itself uses.
 
 import {
   Cmap,
@@ -16,8 +17,8 @@ import { report, serve } from '../remote.ts'
 import { hangLimitMs } from '../wait-until.ts'
 
 /**
- * Schema of the section `quorate { service { … } }` in corosync.conf. Corosync reports all of its values as text, and
- * `liveConfig` converts them.
+ * Schema of the section `quorate { service { … } }` in corosync.conf. Corosync reports all of its values as
+ * text, and `liveConfig` converts them.
  */
 const schema = z.object({
   batchMax: z.number().int().max(1000).default(100),

@@ -1,5 +1,5 @@
-// A member that sends streams of messages, and checks the messages that it receives. There are too many to report
-// each of them, so the member keeps a hash over their order and contents.
+// A member that sends streams of messages, and checks the messages that it receives. There are too many to
+// report each of them, so the member keeps a hash over their order and contents.
 
 import { createHash } from 'node:crypto'
 import type { Channel, TransportEvent } from '@quorate/core/ports'

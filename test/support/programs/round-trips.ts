@@ -1,7 +1,8 @@
-// A program that runs on a node. It sends numbered UDP packets to the program `udp-lines` of another node. Then it
-// prints a JSON list of the round trips in milliseconds. `null` is a lost packet.
+// A program that runs on a node. It sends numbered UDP packets to the program `udp-lines` of another node.
+// Then it prints a JSON list of the round trips in milliseconds. `null` is a lost packet.
 //
-// Arguments: ADDRESS COUNT WAIT-MS. After WAIT-MS without any answer, all packets that are still missing count as lost.
+// Arguments: ADDRESS COUNT WAIT-MS. After WAIT-MS without any answer, all packets that are still missing
+// count as lost.
 
 import { createSocket } from 'node:dgram'
 import { setTimeout as sleep } from 'node:timers/promises'

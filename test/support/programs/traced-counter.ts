@@ -1,5 +1,5 @@
-// A replica of a counter whose disk writes the test can delay. It reports its traffic on the ring as strings, such as
-// `sent ack`, `ack from 2` and `view 2 3`.
+// A replica of a counter whose disk writes the test can delay. It reports its traffic on the ring as strings,
+// such as `sent ack`, `ack from 2` and `view 2 3`.
 
 import { defineMachine, openReplica } from '@quorate/core'
 import type { Storage, TransportEvent } from '@quorate/core/ports'

@@ -1,5 +1,5 @@
-// A program that runs on a node. It receives UDP packets on port 7000, answers `?TEXT` with `!TEXT`, and prints any
-// other text. For each line `ADDRESS TEXT` of its stdin, it sends the text to the address.
+// A program that runs on a node. It receives UDP packets on port 7000, answers `?TEXT` with `!TEXT`, and
+// prints any other text. For each line `ADDRESS TEXT` of its stdin, it sends the text to the address.
 
 import { createSocket } from 'node:dgram'
 import { createInterface } from 'node:readline'

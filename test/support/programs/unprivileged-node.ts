@@ -1,5 +1,5 @@
-// Starts a node as the user nobody, who may not be able to read the sources. Prints its URLs, and starts a second one.
-// Prints the first error.
+// Starts a node as the user nobody, who may not be able to read the sources. Prints its URLs, and starts a
+// second one. Prints the first error.
 
 import { Cmap } from '@quorate/cmap-config'
 import { defineMachine } from '@quorate/core'

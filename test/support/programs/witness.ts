@@ -1,5 +1,5 @@
-// A replica that reports which marked commands its transport delivers, and in which view. A marked command writes to
-// the key `w/ID;`. Messages contain this key unchanged, so it can be found in their bytes.
+// A replica that reports which marked commands its transport delivers, and in which view. A marked command
+// writes to the key `w/ID;`. Messages contain this key unchanged, so it can be found in their bytes.
 
 import type { Transport, View } from '@quorate/core'
 import type { Delivery, TransportEvent } from '@quorate/core/ports'

@@ -1,10 +1,13 @@
-// A program whose worker threads hold all its connections to Corosync. Its main thread imports none of our packages, so
-// that native libraries are unloaded when the worker ends.
+// A program whose worker threads hold all its connections to Corosync. Its main thread imports none of our
+// packages, so that native libraries are unloaded when the worker ends.
 
 import { Worker } from 'node:worker_threads'
 import { serve } from '../remote.ts'
 
-/** Code that starts tsx in the worker thread. Empty under the test runner, whose loader is active in all threads. */
+/**
+ * Code that starts tsx in the worker thread. Empty under the test runner, whose loader is active in all
+ * threads.
+ */
 const loader = process.execArgv.includes('tsx')
   ? `(await import('${import.meta.resolve('tsx/esm/api')}')).register()`
   : ''

@@ -1,5 +1,5 @@
-// Calls each public method of the bindings with the wrong arguments that JavaScript allows. Prints a line for each call
-// that is accepted, or fails without a helpful error. The last line is the number of calls.
+// Calls each public method of the bindings with the wrong arguments that JavaScript allows. Prints a line for
+// each call that is accepted, or fails without a helpful error. The last line is the number of calls.
 
 import { inspect } from 'node:util'
 import { Cmap, CmapConnection, MemoryMap } from '@quorate/cmap-config'

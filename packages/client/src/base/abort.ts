@@ -7,7 +7,9 @@ export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** @throws {ServiceError} `bad-request`: `options` is no object or a bare signal, or its `signal` is no signal */
+/**
+ * @throws {ServiceError} `bad-request`: `options` is no object or a bare signal, or its `signal` is no signal
+ */
 export function checkSignalOption(options: SignalOptions): void {
   const problem = signalOptionProblem(options)
   if (problem !== null) throw new ServiceError('bad-request', problem, { outcome: 'unapplied' })

@@ -1,4 +1,5 @@
-// Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
+// Calls the operations of a service by their names. `connect` and the clients of our services are built on
+// this.
 
 import { recognizeCopies } from '@quorate/util'
 import { checkSignalOption, throwIfAborted } from './abort.ts'
@@ -49,7 +50,9 @@ export interface Page<Item = unknown> {
   readonly cursor: string | null
 }
 
-/** The service has rejected a call. A rejected command has changed nothing, unless the `outcome` is `unknown`. */
+/**
+ * The service has rejected a call. A rejected command has changed nothing, unless the `outcome` is `unknown`.
+ */
 export class ServiceRejection<Code extends string = string> extends ServiceError {
   declare readonly code: Code
   /** The details that the reducer gave to its rejection. If they are an object, `details` has them, too. */
@@ -65,8 +68,8 @@ recognizeCopies(ServiceRejection, 'ServiceRejection')
 
 export interface HoldOptions {
   /**
-   * How long an operation with `waits` or `retry` may delay its response while there is no news, in milliseconds. At most 50,000.
-   * Default: 0.
+   * How long an operation with `waits` or `retry` may delay its response while there is no news, in
+   * milliseconds. At most 50,000. Default: 0.
    */
   readonly holdMs?: number | undefined
 }
@@ -80,8 +83,8 @@ export interface QueryOptions extends HoldOptions {
   /** Aborts the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
-   * True: the node responds from its own state, even without a majority. The response may be out of date. Default:
-   * false.
+   * True: the node responds from its own state, even without a majority. The response may be out of date.
+   * Default: false.
    */
   readonly stale?: boolean | undefined
 }
@@ -90,8 +93,9 @@ export interface ServiceCallsOptions {
   /** Default: typed JSON. */
   readonly codec?: Codec
   /**
-   * Returns false for a command that gets no sequence number or key. It then needs neither a majority nor the role `reader`,
-   * unless its operation does, but a late copy can run again. Default: all commands are numbered.
+   * Returns false for a command that gets no sequence number or key. It then needs neither a majority nor the
+   * role `reader`, unless its operation does, but a late copy can run again. Default: all commands are
+   * numbered.
    */
   readonly isNumbered?: (name: string, input: unknown) => boolean
 }
@@ -176,8 +180,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /**
-   * Follows a watch with a feed, and names the node of each value. The value is `null` after a stream that was
-   * silent until it closed, because a proxy may have held its values back. It is also `null` while no node has room.
+   * Follows a watch with a feed, and names the node of each value. The value is `null` after a stream that
+   * was silent until it closed, because a proxy may have held its values back. It is also `null` while no
+   * node has room.
    *
    * @param input returns the input for each attempt to open a stream
    */
@@ -216,7 +221,8 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /**
-   * Returns the request for an operation, for callers that give `Nodes.ask` their own policy. Pass the response to `read`.
+   * Returns the request for an operation, for callers that give `Nodes.ask` their own policy. Pass the
+   * response to `read`.
    *
    * @throws {ServiceError} `bad-request`: the input cannot be sent
    */

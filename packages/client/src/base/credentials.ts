@@ -6,12 +6,14 @@ type Token = string | undefined
 
 export interface CredentialOptions extends TlsOptions {
   /**
-   * Access token, or a function that returns one. The client calls the function before its first request, and again
-   * when a node rejects the token. If the function throws, the call is retried until its deadline. All its tokens must
-   * belong to one identity.
+   * Access token, or a function that returns one. The client calls the function before its first request, and
+   * again when a node rejects the token. If the function throws, the call is retried until its deadline. All
+   * its tokens must belong to one identity.
    */
   readonly token?: Token | (() => Token | Promise<Token>)
-  /** Reads `ca`, `cert` and `key` again. It is called when a node rejects the client, or cannot be reached. */
+  /**
+   * Reads `ca`, `cert` and `key` again. It is called when a node rejects the client, or cannot be reached.
+   */
   readonly reloadTls?: (() => TlsOptions) | undefined
 }
 
@@ -52,7 +54,10 @@ export class Credentials {
     return done
   }
 
-  /** Reads the files of TLS again, and drops a token that was denied. Returns whether there are others than `used`. */
+  /**
+   * Reads the files of TLS again, and drops a token that was denied. Returns whether there are others than
+   * `used`.
+   */
   renew(used: CurrentCredentials, isDenied: boolean): boolean {
     const { token, tls } = this.current
     const read = { ...tls, ...this.#options.reloadTls?.() }

@@ -1,5 +1,6 @@
-// Encodes what a caller gives to a client. URLs, UTF-8 and JSON silently change some values, such as NaN into null. The
-// service would then do something that nobody has asked for, so the functions here reject these values.
+// Encodes what a caller gives to a client. URLs, UTF-8 and JSON silently change some values, such as NaN into
+// null. The service would then do something that nobody has asked for, so the functions here reject these
+// values.
 
 import { ServiceError } from './errors.ts'
 

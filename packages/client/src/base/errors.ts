@@ -23,8 +23,8 @@ export class ServiceError extends Error {
    */
   readonly code: string
   /**
-   * `unapplied`: the command was not applied, and never will be. `unknown`: it may have been applied, or may be
-   * applied later.
+   * `unapplied`: the command was not applied, and never will be. `unknown`: it may have been applied, or may
+   * be applied later.
    */
   readonly outcome: Outcome
   /** Further facts from the service, by name. */
@@ -47,8 +47,8 @@ export interface Failure {
 }
 
 /**
- * Returns false for the response of a proxy, or of another server (C3.10 of docs/internals/calls.md). No status and no body can tell,
- * because a gateway's `200 ok` or its JSON may look like a node's.
+ * Returns false for the response of a proxy, or of another server (C3.10 of docs/internals/calls.md). No
+ * status and no body can tell, because a gateway's `200 ok` or its JSON may look like a node's.
  */
 export const isFromNode = (response: NodeResponse): boolean => response.isOwn === true
 
@@ -62,7 +62,8 @@ export function failureOf(response: NodeResponse): Failure | null {
 export const isUnavailable = (status: number): boolean => status >= 502 && status <= 504
 
 /**
- * Decides what became of a command that has failed (C4.2 and C4.3 of docs/internals/calls.md). No other code of the client does.
+ * Decides what became of a command that has failed (C4.2 and C4.3 of docs/internals/calls.md). No other code
+ * of the client does.
  *
  * @param earlier the outcome of all attempts before this response
  * @param hasKey whether the group knows all copies of the command by one key or number

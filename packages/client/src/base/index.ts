@@ -1,4 +1,5 @@
-// Public exports of `@quorate/client/base`: requests to hand-written routes, and helpers for a service and its client.
+// Public exports of `@quorate/client/base`: requests to hand-written routes, and helpers for a service and
+// its client.
 
 import { describeApplication as describe } from '#transport'
 

@@ -1,11 +1,15 @@
-// The login of a connection. Each login has its own `Nodes`, and with them its own sockets, token and command numbers. A call
-// keeps the `Nodes` with which it has started, so it cannot continue as another user. Only live values move to the next login.
+// The login of a connection. Each login has its own `Nodes`, and with them its own sockets, token and command
+// numbers. A call keeps the `Nodes` with which it has started, so it cannot continue as another user. Only
+// live values move to the next login.
 
 import { ServiceError } from './errors.ts'
 import type { Nodes, NodesOptions } from './nodes.ts'
 import { LiveValues } from './streams/live.ts'
 
-/** An access token, or a function that returns one. `null` means signed out. With `undefined`, calls have no token. */
+/**
+ * An access token, or a function that returns one. `null` means signed out. With `undefined`, calls have no
+ * token.
+ */
 export type TokenSource =
   | string
   | null

@@ -1,8 +1,10 @@
-// Keeps names in a path safe from proxies and browsers. This file imports nothing, because the web page uses it, too.
+// Keeps names in a path safe from proxies and browsers. This file imports nothing, because the web page uses
+// it, too.
 //
-// Browsers remove `.` and `..` from a path. nginx also decodes `%2F` and merges slashes, if its `proxy_pass` has a path.
-// So the key `a//b` would become `a/b`, and the key `../jobs/backup` would name a job. Both leave the query as it is.
-// Therefore every route accepts `-` in place of a name, with the name itself in the query: `/keys/-?name=a%2F%2Fb`.
+// Browsers remove `.` and `..` from a path. nginx also decodes `%2F` and merges slashes, if its `proxy_pass`
+// has a path. So the key `a//b` would become `a/b`, and the key `../jobs/backup` would name a job. Both leave
+// the query as it is. Therefore every route accepts `-` in place of a name, with the name itself in the
+// query: `/keys/-?name=a%2F%2Fb`.
 
 /** Stands in a path for the next parameter `name` of the query. */
 export const placeholder = '-'

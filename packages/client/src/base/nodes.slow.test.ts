@@ -53,7 +53,8 @@ test('an answer may take longer than `responseTimeoutMs`, as long as parts of it
     }
     response.end(']')
   })
-  // On a slow host, a part may come too late. The client then asks again, and waits up to five times `responseTimeoutMs`.
+  // On a slow host, a part may come too late. The client then asks again, and waits up to five times
+  // `responseTimeoutMs`.
   const options = { responseTimeoutMs: 300, deadlineMs: 20_000 }
   const nodes = new Nodes([await listen(server)], options)
   const { body } = await nodes.ask(() => ({ method: 'GET', path: '/' }))

@@ -1,5 +1,6 @@
-// The URLs of a service, and which of them a client uses now. The client asks the same URL until that stops responding,
-// and then the next. So each request must be harmless when it is applied twice, or go through `ExactlyOnce`.
+// The URLs of a service, and which of them a client uses now. The client asks the same URL until that stops
+// responding, and then the next. So each request must be harmless when it is applied twice, or go through
+// `ExactlyOnce`.
 
 import { checkSignalOption } from './abort.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './channels/node.ts'
@@ -15,15 +16,15 @@ const dayMs = 86_400_000
 
 export interface NodesOptions extends NodeOptions {
   /**
-   * How long a node may be silent before the next one is asked, in milliseconds. A call may take longer, as long as its
-   * node responds to probes. Default: 2,000.
+   * How long a node may be silent before the next one is asked, in milliseconds. A call may take longer, as
+   * long as its node responds to probes. Default: 2,000.
    */
   readonly responseTimeoutMs?: number
   /** How long a call may take with all its attempts, in milliseconds. Default: 10,000. */
   readonly deadlineMs?: number
   /**
-   * Replaces `deadlineMs` while a node says that its group is stalled, as it does until Corosync has excluded a dead
-   * host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
+   * Replaces `deadlineMs` while a node says that its group is stalled, as it does until Corosync has excluded
+   * a dead host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
    */
   readonly outageDeadlineMs?: number
   /** How long a stream or a backup may be silent before it is given up, in milliseconds. Default: 15,000. */
@@ -39,13 +40,17 @@ export const longWaitMs = 5_000
 
 export interface ClientOptions extends NodesOptions {
   /**
-   * URLs of the nodes, such as `https://node1.example:8090`, the nearest first. The client asks the same node until
-   * that node stops responding, and then the next. The operator's socket, `unix:PATH`, cannot be mixed with HTTP URLs.
+   * URLs of the nodes, such as `https://node1.example:8090`, the nearest first. The client asks the same node
+   * until that node stops responding, and then the next. The operator's socket, `unix:PATH`, cannot be mixed
+   * with HTTP URLs.
    */
   readonly urls: readonly string[]
 }
 
-/** The group knows a command's number only together with its client's identity, and a socket has its own identity (C4.8). */
+/**
+ * The group knows a command's number only together with its client's identity, and a socket has its own
+ * identity (C4.8).
+ */
 function checkOneIdentity(urls: readonly string[]): void {
   const socket = urls.find((url) => `${url}`.startsWith('unix:'))
   const other = urls.find((url) => !`${url}`.startsWith('unix:'))
@@ -72,7 +77,8 @@ export class Nodes {
 
   /**
    * @param urls an entry can also be a node, whose connection this client then shares
-   * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of `outageDeadlineMs`
+   * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of
+   * `outageDeadlineMs`
    * @throws {TypeError} the list is empty, an entry is not a URL, or it has both sockets and other URLs
    * @throws {ServiceError} `bad-request`: a duration is out of range
    */
@@ -108,9 +114,9 @@ export class Nodes {
    * Sends a request until a node's response says what became of it. docs/internals/calls.md has the rules.
    *
    * @param next the request, or a function that returns it for each attempt
-   * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said why it
-   * cannot serve the request, such as for lack of a majority, its rejection is the `cause`. `unexpected-response`: a URL
-   * leads to something else
+   * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said
+   * why it cannot serve the request, such as for lack of a majority, its rejection is the `cause`.
+   * `unexpected-response`: a URL leads to something else
    */
   async ask(
     next: Request | NextRequest,
@@ -160,13 +166,19 @@ export class Nodes {
     this.end(new ServiceError('unavailable', 'The client was closed', { outcome: 'unapplied' }))
   }
 
-  /** Closes the connections. Open and later calls fail with the reason's code and message, each with its own outcome. */
+  /**
+   * Closes the connections. Open and later calls fail with the reason's code and message, each with its own
+   * outcome.
+   */
   end(reason: ServiceError): void {
     this.#closing.abort(reason)
     for (const node of this.#given) node.close()
   }
 
-  /** Switches to the next URL, together with the calls that wait for news. Has no effect if the client has already left. */
+  /**
+   * Switches to the next URL, together with the calls that wait for news. Has no effect if the client has
+   * already left.
+   */
   leave(node: Node, problem: string): void {
     if (this.current !== node) return
     this.#problems.set(node, problem)

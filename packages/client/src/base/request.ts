@@ -21,13 +21,15 @@ export interface NodeResponse {
   /** True if the response has the header `Quorate-Node`, or came on a node's WebSocket. */
   readonly isOwn?: boolean
   /**
-   * The parts of an event stream or a backup: bytes over HTTP, and strings over a WebSocket. They end early, or throw, if
-   * the connection fails or falls silent.
+   * The parts of an event stream or a backup: bytes over HTTP, and strings over a WebSocket. They end early,
+   * or throw, if the connection fails or falls silent.
    */
   readonly stream?: AsyncIterable<Uint8Array | string>
   /** The outcome of a command that has failed, over all its attempts. `Nodes.ask` sets it. */
   readonly outcome?: Outcome
 }
 
-/** `unapplied`: the command was not applied, and never will be. `unknown`: it may have been, or may be later. */
+/**
+ * `unapplied`: the command was not applied, and never will be. `unknown`: it may have been, or may be later.
+ */
 export type Outcome = 'unapplied' | 'unknown'

@@ -1,14 +1,14 @@
-// The values of a machine as JSON. A value is what a command's input may be: anything that JSON has, and `undefined`,
-// any number, a bigint of up to 10,000 digits, Date, Map, Set or Uint8Array.
+// The values of a machine as JSON. A value is what a command's input may be: anything that JSON has, and
+// `undefined`, any number, a bigint of up to 10,000 digits, Date, Map, Set or Uint8Array.
 //
 // - Plain JSON is for people and for other languages. It loses the types: a Date becomes a string.
 // - Typed JSON is for `connect`. It writes each value that JSON lacks as an object with one key, such as
-//   `{ "$bigint": "5" }`. Unlike the formats of libraries for this purpose, it has no references. With them, a small
-//   request could unfold into a huge value.
+//   `{ "$bigint": "5" }`. Unlike the formats of libraries for this purpose, it has no references. With them,
+//   a small request could unfold into a huge value.
 
 /**
- * Turns values into JSON, and back. Both sides are parsed: use `JSON.stringify` and `JSON.parse` for the text.
- * A result shares the objects that need no change with its argument.
+ * Turns values into JSON, and back. Both sides are parsed: use `JSON.stringify` and `JSON.parse` for the
+ * text. A result shares the objects that need no change with its argument.
  */
 export interface Codec {
   readonly mediaType: string
@@ -87,7 +87,8 @@ function encodeObject(value: unknown, wrap: Wrap, path: unknown[]): unknown {
   }
   const keys = Object.keys(value as object)
   const json = mapFields(value as object, keys, inner)
-  // Such an object would be taken for a value of another type. Many parsers reject or lose the key `__proto__`.
+  // Such an object would be taken for a value of another type. Many parsers reject or lose the key
+  // `__proto__`.
   return keys.some((key) => key[0] === '$' || key === '__proto__')
     ? wrap('object', Object.entries(json))
     : json
@@ -150,8 +151,8 @@ const integer = /^-?\d{1,10000}$/
 const base64 = /^[A-Za-z\d+/]*={0,2}$/
 
 /**
- * Returns the value of a kind, such as `date`, for which plain JSON has `form`; `undefined` if there is none. A time
- * without a zone is none, because its meaning would depend on the node.
+ * Returns the value of a kind, such as `date`, for which plain JSON has `form`; `undefined` if there is none.
+ * A time without a zone is none, because its meaning would depend on the node.
  */
 export function fromPlainForm(kind: string, form: unknown): unknown {
   if (Array.isArray(form)) {

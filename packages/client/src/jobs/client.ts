@@ -28,14 +28,17 @@ export interface PutJobOptions extends ChangeOptions {
 /** `text` is a string that the output or the message must contain. */
 export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor' | 'limit'>
 
-/** By default, the period is from an hour ago to an hour from now, with at most 500 past runs and 500 due times. */
+/**
+ * By default, the period is from an hour ago to an hour from now, with at most 500 past runs and 500 due
+ * times.
+ */
 export type ScheduleOptions = Omit<InputOf<JobsOperations['queries']['schedule']>, 'text'>
 
 /**
  * `output`: the next part of the output. `end`: the run has ended.
  *
- * The service keeps only the end of a long output. `missed` is the number of characters that are lost just before
- * `text`.
+ * The service keeps only the end of a long output. `missed` is the number of characters that are lost just
+ * before `text`.
  */
 export type RunEvent =
   | { readonly type: 'output'; readonly text: string; readonly missed: number }
@@ -45,8 +48,8 @@ export type RunEvent =
 const toStored = (spec: JobSpec): JobSpec => JSON.parse(encodeJson(spec) ?? 'null')
 
 /**
- * A client of the job service. All its methods can throw a `ServiceError`. If a node fails, the client sends a change
- * to the next one, and the group applies it only once.
+ * A client of the job service. All its methods can throw a `ServiceError`. If a node fails, the client sends
+ * a change to the next one, and the group applies it only once.
  *
  * ```ts
  * await using client = new JobClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
@@ -80,16 +83,17 @@ export class JobClient implements AsyncDisposable {
   /**
    * Creates or replaces a job.
    *
-   * @throws {ServiceError} `revision-mismatch`: the condition does not hold; `identity-needed`: the job has a command
-   *   or request, and the client has not proven who it is
+   * @throws {ServiceError} `revision-mismatch`: the condition does not hold; `identity-needed`: the job has a
+   *   command or request, and the client has not proven who it is
    */
   async put(job: string, spec: JobSpec, { condition, paused }: PutJobOptions = {}): Promise<JobChange> {
     return await this.#calls.submit('put', { job, spec: toStored(spec), condition, paused })
   }
 
   /**
-   * Makes those checks of `put` that do not depend on other jobs, and changes nothing. Without `spec`, it checks a
-   * deletion. Returns what the change means for each quota, so that the caller can add up several changes.
+   * Makes those checks of `put` that do not depend on other jobs, and changes nothing. Without `spec`, it
+   * checks a deletion. Returns what the change means for each quota, so that the caller can add up several
+   * changes.
    *
    * @throws {ServiceError} as `put`
    */
@@ -151,8 +155,8 @@ export class JobClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the output so far, then each new part, and finally the end of the run. If the node fails, the client
-   * continues on another one, or waits until a node responds again.
+   * Yields the output so far, then each new part, and finally the end of the run. If the node fails, the
+   * client continues on another one, or waits until a node responds again.
    *
    * @throws {ServiceError} `not-found`
    * @throws the signal's reason, when the signal fires
@@ -188,15 +192,15 @@ export class JobClient implements AsyncDisposable {
   }
 
   /**
-   * Performs jobs with handlers in this process, until the signal fires or the client is closed. Then waits until the
-   * last run has finished.
+   * Performs jobs with handlers in this process, until the signal fires or the client is closed. Then waits
+   * until the last run has finished.
    *
    * ```ts
    * await client.work({ 'send-mail': ({ input, signal }) => sendMail(input.to, { signal }) }, { signal })
    * ```
    *
-   * The group gives each run to one of the applications that have its handler. If no node responds, the client tries
-   * again without a timeout.
+   * The group gives each run to one of the applications that have its handler. If no node responds, the
+   * client tries again without a timeout.
    */
   async work(handlers: Readonly<Record<string, Handler>>, options: SignalOptions = {}): Promise<void> {
     checkHandlers(handlers)

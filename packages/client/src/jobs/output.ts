@@ -5,7 +5,10 @@ export const outputSizeMax: number = 64 * 1024
 
 export interface OutputPart {
   readonly text: string
-  /** Number of characters just before `text` that were never reported, because the group would drop them anyway. */
+  /**
+   * Number of characters just before `text` that were never reported, because the group would drop them
+   * anyway.
+   */
   readonly omitted: number
 }
 
@@ -18,7 +21,10 @@ export class Output {
     return this.#waiting.length
   }
 
-  /** @param omitted number of characters that are missing before `text`. Everything before them is omitted, too */
+  /**
+   * @param omitted number of characters that are missing before `text`. Everything before them is omitted,
+   * too
+   */
   add(text: string, omitted = 0): void {
     if (text === '') return
     const length = this.#waiting.length + omitted + text.length

@@ -1,8 +1,8 @@
 // Runs jobs in the process of an application.
 //
-// The node that hands a run over also gives the application a lease. The application starts the handler only with a
-// lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time, even if the
-// application or the node is cut off.
+// The node that hands a run over also gives the application a lease. The application starts the handler only
+// with a lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time,
+// even if the application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/lease'
 import { pause, reasonOf, stackOf } from '@quorate/util'
@@ -20,13 +20,18 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
   /** The `input` of the job. */
   // biome-ignore lint/suspicious/noExplicitAny: only the author of the job knows its type.
   readonly input: any
-  /** Fires when the handler must stop immediately: the run was stopped, took too long, or may soon start elsewhere. */
+  /**
+   * Fires when the handler must stop immediately: the run was stopped, took too long, or may soon start
+   * elsewhere.
+   */
   readonly signal: AbortSignal
   /** Adds a line to the output of the run. */
   log(line: string): void
 }
 
-/** Performs a run. If it throws, the run has failed, and its output ends with the error's stack and causes. */
+/**
+ * Performs a run. If it throws, the run has failed, and its output ends with the error's stack and causes.
+ */
 export type Handler = (work: Work) => unknown
 
 type Warn = (message: string) => void
@@ -34,10 +39,16 @@ type Warn = (message: string) => void
 /** A handler that still runs this long after its signal causes a warning, in milliseconds. */
 const stopMsMax = 5_000
 
-/** Time between two renewals, which also carry the output. A lease that is about to end gets a quarter of its rest. */
+/**
+ * Time between two renewals, which also carry the output. A lease that is about to end gets a quarter of its
+ * rest.
+ */
 const renewalMs = { usual: 1_250, least: 250 }
 
-/** How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the run up. */
+/**
+ * How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the
+ * run up.
+ */
 const firstLeaseMs = 10_000
 
 /** Maximum number of characters of output in one request. */
@@ -95,7 +106,10 @@ class RunWorker {
   readonly #calls: JobCalls
   readonly #node: Node
   readonly #warn: Warn
-  /** The lease that the node grants. Once it has ended, the node no longer waits for the outcome. `null` at first. */
+  /**
+   * The lease that the node grants. Once it has ended, the node no longer waits for the outcome. `null` at
+   * first.
+   */
   #lease: RenewableLease | null = null
   /** Ends when the run is stopped. The node then still waits for the outcome. */
   readonly #wanted = new Lease({})
@@ -141,7 +155,8 @@ class RunWorker {
       if (!finished.signal.aborted) await this.#send()
     }
     const outcome = await called
-    // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.
+    // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest
+    // first.
     while (this.#output.length > outputMax && !lease.signal.aborted) await this.#send()
     // If the lease was lost, the run counts as lost, even if the handler has succeeded.
     await this.#send(outcome)
@@ -185,7 +200,8 @@ class RunWorker {
       this.#lease === null
         ? { untilMs: performance.now() + firstLeaseMs }
         : { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY }
-    // Only the node that has assigned an attempt knows it. Behind a balancer, another connection may reach that node.
+    // Only the node that has assigned an attempt knows it. Behind a balancer, another connection may reach
+    // that node.
     const policy = policies.renewal(
       'run-ended',
       this.#lease?.expiresAtMs ?? Number.POSITIVE_INFINITY,

@@ -1,4 +1,5 @@
-// The client of the lock service. It acquires locks, opens sessions, and has the functions that need no session.
+// The client of the lock service. It acquires locks, opens sessions, and has the functions that need no
+// session.
 
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { ServiceCalls } from '../base/calls.ts'
@@ -12,16 +13,17 @@ import { OwnSession } from './own-session.ts'
 import { type CampaignOptions, Session, type SessionOptions, throwTimeout } from './session.ts'
 
 /**
- * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all services
- * have, its `code` can be:
+ * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all
+ * services have, its `code` can be:
  *
  * - `timeout`: the lock could not be acquired in the given time.
- * - `session-ended`: the session and its locks are lost, or may be lost. The client replaces its own session, but
- *   not those of `openSession`.
+ * - `session-ended`: the session and its locks are lost, or may be lost. The client replaces its own session,
+ *   but not those of `openSession`.
  * - `released-by-operator`: an operator took the lock away. The session continues.
- * - `deadlock`: the request would cause a deadlock; `details.cycle` shows who would wait for whom. Release what the
- *   `owner` of this request holds, and start over.
- * - `upgrade-rejected`: an owner that shares a lock has asked for it exclusively. Release the shared lock first.
+ * - `deadlock`: the request would cause a deadlock; `details.cycle` shows who would wait for whom. Release
+ *   what the `owner` of this request holds, and start over.
+ * - `upgrade-rejected`: an owner that shares a lock has asked for it exclusively. Release the shared lock
+ *   first.
  * - `permits-differ`: the name is in use for another kind of lock, or with another number of permits.
  * - `not-holder`: this request no longer holds the lock.
  * - `no-lock`: nobody holds the lock.
@@ -54,8 +56,9 @@ export class LockClient implements AsyncDisposable {
   /**
    * Acquires a lock, or several in one step. Waits until they are granted.
    *
-   * The client uses one session for all these calls, which keeps the process alive until `close`. If that session ends,
-   * its locks are lost for good, and their signals fire. Waiting and later calls then use a new session.
+   * The client uses one session for all these calls, which keeps the process alive until `close`. If that
+   * session ends, its locks are lost for good, and their signals fire. Waiting and later calls then use a new
+   * session.
    *
    * @throws as `Session.acquire` and `openSession`
    */
@@ -80,8 +83,8 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Opens a session, and keeps it alive until it is closed. Use it for another TTL, grace or lock delay than that of
-   * `acquire`. After an outage longer than its TTL, it has ended for good.
+   * Opens a session, and keeps it alive until it is closed. Use it for another TTL, grace or lock delay than
+   * that of `acquire`. After an outage longer than its TTL, it has ended for good.
    *
    * @throws {ServiceError} `too-many-sessions`; `bad-request`: `graceMs` is too long
    */
@@ -92,21 +95,23 @@ export class LockClient implements AsyncDisposable {
     if (signal.aborted) return session
     this.#sessions.add(session)
     const forget = (): void => void this.#sessions.delete(session)
-    // The session stays in `#sessions` until it is closed, because the client's `close` waits for these sessions.
+    // The session stays in `#sessions` until it is closed, because the client's `close` waits for these
+    // sessions.
     signal.addEventListener('abort', () => void session.close().then(forget, forget))
     return session
   }
 
   /**
-   * Checks whether the token belongs to a current holder. A resource that cannot ask each time can use a `Fence`
-   * instead.
+   * Checks whether the token belongs to a current holder. A resource that cannot ask each time can use a
+   * `Fence` instead.
    */
   validate(lock: string, token: number): Promise<boolean> {
     return this.#calls.query('validate', { lock, token })
   }
 
   /**
-   * Follows an election. Yields the current leader, and then the leader after each change; `null` if there is none.
+   * Follows an election. Yields the current leader, and then the leader after each change; `null` if there is
+   * none.
    *
    * @throws the signal's reason
    */
@@ -127,16 +132,16 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Lists the locks in use whose names start with `prefix`, sorted by name. Each has only its first holders and
-   * waiters.
+   * Lists the locks in use whose names start with `prefix`, sorted by name. Each has only its first holders
+   * and waiters.
    */
   list(prefix = ''): AsyncGenerator<LockInfo> {
     return this.#calls.list('list', { prefix })
   }
 
   /**
-   * Yields the locks that `list` yields, and then each lock again when it has changed. If changes follow quickly, some
-   * are skipped, but never the last.
+   * Yields the locks that `list` yields, and then each lock again when it has changed. If changes follow
+   * quickly, some are skipped, but never the last.
    *
    * @throws the signal's reason, when the signal fires
    */

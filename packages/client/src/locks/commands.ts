@@ -1,7 +1,7 @@
-// Sends a session's commands. If a node does not respond, the client sends the same command to another node. The id of
-// the lock request ensures that the command takes effect once. But the first node may apply its copy late, after the
-// lock was released. Therefore the session increases its generation after each missing response. The service then
-// rejects late commands with a lower generation.
+// Sends a session's commands. If a node does not respond, the client sends the same command to another node.
+// The id of the lock request ensures that the command takes effect once. But the first node may apply its
+// copy late, after the lock was released. Therefore the session increases its generation after each missing
+// response. The service then rejects late commands with a lower generation.
 
 import type { RenewableLease } from '@quorate/lease'
 import {
@@ -90,7 +90,10 @@ export class Commands {
     })
   }
 
-  /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to respond. */
+  /**
+   * Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to
+   * respond.
+   */
   retryOptions(
     signal: AbortSignal = this.lease.signal,
     waitMs: number = Number.POSITIVE_INFINITY,
@@ -109,8 +112,8 @@ export class Commands {
   }
 
   /**
-   * Cancels a lock request that nobody needs any more. This runs in the background until it succeeds or the session
-   * ends, because the service could otherwise grant a lock that nobody would release (C4.9).
+   * Cancels a lock request that nobody needs any more. This runs in the background until it succeeds or the
+   * session ends, because the service could otherwise grant a lock that nobody would release (C4.9).
    */
   withdraw(id: string, locks: readonly string[]): void {
     this.#withdrawals.set(id, locks)
@@ -129,8 +132,8 @@ export class Commands {
   }
 
   /**
-   * Waits until these requests are withdrawn. It sends their releases again, which is harmless, so that the ordinary
-   * rules for retries decide how long the caller waits, also during a stall (C3.7).
+   * Waits until these requests are withdrawn. It sends their releases again, which is harmless, so that the
+   * ordinary rules for retries decide how long the caller waits, also during a stall (C3.7).
    *
    * @throws as `send`
    */

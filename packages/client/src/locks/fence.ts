@@ -1,6 +1,6 @@
-// Protects a resource, such as a file store or a database, from former holders of a lock. A holder that was paused may
-// write after another process has got the lock. The late write has a lower token than the new holder, so the resource
-// can reject it.
+// Protects a resource, such as a file store or a database, from former holders of a lock. A holder that was
+// paused may write after another process has got the lock. The late write has a lower token than the new
+// holder, so the resource can reject it.
 
 import { ServiceError } from '../base/errors.ts'
 
@@ -11,8 +11,9 @@ export interface Seen {
 }
 
 /**
- * Remembers the highest token of each lock, and rejects lower ones. Works only for exclusive locks. The holders of a
- * shared lock have different tokens, and the lower ones would be rejected although they are valid.
+ * Remembers the highest token of each lock, and rejects lower ones. Works only for exclusive locks. The
+ * holders of a shared lock have different tokens, and the lower ones would be rejected although they are
+ * valid.
  *
  * ```ts
  * const fence = new Fence()
@@ -31,7 +32,8 @@ export class Fence {
   }
 
   /**
-   * @throws {ServiceError} `stale-token`: someone else got the lock since; `bad-request`: `token` is not a whole number
+   * @throws {ServiceError} `stale-token`: someone else got the lock since; `bad-request`: `token` is not a
+   * whole number
    */
   check(lock: string, token: number): void {
     // NaN is not lower than anything, so it would always pass.

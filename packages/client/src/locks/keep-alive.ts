@@ -1,4 +1,5 @@
-// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
+// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it
+// does.
 
 import { pause } from '@quorate/util'
 import { policies } from '../base/retry/policies.ts'
@@ -14,8 +15,8 @@ export interface Opening {
 }
 
 /**
- * Renews a session until it ends. If a node does not respond soon, the client continues with the next one. A late
- * response still counts: a session must not expire because all nodes are slow.
+ * Renews a session until it ends. If a node does not respond soon, the client continues with the next one. A
+ * late response still counts: a session must not expire because all nodes are slow.
  *
  * @param onTtl receives the TTL of each renewal
  */

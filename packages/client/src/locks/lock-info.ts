@@ -6,7 +6,10 @@ import type { Change } from '../base/streams/watches.ts'
 import type { LockInfo } from '../types.ts'
 import { holdMs, type LockCalls } from './commands.ts'
 
-/** Yields a lock now, and again after each change. If changes follow quickly, some are skipped, but never the last. */
+/**
+ * Yields a lock now, and again after each change. If changes follow quickly, some are skipped, but never the
+ * last.
+ */
 export async function* changes(
   calls: LockCalls,
   lock: string,

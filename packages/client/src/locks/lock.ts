@@ -34,8 +34,9 @@ export interface AcquireOptions {
   /** Aborts the wait. The call then throws the signal's reason. */
   readonly signal?: AbortSignal
   /**
-   * Name of the task that acquires the lock. If this owner would wait for itself, the call fails with `deadlock` or
-   * `upgrade-rejected`. Default: each call has its own owner, so calls of one session wait for each other.
+   * Name of the task that acquires the lock. If this owner would wait for itself, the call fails with
+   * `deadlock` or `upgrade-rejected`. Default: each call has its own owner, so calls of one session wait for
+   * each other.
    */
   readonly owner?: string
   /** Whether an owner may acquire again what it already holds. Default: false. */
@@ -54,8 +55,8 @@ interface Grant {
 }
 
 /**
- * Acquires locks with one request, which waits in the service's queue. After an error, the request is withdrawn in the
- * background (C4.9).
+ * Acquires locks with one request, which waits in the service's queue. After an error, the request is
+ * withdrawn in the background (C4.9).
  *
  * @returns `null` if they were not granted within `waitMs`
  * @throws {ServiceError} the service rejects the request, or no node responds
@@ -138,16 +139,16 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
   }
 
   /**
-   * Fencing token of the first lock in the request. Send it along with each write to what the lock protects; see
-   * `Fence`.
+   * Fencing token of the first lock in the request. Send it along with each write to what the lock protects;
+   * see `Fence`.
    */
   get token(): number {
     return this.tokens[this.#first] as number
   }
 
   /**
-   * Fires when the lock is lost, or may be lost soon because no node has confirmed the session for too long. Stop what
-   * you do under the lock. The reason is a `ServiceError`. It does not fire after `release`.
+   * Fires when the lock is lost, or may be lost soon because no node has confirmed the session for too long.
+   * Stop what you do under the lock. The reason is a `ServiceError`. It does not fire after `release`.
    */
   get signal(): AbortSignal {
     return this.#ownLease.signal
@@ -159,8 +160,8 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
   }
 
   /**
-   * Returns the time at which the group may give the lock to others, on the clock of `process.hrtime.bigint()`. Each
-   * renewal of the session postpones this time.
+   * Returns the time at which the group may give the lock to others, on the clock of
+   * `process.hrtime.bigint()`. Each renewal of the session postpones this time.
    *
    * `spawnLeased` of `@quorate/lease/process` accepts the lock as its option `lease`, and calls this method.
    */
@@ -188,8 +189,8 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
   }
 
   /**
-   * Releases the lock. If its owner has acquired it several times (`reentrant`), release each `Lock`. A lock that was
-   * lost before causes no error. After an error, the client keeps trying until the session ends.
+   * Releases the lock. If its owner has acquired it several times (`reentrant`), release each `Lock`. A lock
+   * that was lost before causes no error. After an error, the client keeps trying until the session ends.
    */
   release(): Promise<void> {
     if (this.#releasing === undefined) {
@@ -213,8 +214,8 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
   }
 
   /**
-   * Called at the end of a block with `using lock = …`. Does not wait. If the release fails, it is repeated until it
-   * succeeds or the session ends.
+   * Called at the end of a block with `using lock = …`. Does not wait. If the release fails, it is repeated
+   * until it succeeds or the session ends.
    */
   [Symbol.dispose](): void {
     // `release` keeps trying, and nobody could receive its error.

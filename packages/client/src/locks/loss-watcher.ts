@@ -1,6 +1,6 @@
-// Notices when an operator ends a session, or takes one of its locks away. An event stream reports what operators do.
-// It may miss events, so all locks are checked whenever a stream starts, and every few seconds while there is no
-// stream.
+// Notices when an operator ends a session, or takes one of its locks away. An event stream reports what
+// operators do. It may miss events, so all locks are checked whenever a stream starts, and every few seconds
+// while there is no stream.
 
 import { pause } from '@quorate/util'
 import { ServiceError } from '../base/errors.ts'

@@ -1,5 +1,6 @@
-// The session with which a `LockClient` acquires locks itself. It is opened when it is first needed, and again after it
-// has ended. The locks of an ended session stay lost: only requests that were not granted move to the next one.
+// The session with which a `LockClient` acquires locks itself. It is opened when it is first needed, and
+// again after it has ended. The locks of an ended session stay lost: only requests that were not granted move
+// to the next one.
 
 import { pause } from '@quorate/util'
 import { throwIfAborted } from '../base/abort.ts'
@@ -34,7 +35,8 @@ export class OwnSession {
     for (let failures = 1; ; failures++) {
       throwIfAborted(signal)
       try {
-        // Opening a session has its own deadline, which a stall extends (C3.7). A retry gets only the remaining time.
+        // Opening a session has its own deadline, which a stall extends (C3.7). A retry gets only the
+        // remaining time.
         const limits = failures === 1 ? { signal } : { signal, untilMs }
         const session = await waitWithin(this.#get(), limits, this.#nodes)
         const leftMs = Math.max(0, Math.ceil(endMs - performance.now()))
@@ -49,7 +51,10 @@ export class OwnSession {
     }
   }
 
-  /** Until a first session was opened, the URLs may be mistyped. A call without `waitMs` would then hang in silence. */
+  /**
+   * Until a first session was opened, the URLs may be mistyped. A call without `waitMs` would then hang in
+   * silence.
+   */
   #mayRetry({ code }: ServiceError): boolean {
     if (this.#stopping.signal.aborted) return false
     return code === 'session-ended' || (code === 'unavailable' && this.#session !== undefined)

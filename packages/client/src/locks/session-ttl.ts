@@ -1,11 +1,14 @@
 // How the holders of sessions divide their TTL: the client, the shell, and a node for its own jobs.
 
-/** Returns how long before the end of a session its holder stops, unless the holder has asked for another time. */
+/**
+ * Returns how long before the end of a session its holder stops, unless the holder has asked for another
+ * time.
+ */
 export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
 
 /**
- * Returns the time until the next renewal. Like the lease, it counts from when the last renewal was sent. So a slow
- * response takes nothing from the time that is left for an outage.
+ * Returns the time until the next renewal. Like the lease, it counts from when the last renewal was sent. So
+ * a slow response takes nothing from the time that is left for an outage.
  *
  * @param sentAtMs on the clock of `performance.now()`
  * @param safeMs the TTL without the grace

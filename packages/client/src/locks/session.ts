@@ -16,8 +16,9 @@ import { defaultGraceMs, shortSessionWarning } from './session-ttl.ts'
 
 export interface SessionOptions {
   /**
-   * The group expires the session if the client cannot renew it for this long, in milliseconds. The default follows the
-   * timeouts of Corosync, so that the session survives the death of another host. A shorter time causes a warning.
+   * The group expires the session if the client cannot renew it for this long, in milliseconds. The default
+   * follows the timeouts of Corosync, so that the session survives the death of another host. A shorter time
+   * causes a warning.
    */
   readonly ttlMs?: number | undefined
   /**
@@ -25,7 +26,10 @@ export interface SessionOptions {
    * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
    */
   readonly graceMs?: number | undefined
-  /** How long the locks stay blocked if the session expires or an operator closes it, in milliseconds. Default: 0. */
+  /**
+   * How long the locks stay blocked if the session expires or an operator closes it, in milliseconds.
+   * Default: 0.
+   */
   readonly lockDelayMs?: number
   /**
    * Names the holder to people, in at most 200 characters. Default: the script, host and process id, as in
@@ -33,8 +37,8 @@ export interface SessionOptions {
    */
   readonly application?: string | undefined
   /**
-   * Aborts the attempts to open the session. The call then throws the signal's reason. Has no effect on an open
-   * session.
+   * Aborts the attempts to open the session. The call then throws the signal's reason. Has no effect on an
+   * open session.
    */
   readonly signal?: AbortSignal
 }
@@ -53,9 +57,10 @@ function describeLoss(problems: string, lateMs: number): string {
 }
 
 /**
- * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id open only
- * one session. With a new id each time, every unanswered attempt could leave a session behind. But an old id could
- * return a session that is about to expire, so the id is replaced in time. The same id is used for at most 10 s.
+ * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id
+ * open only one session. With a new id each time, every unanswered attempt could leave a session behind. But
+ * an old id could return a session that is about to expire, so the id is replaced in time. The same id is
+ * used for at most 10 s.
  */
 const sameIdMs = ({ ttlMs = 15_000, graceMs = defaultGraceMs(ttlMs) }: SessionOptions): number =>
   Math.min((ttlMs - graceMs) / 3, 10_000)
@@ -132,8 +137,8 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Time at which `signal` fires, on the clock of `performance.now()`. Each renewal of the session postpones it. The
-   * group may expire the session `graceMs` later.
+   * Time at which `signal` fires, on the clock of `performance.now()`. Each renewal of the session postpones
+   * it. The group may expire the session `graceMs` later.
    */
   get safeUntilMs(): number {
     return this.#commands.lease.expiresAtMs - this.graceMs
@@ -165,9 +170,9 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Takes part in an election, which is a lock whose holder leads. Resolves when this session leads. It leads until the
-   * lock is released or its signal fires. Use `Lock.proclaim` to change the value, and `LockClient.observe` to follow
-   * the election.
+   * Takes part in an election, which is a lock whose holder leads. Resolves when this session leads. It leads
+   * until the lock is released or its signal fires. Use `Lock.proclaim` to change the value, and
+   * `LockClient.observe` to follow the election.
    *
    * @param value what observers see, for example the leader's address
    * @throws as `acquire`

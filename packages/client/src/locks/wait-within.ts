@@ -6,7 +6,8 @@ import type { RetryOptions } from '../base/retry/loop.ts'
 const timerMsMax = 2 ** 31 - 1
 
 /**
- * Waits for work that several calls share, within the limits of one call. The work continues if the call gives up.
+ * Waits for work that several calls share, within the limits of one call. The work continues if the call
+ * gives up.
  *
  * @throws {ServiceError} `unavailable`: `untilMs` has passed
  * @throws the signal's reason

@@ -24,8 +24,8 @@ export interface DryRunOptions {
 }
 
 /**
- * A client of the configuration store. All its methods can throw a `ServiceError`. If a node fails, the client sends
- * a change to the next one, and the group applies it only once.
+ * A client of the configuration store. All its methods can throw a `ServiceError`. If a node fails, the
+ * client sends a change to the next one, and the group applies it only once.
  *
  * ```ts
  * await using client = new StoreClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
@@ -53,7 +53,8 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the store.
+   * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the
+   * store.
    *
    * @throws {ServiceError} `compacted`: this revision was compacted before the last page was read
    */
@@ -80,7 +81,8 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Sets the values of several keys in one transaction, without a TTL. Returns their new revision.
    *
-   * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is full
+   * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is
+   * full
    */
   async putAll(contents: readonly KeyContent[], { dryRun }: DryRunOptions = {}): Promise<number> {
     const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
@@ -88,11 +90,13 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Adds keys and leases of an etcd, with their revisions and ids. Returns the store's new revision, which is above
-   * the etcd's. All history counts as compacted afterwards. Only an operator without restrictions may do this.
+   * Adds keys and leases of an etcd, with their revisions and ids. Returns the store's new revision, which is
+   * above the etcd's. All history counts as compacted afterwards. Only an operator without restrictions may
+   * do this.
    *
    * @param part its `leases` must include the new leases of its `keys`
-   * @throws {ServiceError} `revision-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`, `full`
+   * @throws {ServiceError} `revision-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`,
+   * `full`
    */
   async import(part: Parameters<StoreOperations['commands']['import']>[0]): Promise<number> {
     return (await this.#calls.submit('import', part)).revision
@@ -126,8 +130,8 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes the keys that start with `prefix`. Returns their number. If there are more than one request may change (by
-   * default 10,000), this takes several transactions.
+   * Deletes the keys that start with `prefix`. Returns their number. If there are more than one request may
+   * change (by default 10,000), this takes several transactions.
    *
    * @param prefix must not be empty. `null` selects all keys
    */
@@ -166,11 +170,13 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that start with `prefix`, and then each of their changes once, in order. If its node fails, the
-   * watch continues on another one without a gap. Once it has started, it waits for a node without a timeout.
+   * Yields the keys that start with `prefix`, and then each of their changes once, in order. If its node
+   * fails, the watch continues on another one without a gap. Once it has started, it waits for a node without
+   * a timeout.
    *
-   * If a compaction has dropped changes that the watch still needs, it starts over: it yields all keys again, and a
-   * deletion for each key that is gone. So a `Map` that follows the changes equals the store at each `current`.
+   * If a compaction has dropped changes that the watch still needs, it starts over: it yields all keys again,
+   * and a deletion for each key that is gone. So a `Map` that follows the changes equals the store at each
+   * `current`.
    *
    * @throws {ServiceError} `unavailable`: no node could respond at the start, or the client was closed.
    *   `too-many-streams`: no node has room for another watch at the start
@@ -182,8 +188,8 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Like `watch`, in the form that `liveConfig` needs. Returns the current keys, and then calls `handler` with whole
-   * transactions. Leaves out keys that are not UTF-8. Closing the client stops it.
+   * Like `watch`, in the form that `liveConfig` needs. Returns the current keys, and then calls `handler`
+   * with whole transactions. Leaves out keys that are not UTF-8. Closing the client stops it.
    *
    * @param failed called if the watch fails after its start, for example because the token was revoked
    */

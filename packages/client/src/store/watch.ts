@@ -1,4 +1,5 @@
-// A watch lists the keys at one revision, and then follows the changes after it. Both can continue at any node.
+// A watch lists the keys at one revision, and then follows the changes after it. Both can continue at any
+// node.
 
 import { throwIfAborted } from '../base/abort.ts'
 import type { ServiceCalls } from '../base/calls.ts'
@@ -9,7 +10,10 @@ import type { KeyName } from './contents.ts'
 /** Number of keys that the client requests for each page. */
 export const keysPerPage = 1_000
 
-/** Rejections after which a watch must start over. A revision lies in the future if the group has lost all its data. */
+/**
+ * Rejections after which a watch must start over. A revision lies in the future if the group has lost all its
+ * data.
+ */
 const lostRevision = ['compacted', 'future-revision']
 
 /** Distinguishes keys that are not UTF-8. No other key starts with half of a surrogate pair. */

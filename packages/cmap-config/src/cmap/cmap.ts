@@ -23,22 +23,23 @@ export interface CmapOptions {
    */
   down?(error: Error): void
   /**
-   * Called when the daemon is back. All changes made meanwhile have been reported, unless the daemon is reloading
-   * corosync.conf. In that case, they are reported when the reload ends.
+   * Called when the daemon is back. All changes made meanwhile have been reported, unless the daemon is
+   * reloading corosync.conf. In that case, they are reported when the reload ends.
    */
   up?(): void
 }
 
 /**
- * The configuration map of this node's Corosync. A failure is a `CorosyncError` that says what to do. A `RangeError`
- * or `CS_ERR_INVALID_PARAM` means that an argument is wrong.
+ * The configuration map of this node's Corosync. A failure is a `CorosyncError` that says what to do. A
+ * `RangeError` or `CS_ERR_INVALID_PARAM` means that an argument is wrong.
  *
- * Calls wait for the daemon on another thread, one after the other. If the daemon hangs, they wait until `close`. If it
- * does not run, they fail immediately with `CS_ERR_LIBRARY`. A write that was in flight when the daemon died may or may
- * not have been made.
+ * Calls wait for the daemon on another thread, one after the other. If the daemon hangs, they wait until
+ * `close`. If it does not run, they fail immediately with `CS_ERR_LIBRARY`. A write that was in flight when
+ * the daemon died may or may not have been made.
  *
- * Trackings continue after a restart of the daemon. All changes made meanwhile are reported together, with the cause
- * `reconnect`. The changes of a reload (corosync-cfgtool -R) are also reported together, with the cause `reload`.
+ * Trackings continue after a restart of the daemon. All changes made meanwhile are reported together, with
+ * the cause `reconnect`. The changes of a reload (corosync-cfgtool -R) are also reported together, with the
+ * cause `reload`.
  *
  * @example
  * const cmap = await Cmap.open()
@@ -61,8 +62,8 @@ export class Cmap implements ConfigMap, WritableMap {
   }
 
   /**
-   * @throws {CorosyncError} `LIBRARY_MISSING`; `CS_ERR_LIBRARY`: corosync is not running; `CS_ERR_ACCESS`: this user
-   * may not connect
+   * @throws {CorosyncError} `LIBRARY_MISSING`; `CS_ERR_LIBRARY`: corosync is not running; `CS_ERR_ACCESS`:
+   * this user may not connect
    */
   static async open(options: CmapOptions = {}): Promise<Cmap> {
     checkObject('cmap_initialize_map', 'options', options, ['down', 'up'])
@@ -86,8 +87,8 @@ export class Cmap implements ConfigMap, WritableMap {
    * Sets a key, which may be new or have had another type. A value can have up to 16,384 bytes.
    *
    * @throws {RangeError} the type cannot hold the value
-   * @throws {CorosyncError} `CS_ERR_ACCESS`: the key is read-only; `CS_ERR_NAME_TOO_LONG`: the key is not valid (3 to
-   * 255 characters of `[A-Za-z0-9._/:-]`); `CS_ERR_INVALID_PARAM`: the value is too long
+   * @throws {CorosyncError} `CS_ERR_ACCESS`: the key is read-only; `CS_ERR_NAME_TOO_LONG`: the key is not
+   * valid (3 to 255 characters of `[A-Za-z0-9._/:-]`); `CS_ERR_INVALID_PARAM`: the value is too long
    */
   async set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void> {
     await this.#session('cmap_set').set(key, type, value)
@@ -102,7 +103,9 @@ export class Cmap implements ConfigMap, WritableMap {
     await this.#session('cmap_delete').delete(key)
   }
 
-  /** Corosync does not report changed values below a prefix of the statistics map. Track single keys instead. */
+  /**
+   * Corosync does not report changed values below a prefix of the statistics map. Track single keys instead.
+   */
   async track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking> {
     checkTracking(keys, handler)
     const { reloads } = this.#session('cmap_track_add')

@@ -1,4 +1,5 @@
-// libcmap for TypeScript: cmap_overview(3), cmap_keys(7). docs/internals/corosync.md lists where libcmap behaves unexpectedly.
+// libcmap for TypeScript: cmap_overview(3), cmap_keys(7). docs/internals/corosync.md lists where libcmap
+// behaves unexpectedly.
 
 import { type Argument, CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
 import {
@@ -40,18 +41,20 @@ export interface CmapKey {
 }
 
 export interface CmapTracking {
-  /** Stops the tracking: cmap_track_delete(3). No change is reported afterwards. A second call does nothing. */
+  /**
+   * Stops the tracking: cmap_track_delete(3). No change is reported afterwards. A second call does nothing.
+   */
   delete(): void
 }
 
 /**
  * A connection to the configuration map of this node's Corosync. Unlike `Cmap`, it does not reconnect.
  *
- * `open`, `close` and the methods named `…OnThread` wait for the daemon on another thread. The other methods run on
- * this thread, and hang while the daemon hangs.
+ * `open`, `close` and the methods named `…OnThread` wait for the daemon on another thread. The other methods
+ * run on this thread, and hang while the daemon hangs.
  *
- * A failed call throws a `CorosyncError`. If the type cannot hold a value, or a key contains a NUL, it throws a
- * `RangeError`.
+ * A failed call throws a `CorosyncError`. If the type cannot hold a value, or a key contains a NUL, it throws
+ * a `RangeError`.
  *
  * @example
  * const cmap = await CmapConnection.open()
@@ -70,7 +73,9 @@ export class CmapConnection extends CmapHandle {
     return new CmapConnection(await openHandle((error) => handlers.down?.(error), options))
   }
 
-  /** Returns a key's value with its type and length: cmap_get(3). If `type` is given, returns only the value. */
+  /**
+   * Returns a key's value with its type and length: cmap_get(3). If `type` is given, returns only the value.
+   */
   get(key: string): CmapValue
   get<Type extends CmapType>(key: string, type: Type): CmapValues[Type]
   get(key: string, type?: CmapType): CmapValue | CmapValues[CmapType] {
@@ -80,8 +85,8 @@ export class CmapConnection extends CmapHandle {
   }
 
   /**
-   * Like `get`, without blocking the event loop while the daemon hangs. Until the daemon responds, other calls of this
-   * connection fail with `CS_ERR_TRY_AGAIN`. `close` cancels the wait.
+   * Like `get`, without blocking the event loop while the daemon hangs. Until the daemon responds, other
+   * calls of this connection fail with `CS_ERR_TRY_AGAIN`. `close` cancels the wait.
    */
   async getOnThread<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]> {
     return bareValue(await this.valueOnThread(key), type, key)
@@ -108,7 +113,10 @@ export class CmapConnection extends CmapHandle {
     this.#keyed('cmap_dec', key)
   }
 
-  /** Lists the keys that start with `prefix`, in the order of the map: cmap_iter_init(3), _next(3), _finalize(3). */
+  /**
+   * Lists the keys that start with `prefix`, in the order of the map: cmap_iter_init(3), _next(3),
+   * _finalize(3).
+   */
   keys(prefix = ''): CmapKey[] {
     const iteration = new BigUint64Array(1)
     this.#keyed('cmap_iter_init', prefix, iteration)
@@ -131,18 +139,19 @@ export class CmapConnection extends CmapHandle {
   }
 
   /**
-   * Reports changes from now on: cmap_track_add(3). Existing keys are not reported, so track first and then read. A key
-   * can be tracked several times.
+   * Reports changes from now on: cmap_track_add(3). Existing keys are not reported, so track first and then
+   * read. A key can be tracked several times.
    *
-   * A handler may call any method except `dispatch`, and may stop its own tracking. An error that it throws becomes an
-   * uncaught exception and affects no other handler.
+   * A handler may call any method except `dispatch`, and may stop its own tracking. An error that it throws
+   * becomes an uncaught exception and affects no other handler.
    *
-   * A reload of corosync.conf reports each key separately, between two changes of `config.reload_in_progress`.
+   * A reload of corosync.conf reports each key separately, between two changes of
+   * `config.reload_in_progress`.
    *
    * @param key name of the key or, with the flag `PREFIX`, the start of the names
-   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the handler is missing, the flags are unknown or select no event, or
-   * the prefix covers `quorum.cancel_wait_for_all`, which would let `pcs quorum unblock` crash the daemon;
-   * `CS_ERR_NOT_SUPPORTED`: in the map `stats`, `PREFIX` needs `ADD` and `DELETE`
+   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the handler is missing, the flags are unknown or select
+   * no event, or the prefix covers `quorum.cancel_wait_for_all`, which would let `pcs quorum unblock` crash
+   * the daemon; `CS_ERR_NOT_SUPPORTED`: in the map `stats`, `PREFIX` needs `ADD` and `DELETE`
    */
   track(key: string, flags: readonly CmapTrackFlag[], handler: CmapChangeHandler): CmapTracking {
     checkType('cmap_track_add', 'handler', handler, 'function')

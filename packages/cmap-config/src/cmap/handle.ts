@@ -1,9 +1,10 @@
-// The libcmap plumbing that is shared by `CmapConnection` (connection.ts), which applications use directly, and
-// `CmapSession` (session.ts), which is behind the reconnecting `Cmap`. The first half of this file opens a connection
-// to CMAP, Corosync's key-value configuration map, and reads from it without blocking the event loop. The second half
-// receives change notifications: when a tracked key changes, libcmap calls `onNotify`, which copies the key and its old
-// and new values out of native memory and calls the handler that was registered to track the key. For a `Cmap`, the
-// change then goes to tracked.ts, which collects the changes of a reload into one update.
+// The libcmap plumbing that is shared by `CmapConnection` (connection.ts), which applications use directly,
+// and `CmapSession` (session.ts), which is behind the reconnecting `Cmap`. The first half of this file opens
+// a connection to CMAP, Corosync's key-value configuration map, and reads from it without blocking the event
+// loop. The second half receives change notifications: when a tracked key changes, libcmap calls `onNotify`,
+// which copies the key and its old and new values out of native memory and calls the handler that was
+// registered to track the key. For a `Cmap`, the change then goes to tracked.ts, which collects the changes
+// of a reload into one update.
 
 import {
   type Argument,
@@ -76,7 +77,9 @@ export class ValueMemory {
   }
 }
 
-/** A connection with methods that run on another thread, so that a hung daemon does not block the event loop. */
+/**
+ * A connection with methods that run on another thread, so that a hung daemon does not block the event loop.
+ */
 export abstract class CmapHandle extends Handle<Trackings> {
   readonly #isStats: boolean
 
@@ -97,8 +100,8 @@ export abstract class CmapHandle extends Handle<Trackings> {
         keys.push(decodeKey(name))
       }
     } catch (error) {
-      // `CS_ERR_NO_SECTIONS` is the normal end of the iteration. After any other error, the iterator stays open until
-      // the connection closes.
+      // `CS_ERR_NO_SECTIONS` is the normal end of the iteration. After any other error, the iterator stays
+      // open until the connection closes.
       if (!(error instanceof CorosyncError) || error.code !== 'CS_ERR_NO_SECTIONS') throw error
     }
     await this.callOnThread('cmap_iter_finalize', iteration[0] as bigint)
@@ -111,7 +114,11 @@ export abstract class CmapHandle extends Handle<Trackings> {
     return memory.decode()
   }
 
-  /** Encodes `flags` as the `track_type` of cmap_track_add(3). @throws {CorosyncError} `CS_ERR_INVALID_PARAM` */
+  /**
+   * Encodes `flags` as the `track_type` of cmap_track_add(3).
+   *
+   * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`
+   */
   protected encodeTracking(key: string, flags: readonly CmapTrackFlag[]): number {
     const bits = encodeFlags('cmap_track_add', flags, trackFlags)
     if (bits === trackFlags.PREFIX) {
@@ -121,7 +128,9 @@ export abstract class CmapHandle extends Handle<Trackings> {
     return bits
   }
 
-  /** Calls a libcmap function that takes a key after the handle. Known errors get a hint that names the key. */
+  /**
+   * Calls a libcmap function that takes a key after the handle. Known errors get a hint that names the key.
+   */
   protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
     const encoded = encodeKey(key, name)
     try {

@@ -24,8 +24,8 @@ const everyChange: readonly CmapTrackFlag[] = ['ADD', 'DELETE', 'MODIFY']
 /**
  * One connection of a `Cmap`. It closes when the daemon dies.
  *
- * Calls run one after the other. Before each call, the session yields to the event loop, and dispatches the changes
- * that have arrived.
+ * Calls run one after the other. Before each call, the session yields to the event loop, and dispatches the
+ * changes that have arrived.
  */
 export class CmapSession extends CmapHandle {
   readonly reloads: Reloads = new Reloads(this)

@@ -1,8 +1,9 @@
-// Turns libcmap's per-key notifications (handle.ts) into the updates that `Cmap.track` reports. Ordinarily each change
-// is reported as soon as it arrives. A reload of corosync.conf, however, changes many keys one by one, so `Reloads`
-// detects when a reload is running, and `Tracked` holds back the reload's changes and reports them as a single update
-// at the end. Likewise, after the daemon restarts, `Tracked` reads the keys again and reports all differences together.
-// The comparison of old and new values is in ../changes.ts, and cmap.ts handles the reconnecting.
+// Turns libcmap's per-key notifications (handle.ts) into the updates that `Cmap.track` reports. Ordinarily
+// each change is reported as soon as it arrives. A reload of corosync.conf, however, changes many keys one by
+// one, so `Reloads` detects when a reload is running, and `Tracked` holds back the reload's changes and
+// reports them as a single update at the end. Likewise, after the daemon restarts, `Tracked` reads the keys
+// again and reports all differences together. The comparison of old and new values is in ../changes.ts, and
+// cmap.ts handles the reconnecting.
 
 import { callHandler } from '@quorate/corosync-ffi'
 import { covers, KnownEntries } from '../changes.ts'
@@ -12,8 +13,8 @@ import type { CmapSession } from './session.ts'
 import { splitKeys } from './unsafe-prefixes.ts'
 
 /**
- * Tracks a set of keys across restarts of the daemon. In each session, which is one connection to the daemon, it starts
- * tracking before it reads the entries, so that no change can slip through in between.
+ * Tracks a set of keys across restarts of the daemon. In each session, which is one connection to the daemon,
+ * it starts tracking before it reads the entries, so that no change can slip through in between.
  */
 export class Tracked {
   readonly #parts: readonly CmapKeys[]
@@ -41,7 +42,10 @@ export class Tracked {
     return this.#known.entries
   }
 
-  /** Resumes tracking in a new session, and reports what changed since the last one as soon as no reload is running. */
+  /**
+   * Resumes tracking in a new session, and reports what changed since the last one as soon as no reload is
+   * running.
+   */
   async resume(reloads: Reloads): Promise<void> {
     this.#known.interrupt()
     await this.#track(reloads)
@@ -85,9 +89,9 @@ const reloadKey = 'config.reload_in_progress'
 /**
  * Detects reloads of corosync.conf during one session.
  *
- * The other trackings ask this class whether a reload is in progress, so it has to learn of a change to `reloadKey`
- * before they do. Because Corosync does not guarantee the order of notifications, only this class handles that key's
- * notifications, and it forwards them to the trackings that cover the key.
+ * The other trackings ask this class whether a reload is in progress, so it has to learn of a change to
+ * `reloadKey` before they do. Because Corosync does not guarantee the order of notifications, only this class
+ * handles that key's notifications, and it forwards them to the trackings that cover the key.
  */
 export class Reloads {
   readonly #session: Pick<CmapSession, 'track' | 'entries'>
@@ -108,8 +112,8 @@ export class Reloads {
   async follow(onEnd: () => void): Promise<void> {
     await this.#session.track({ key: reloadKey }, (change) => this.#take(change, onEnd))
     const [entry] = await this.#session.entries({ key: reloadKey })
-    // A notification that arrived during the read takes precedence. If `entry` is in fact newer, another notification
-    // will follow.
+    // A notification that arrived during the read takes precedence. If `entry` is in fact newer, another
+    // notification will follow.
     this.#inProgress ??= entry?.value === 1
   }
 
@@ -131,8 +135,8 @@ export class Reloads {
   #take(change: CmapChange, onEnd: () => void): void {
     const begins = change.value?.value === 1
     const ends = this.inProgress && !begins
-    // Keep `inProgress` true while the handlers receive the change that ends a reload, so that they report nothing
-    // before `onEnd`.
+    // Keep `inProgress` true while the handlers receive the change that ends a reload, so that they report
+    // nothing before `onEnd`.
     this.#inProgress = begins || ends
     for (const handler of this.#reloadHandlers) handler(change)
     if (!ends) return

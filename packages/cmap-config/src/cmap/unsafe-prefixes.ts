@@ -1,6 +1,6 @@
-// Keeps trackings away from a bug of Corosync 3.1.7. When `pcs quorum unblock` sets `fatalKey`, votequorum sets the key
-// again from within its own notification. The daemon then notifies all trackings of a prefix with freed memory, and
-// crashes. Trackings of the exact key are notified earlier, and are safe.
+// Keeps trackings away from a bug of Corosync 3.1.7. When `pcs quorum unblock` sets `fatalKey`, votequorum
+// sets the key again from within its own notification. The daemon then notifies all trackings of a prefix
+// with freed memory, and crashes. Trackings of the exact key are notified earlier, and are safe.
 
 import { rejectArgument } from '@quorate/corosync-ffi'
 import type { CmapKeys } from '../config-map.ts'

@@ -89,8 +89,8 @@ const text: Codec = {
 }
 
 /**
- * Encoding copies the bytes, since the caller may reuse its memory while the call waits. Decoding copies them, so
- * that a small value does not keep a large buffer in memory.
+ * Encoding copies the bytes, since the caller may reuse its memory while the call waits. Decoding copies
+ * them, so that a small value does not keep a large buffer in memory.
  */
 const binary: Codec = {
   encode: (value: Uint8Array) => (isUint8Array(value) ? Uint8Array.from(value) : undefined),
@@ -132,7 +132,10 @@ export function encodeValue<Type extends CmapType>(type: Type, value: CmapInput<
   throw new RangeError(`CMAP's ${type} cannot hold ${inspect(value)}. Choose another type or value.`)
 }
 
-/** Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap rejects. */
+/**
+ * Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap
+ * rejects.
+ */
 export function withAddress(bytes: Uint8Array): Uint8Array {
   return bytes.length > 0 ? bytes : new Uint8Array(1)
 }
@@ -177,8 +180,8 @@ export const keyMemoryBytes: number = 255 + 1
 /**
  * Encodes a key or a prefix with a final NUL. The daemon checks which characters are allowed.
  *
- * libcmap must not get a key that is too long: if it rejects one in cmap_iter_init(3) or cmap_track_add(3), the
- * connection can never be freed.
+ * libcmap must not get a key that is too long: if it rejects one in cmap_iter_init(3) or cmap_track_add(3),
+ * the connection can never be freed.
  */
 export function encodeKey(key: string, call: string): Uint8Array {
   checkType(call, 'A key or prefix', key, 'string')

@@ -1,5 +1,5 @@
-// Converts a value from a map, the store or the shell to the type that its schema declares. This is the only converter, for
-// both `liveConfig` and settings.
+// Converts a value from a map, the store or the shell to the type that its schema declares. This is the only
+// converter, for both `liveConfig` and settings.
 
 import { isUtf8 } from 'node:buffer'
 import { durationForm, parseDuration, parseSize } from '@quorate/util'
@@ -11,10 +11,11 @@ export type Conversion =
   | { readonly value?: undefined; readonly reason: string }
 
 /**
- * Returns the first reading of `given` that has one of the shape's types. The schema gets nothing else, so that a lenient
- * one such as `z.coerce.boolean()` cannot misread a string.
+ * Returns the first reading of `given` that has one of the shape's types. The schema gets nothing else, so
+ * that a lenient one such as `z.coerce.boolean()` cannot misread a string.
  *
- * @param name the last part of the key. It says whether a number is a duration, as `ttlMs` does, or a size, as `bytesMax` does
+ * @param name the last part of the key. It says whether a number is a duration, as `ttlMs` does, or a size,
+ * as `bytesMax` does
  */
 export function convertValue(name: string, shape: Shape, given: unknown, depth = 0): Conversion {
   if (shape.isPreprocessed || given === null) return { value: given }
@@ -46,15 +47,17 @@ function chooseReading(name: string, shape: Shape, given: unknown, depth: number
 }
 
 /**
- * Whether a reading depends on how a number was written, which is no longer known. 1.1 may have been `1.10`, and inside
- * JSON, even 1000 may have been `1e3`.
+ * Whether a reading depends on how a number was written, which is no longer known. 1.1 may have been `1.10`,
+ * and inside JSON, even 1000 may have been `1e3`.
  */
 function guessesDigits(given: unknown, reading: unknown, depth: number): boolean {
   if (typeof given !== 'number') return false
   return !Number.isSafeInteger(given) || (depth > 0 && typeof reading === 'string')
 }
 
-/** Whether valid JSON contains a number that `toNumber` rejects. `JSON.parse` silently rounds such a number. */
+/**
+ * Whether valid JSON contains a number that `toNumber` rejects. `JSON.parse` silently rounds such a number.
+ */
 function hasOversizedNumber(json: string): boolean {
   const withoutStrings = json.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '')
   const numbers = withoutStrings.match(/\d[\d.e+-]*/gi) ?? []
@@ -142,6 +145,7 @@ function parseContainer(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    return undefined // The caller reports which type was expected. The parser's message would quote the value.
+    // The caller reports which type was expected. The parser's message would quote the value.
+    return undefined
   }
 }

@@ -11,26 +11,31 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
   /** A `Cmap`, a `MemoryMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
   readonly map: ConfigSource
   /**
-   * Section of the map, with or without the final dot: `service` stands for all keys that start with `service.`. In
-   * the store, `''` stands for all keys.
+   * Section of the map, with or without the final dot: `service` stands for all keys that start with
+   * `service.`. In the store, `''` stands for all keys.
    */
   readonly prefix: string
-  /** Schema of any library that implements Standard Schema and Standard JSON Schema. Its defaults apply to missing keys. */
+  /**
+   * Schema of any library that implements Standard Schema and Standard JSON Schema. Its defaults apply to
+   * missing keys.
+   */
   readonly schema: Schema
   /** Called with new problems. Default: emits a process warning with the code `QUORATE_CONFIG_INVALID`. */
   invalid?(problems: readonly ConfigProblem[]): void
 }
 
 /**
- * Opens a configuration that follows the map. The keys below the prefix become one object: dots separate its levels.
- * The schema's JSON Schema says which levels are arrays, and to which type each value is converted: a number, a boolean,
- * a string, or an array or object from JSON. Durations and sizes may have units, if the key has a name like `ttlMs` or
- * `bytesMax`.
+ * Opens a configuration that follows the map. The keys below the prefix become one object: dots separate its
+ * levels. The schema's JSON Schema says which levels are arrays, and to which type each value is converted: a
+ * number, a boolean, a string, or an array or object from JSON. Durations and sizes may have units, if the
+ * key has a name like `ttlMs` or `bytesMax`.
  *
- * If a value cannot be converted, or the schema rejects it, `problems` lists its key. The last valid value stays in use, or
- * the schema's default if there was none. If the configuration is then still invalid, the whole change is ignored.
+ * If a value cannot be converted, or the schema rejects it, `problems` lists its key. The last valid value
+ * stays in use, or the schema's default if there was none. If the configuration is then still invalid, the
+ * whole change is ignored.
  *
- * - A key that the schema does not declare is a problem, and so is such a field in JSON. `z.looseObject` allows both.
+ * - A key that the schema does not declare is a problem, and so is such a field in JSON. `z.looseObject`
+ *   allows both.
  * - If the schema rejects unknown keys (`z.strictObject`), a misspelt key leaves its whole section unchanged.
  * - A key cannot be both a value and a section. If there are `a` and `a.b`, one of them is a problem.
  *
@@ -79,8 +84,8 @@ function warn(problems: readonly ConfigProblem[]): void {
 }
 
 /**
- * A key whose value has changed. Keys that the schema ignores are listed, too, but cause no `ConfigChange` on their
- * own.
+ * A key whose value has changed. Keys that the schema ignores are listed, too, but cause no `ConfigChange` on
+ * their own.
  */
 export interface ConfigDifference {
   /** Full name of the key in the map. */
@@ -115,8 +120,8 @@ export class LiveConfig<T> implements AsyncDisposable {
   /** Values in the map by their path below the prefix. */
   readonly #found = new Map<string, unknown>()
   /**
-   * Changes that were not evaluated yet. They are evaluated one after the other, so a slow schema never replaces a
-   * newer value by an older one.
+   * Changes that were not evaluated yet. They are evaluated one after the other, so a slow schema never
+   * replaces a newer value by an older one.
    */
   readonly #pending: SourceChanges[] = []
   #tracking: Pick<Tracking, 'stop'> | undefined
@@ -170,8 +175,8 @@ export class LiveConfig<T> implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` after each set of changes that affects the value. Returns a function that removes the listener. An
-   * error that the listener throws becomes an uncaught exception and affects no other listener.
+   * Calls `listener` after each set of changes that affects the value. Returns a function that removes the
+   * listener. An error that the listener throws becomes an uncaught exception and affects no other listener.
    */
   on(_: 'change', listener: (change: ConfigChange<T>) => void): () => void {
     const call = (change: ConfigChange<T> | undefined): void =>
@@ -284,8 +289,9 @@ function differencesOf(prefix: string, before: Readings, now: Readings): ConfigD
 }
 
 /**
- * Freezes plain objects and arrays at all levels, since all readers share them. Frozen objects are not skipped, because
- * they can contain others that are not frozen. `seen` ends the recursion if an object contains itself.
+ * Freezes plain objects and arrays at all levels, since all readers share them. Frozen objects are not
+ * skipped, because they can contain others that are not frozen. `seen` ends the recursion if an object
+ * contains itself.
  */
 function deepFreeze(value: unknown, seen: Set<unknown> = new Set()): void {
   if (!isPlain(value) || seen.has(value)) return

@@ -41,7 +41,10 @@ export function nest(
     names.reduce(sectionBelow, root).set(last, readings.get(path))
   }
 
-  /** A list whose items were all rejected must not look empty. But a rejected field of an object can take its default. */
+  /**
+   * A list whose items were all rejected must not look empty. But a rejected field of an object can take its
+   * default.
+   */
   function staysMissing(path: readonly string[], own: Shape): boolean {
     return missing
       .map((each) => each.split(separator))

@@ -2,7 +2,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { recognizeCopies } from '@quorate/util'
 import leven, { closestMatch } from 'leven'
 
-/** A key whose value is not used, or a section that the schema rejects as a whole. It omits the value, which may be a secret. */
+/**
+ * A key whose value is not used, or a section that the schema rejects as a whole. It omits the value, which
+ * may be a secret.
+ */
 export interface ConfigProblem {
   /** Full name of the key in the map; `''` stands for the whole map. */
   readonly key: string
@@ -50,7 +53,9 @@ export class ConfigError extends Error {
 
 recognizeCopies(ConfigError, 'ConfigError')
 
-/** Returns the known name that an unknown one resembles, if any. At most a third of its letters may differ. */
+/**
+ * Returns the known name that an unknown one resembles, if any. At most a third of its letters may differ.
+ */
 export function suggestName(name: string, known: readonly string[]): string | undefined {
   const near = closestMatch(name, known)
   return near !== undefined && leven(name, near) * 3 <= near.length ? near : undefined

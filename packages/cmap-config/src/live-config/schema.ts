@@ -25,7 +25,8 @@ export interface Evaluation<T> {
 }
 
 /**
- * Converts the entries, and reads them with the schema. A value that fails either step is replaced by the last accepted one.
+ * Converts the entries, and reads them with the schema. A value that fails either step is replaced by the
+ * last accepted one.
  *
  * @param last entries that were accepted before; `null` the first time
  */
@@ -77,7 +78,10 @@ function removeMisplaced(
   return rejections
 }
 
-/** Returns the schema's result, or the first issue of each path. An error that it throws concerns the whole configuration. */
+/**
+ * Returns the schema's result, or the first issue of each path. An error that it throws concerns the whole
+ * configuration.
+ */
 async function validate<T>(
   schema: StandardSchemaV1<unknown, T>,
   { value, locate, unreadable }: Nested,
@@ -100,7 +104,10 @@ async function validate<T>(
   return { issues }
 }
 
-/** Returns the keys that the schema does not declare, and those whose JSON has such a field. Most schemas drop both silently. */
+/**
+ * Returns the keys that the schema does not declare, and those whose JSON has such a field. Most schemas drop
+ * both silently.
+ */
 function findUnknownKeys(
   { value, locate, readings }: Nested,
   shape: Shape,

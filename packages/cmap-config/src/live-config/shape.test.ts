@@ -1,4 +1,5 @@
-// The schema decides what is an array, an object or an empty section. So a restart never changes a valid configuration.
+// The schema decides what is an array, an object or an empty section. So a restart never changes a valid
+// configuration.
 
 import { deepStrictEqual, rejects } from 'node:assert'
 import { setImmediate } from 'node:timers/promises'
@@ -117,7 +118,9 @@ test('an invalid value does not become an empty section', async () => {
   }
 })
 
-/** A random schema. `draw` returns random valid keys at and below `path`, and the value that they stand for. */
+/**
+ * A random schema. `draw` returns random valid keys at and below `path`, and the value that they stand for.
+ */
 interface Model {
   readonly schema: z.ZodType
   draw(path: string): { readonly keys: Keys; readonly value: unknown }

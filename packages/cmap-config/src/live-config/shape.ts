@@ -104,7 +104,9 @@ export class Shape {
     return this.#variants.flat().flatMap(({ $ref }) => $ref ?? [])
   }
 
-  /** The type that keys below this path make up; `null` if the schema accepts both types, or names neither. */
+  /**
+   * The type that keys below this path make up; `null` if the schema accepts both types, or names neither.
+   */
   get container(): 'object' | 'array' | null {
     const types = this.#variants.flat().flatMap(({ type }) => type)
     if (types.includes('object') === types.includes('array')) return null
@@ -142,7 +144,10 @@ export class Shape {
     )
   }
 
-  /** Returns whether a value has one of the types, and is one of the enum's values. Other rules are left to the schema. */
+  /**
+   * Returns whether a value has one of the types, and is one of the enum's values. Other rules are left to
+   * the schema.
+   */
   allows(value: unknown): boolean {
     const isAllowed = (variant: Variant): boolean => variant.every((schema) => allowsValue(schema, value))
     return this.#variants.length === 0 || this.#variants.some(isAllowed)
@@ -181,8 +186,8 @@ export class Shape {
   }
 
   /**
-   * Chooses the variant of a union for a section with these names. As in schema libraries, that is the first one that fits
-   * and has its required values. If there is none, it keeps all variants that fit.
+   * Chooses the variant of a union for a section with these names. As in schema libraries, that is the first
+   * one that fits and has its required values. If there is none, it keeps all variants that fit.
    *
    * @param fits returns whether the section's value of this name can have this shape
    */
@@ -233,7 +238,10 @@ interface ZodDefinition {
   readonly in?: { readonly _zod: { readonly def: ZodDefinition } }
 }
 
-/** Adds what JSON Schema cannot say about zod's schemas: that one takes a bigint, or comes from `z.preprocess`. */
+/**
+ * Adds what JSON Schema cannot say about zod's schemas: that one takes a bigint, or comes from
+ * `z.preprocess`.
+ */
 const zodOptions = {
   unrepresentable: 'any',
   override({

@@ -1,5 +1,5 @@
-// Building blocks of the ready-made schemas. They replace a schema library, which would be larger than the rest of this
-// package.
+// Building blocks of the ready-made schemas. They replace a schema library, which would be larger than the
+// rest of this package.
 
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
 
@@ -52,7 +52,10 @@ export function transform<T, U>(
   }
 }
 
-/** Reads a section with these fields. It allows other keys, because the section belongs to Corosync or to a whole service. */
+/**
+ * Reads a section with these fields. It allows other keys, because the section belongs to Corosync or to a
+ * whole service.
+ */
 export function section<T>(fields: Fields<T>): Reader<T> {
   const all = Object.entries<readonly [string, Reader<unknown>]>(fields)
   const properties = Object.fromEntries(all.map(([, [key, { input }]]) => [key, input]))
@@ -78,8 +81,8 @@ export function numbered<T>(reader: Reader<T>): Reader<readonly (readonly [numbe
 }
 
 /**
- * Reads a section. `readAll` gets its keys, and a function that reads the value of one key. A missing section counts as
- * an empty one.
+ * Reads a section. `readAll` gets its keys, and a function that reads the value of one key. A missing section
+ * counts as an empty one.
  */
 function level<T>(
   input: object,

@@ -22,18 +22,18 @@ export interface SharedSettings extends AsyncDisposable {
 }
 
 /**
- * Connects the `settings` of a replica's machine to this node's map. A change of `quorate.GROUP.NAME` on any node becomes
- * one command, so all replicas switch at the same log entry. Each node then writes the value into its own map. The parts of
- * a combined machine have the keys `quorate.GROUP.PART.NAME`. docs/guides/configuration.md has the rules for reloads, restarts and
- * bad values.
+ * Connects the `settings` of a replica's machine to this node's map. A change of `quorate.GROUP.NAME` on any
+ * node becomes one command, so all replicas switch at the same log entry. Each node then writes the value
+ * into its own map. The parts of a combined machine have the keys `quorate.GROUP.PART.NAME`.
+ * docs/guides/configuration.md has the rules for reloads, restarts and bad values.
  *
  * ```ts
  * await shareSettings(replica, await Cmap.open())
  * // corosync-cmapctl -s quorate.sum.step u32 1000
  * ```
  *
- * The call does not wait for the group, so the first commands of a new group can still see the defaults. On a learner, it
- * has no effect.
+ * The call does not wait for the group, so the first commands of a new group can still see the defaults. On a
+ * learner, it has no effect.
  *
  * @throws {TypeError} the machine declares no settings, or an argument is wrong
  * @throws {RangeError} the prefix cannot be part of a key

@@ -48,14 +48,19 @@ export function checkChanges(
   return { valid: pick(merged?.values ?? {}, accepted), rejected }
 }
 
-/** Returns whether a value stands for the current one, as `'5m'` does for 300,000, and a missing key for the default. */
+/**
+ * Returns whether a value stands for the current one, as `'5m'` does for 300,000, and a missing key for the
+ * default.
+ */
 export const isCurrent = (change: Change, settings: CurrentSettings): boolean =>
   checkChanges([change], settings).valid[change.property] === settings.values[change.property]
 
 export const pick = (values: SettingValues, properties: readonly string[]): SettingValues =>
   Object.fromEntries(Object.entries(values).filter(([property]) => properties.includes(property)))
 
-/** Returns a map's value without its type. Bytes count as text, and so do integers that a number cannot hold. */
+/**
+ * Returns a map's value without its type. Bytes count as text, and so do integers that a number cannot hold.
+ */
 export function dropType({ value }: CmapValue): SettingValue {
   if (value instanceof Uint8Array) return Buffer.from(value).toString()
   return typeof value !== 'bigint' ? value : Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`

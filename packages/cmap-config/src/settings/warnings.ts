@@ -1,4 +1,5 @@
-// The warnings of a node whose map disagrees with the group. They name no values, because a map may hold passwords.
+// The warnings of a node whose map disagrees with the group. They name no values, because a map may hold
+// passwords.
 
 /** Tells why this node's map and the group do not agree, or that a reload has replaced a value. */
 export interface SettingsWarning {

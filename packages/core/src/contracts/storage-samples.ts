@@ -1,4 +1,5 @@
-// Records and log entries with extreme values of every kind, to test whether a backend returns them unchanged.
+// Records and log entries with extreme values of every kind, to test whether a backend returns them
+// unchanged.
 
 import { noBallot } from '../model/ballot.ts'
 import { chainAfter, type Entry, type EntryBody, type Position } from '../model/entry.ts'

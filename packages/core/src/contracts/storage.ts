@@ -10,7 +10,9 @@ export interface ContractDisk {
   open(): Promise<Storage>
   /** Simulates a crash of the process or a power failure. The open storage is not used afterwards. */
   crash(): Promise<void>
-  /** Returns the archived contents, oldest first, as `Storage.load` would. No storage is open during the call. */
+  /**
+   * Returns the archived contents, oldest first, as `Storage.load` would. No storage is open during the call.
+   */
   archives(): Promise<readonly Stored[]>
   /** Makes all later writes fail. Required if `abilities` includes `'fail'`. */
   readonly fail?: () => Promise<void>
@@ -28,7 +30,8 @@ export interface StorageContractSubject {
 type Scenes = Readonly<Record<string, (disk: ContractDisk) => Promise<void>>>
 
 /**
- * Returns the tests of the guarantees in {@link Storage}, for any test framework. Each test uses its own disk.
+ * Returns the tests of the guarantees in {@link Storage}, for any test framework. Each test uses its own
+ * disk.
  *
  * ```ts
  * for (const { name, run } of storageContract(subject)) test(name, run)

@@ -7,7 +7,10 @@ const bytes = Uint8Array.of(1)
 const wrongValues = ['hi', [bytes, bytes], bytes.buffer, Uint16Array.of(256), 2, null] as never[]
 const ignore = (): void => {}
 
-/** Joins `group`, and passes wrong values to each method. Returns the calls that did not fail with `BadOption`. */
+/**
+ * Joins `group`, and passes wrong values to each method. Returns the calls that did not fail with
+ * `BadOption`.
+ */
 export async function listAcceptedMistakes(transport: Transport, group: string): Promise<string[]> {
   const channel = await transport.join(group, ignore, ignore)
   const calls: Record<string, ((wrong: never) => unknown) | undefined> = {

@@ -1,5 +1,5 @@
-// The tests of the transport contract. After each test, transport-checks.ts compares the order of deliveries, and looks
-// for duplicates and damage.
+// The tests of the transport contract. After each test, transport-checks.ts compares the order of deliveries,
+// and looks for duplicates and damage.
 
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -10,7 +10,10 @@ import { membersKey, numbered, patterned, type Scenes, type Stage, type Witness 
 
 const loadMessages = 2000
 const floodMessages = 20
-/** Size of a flood's first messages. It doubles in each round, because a fast host delivers them as they are sent. */
+/**
+ * Size of a flood's first messages. It doubles in each round, because a fast host delivers them as they are
+ * sent.
+ */
 const floodMessageBytes = 256 * 1024
 const floodBytesMax = 512 * 1024 * 1024
 const largeBytes = 5_000_000

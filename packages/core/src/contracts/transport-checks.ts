@@ -1,5 +1,5 @@
-// Checks the logs of a group's members against the guarantees of the transport. Numbers in brackets refer to the
-// guarantees in ports/transport.ts.
+// Checks the logs of a group's members against the guarantees of the transport. Numbers in brackets refer to
+// the guarantees in ports/transport.ts.
 
 import { compareMembers } from '../model/identity.ts'
 import type { Member, TransportEvent, View } from '../ports/transport.ts'
@@ -19,8 +19,9 @@ import {
 
 export interface LogCheckOptions {
   /**
-   * Set this if a ring can break before its daemons have agreed on the members. No view shows such a ring, so any new
-   * ring may then be a merge, at which members can miss each other's first messages. Default: `false`.
+   * Set this if a ring can break before its daemons have agreed on the members. No view shows such a ring, so
+   * any new ring may then be a merge, at which members can miss each other's first messages. Default:
+   * `false`.
    */
   readonly hasHiddenRings?: boolean
 }
@@ -42,8 +43,8 @@ export function logViolations(logs: readonly MemberLog[], options: LogCheckOptio
 }
 
 /**
- * Each membership of a process starts with a view [6], and lasts until `down`. `down` is followed by `up` or another
- * `down`, and `up` by a view.
+ * Each membership of a process starts with a view [6], and lasts until `down`. `down` is followed by `up` or
+ * another `down`, and `up` by a view.
  */
 function grammarViolations({ self, events }: ParsedLog): string[] {
   const found: string[] = []
@@ -82,7 +83,9 @@ function viewFlaws({ self, ring }: Stay, view: View): string[] {
   return flaws
 }
 
-/** The reason `node-lost` means that the ring is over, so no message follows until the next ring's view [6]. */
+/**
+ * The reason `node-lost` means that the ring is over, so no message follows until the next ring's view [6].
+ */
 function nodeLostViolations({ memberships }: ParsedLog): string[] {
   return memberships.flat().flatMap((stay) => {
     const { self, ring, endIndex } = stay

@@ -1,10 +1,11 @@
-// Checks that members miss messages and views only where the transport allows it. Numbers in brackets refer to the
-// guarantees in ports/transport.ts.
+// Checks that members miss messages and views only where the transport allows it. Numbers in brackets refer
+// to the guarantees in ports/transport.ts.
 //
-// When a ring breaks, each member can have its own gaps, and no event marks them [4]. The logs still prove that a part
-// of each stay (transport-log.ts) must be free of gaps, which this file calls the stay's *prefix*. If the ring never
-// broke, the prefix is the whole stay. Otherwise it ends where the member last sent a message that was delivered in the
-// same ring, because a message that is sent after a gap must wait for a later ring.
+// When a ring breaks, each member can have its own gaps, and no event marks them [4]. The logs still prove
+// that a part of each stay (transport-log.ts) must be free of gaps, which this file calls the stay's
+// *prefix*. If the ring never broke, the prefix is the whole stay. Otherwise it ends where the member last
+// sent a message that was delivered in the same ring, because a message that is sent after a gap must wait
+// for a later ring.
 
 import { sameMember } from '../model/identity.ts'
 import type { View } from '../ports/transport.ts'
@@ -74,7 +75,9 @@ function findOrderedOwnMessages(stay: Stay, { stays }: RingHistory): Set<string>
   return new Set(own.map(({ key }) => key))
 }
 
-/** A gap never hides a member's own messages, which it delivers before it learns that the ring is over [4]. */
+/**
+ * A gap never hides a member's own messages, which it delivers before it learns that the ring is over [4].
+ */
 function findMissedOwnMessages(stay: Stay, ring: RingHistory): string[] {
   const own = messagesIn(stay).filter(({ from }) => sameMember(from, stay.self))
   const flaws = findSenderGaps(own, ring.sent)
@@ -109,7 +112,9 @@ function findSenderGaps(messages: readonly LoggedMessage[], sent: SentMessages):
   return gaps
 }
 
-/** Finds the first message that the other member delivered, and that `prefix` should contain but does not [4]. */
+/**
+ * Finds the first message that the other member delivered, and that `prefix` should contain but does not [4].
+ */
 function findMissedMessage(prefix: Prefix, other: Prefix, ring: RingHistory): string[] {
   const missed = findUndelivered(prefix.stay, other.stay, ring)[0]
   if (missed === undefined) return []
@@ -120,13 +125,17 @@ function findMissedMessage(prefix: Prefix, other: Prefix, ring: RingHistory): st
   )
   if (isSkipped) return [`missed ${missed.key}, which ${memberKey(other.stay.self)} delivered`]
 
-  // If each prefix has a message that the other member lacks, one of them has a gap, whichever message came first.
+  // If each prefix has a message that the other member lacks, one of them has a gap, whichever message came
+  // first.
   const extra = findUndelivered(other.stay, prefix.stay, ring)[0]
   if (extra === undefined || !keys.has(extra.key) || !other.messages.includes(missed)) return []
   return [`delivered ${extra.key} where ${memberKey(other.stay.self)} delivered ${missed.key}`]
 }
 
-/** Returns the messages of `other` that `stay` lacks, except for those before its join [6] or lost at a merge [5]. */
+/**
+ * Returns the messages of `other` that `stay` lacks, except for those before its join [6] or lost at a merge
+ * [5].
+ */
 function findUndelivered(stay: Stay, other: Stay, ring: RingHistory): LoggedMessage[] {
   const delivered = new Set(messagesIn(stay).map(({ key }) => key))
   const heardFrom = new Set<string>()
@@ -144,9 +153,9 @@ function findUndelivered(stay: Stay, other: Stay, ring: RingHistory): LoggedMess
 }
 
 /**
- * True if `receiver` may have missed the first messages of `sender` in this ring, because it joined later [6] or a merge
- * brought the two together [5]. An earlier merge also counts if `receiver` delivered no message of `sender` since then.
- * If the logs do not show the sender's previous ring, a merge is assumed.
+ * True if `receiver` may have missed the first messages of `sender` in this ring, because it joined later [6]
+ * or a merge brought the two together [5]. An earlier merge also counts if `receiver` delivered no message of
+ * `sender` since then. If the logs do not show the sender's previous ring, a merge is assumed.
  */
 function mayMissFirst(sender: string, receiver: Stay, ring: RingHistory): boolean {
   if (receiver.before === undefined) return true

@@ -1,5 +1,5 @@
-// Divides the events of one member into memberships, and each membership into stays. A membership lasts from its first
-// view to `down`. A stay is the part of a membership that belongs to one ring.
+// Divides the events of one member into memberships, and each membership into stays. A membership lasts from
+// its first view to `down`. A stay is the part of a membership that belongs to one ring.
 
 import { createHash } from 'node:crypto'
 import { sameMember } from '../model/identity.ts'
@@ -13,8 +13,9 @@ export interface MemberLog {
   /** Keys ({@link messageKey}) of the messages that `send` accepted, in order. No two may be equal. */
   readonly sent: readonly string[]
   /**
-   * For each message in `sent`, the number of events that the member had received when it sent the message, or a lower
-   * bound. Without these numbers, the checks must accept a gap anywhere in a ring that later broke.
+   * For each message in `sent`, the number of events that the member had received when it sent the message,
+   * or a lower bound. Without these numbers, the checks must accept a gap anywhere in a ring that later
+   * broke.
    */
   readonly eventsBeforeSend?: readonly number[]
 }
@@ -67,8 +68,8 @@ export interface ParsedLog {
   readonly self: Member
   readonly events: readonly TransportEvent[]
   /**
-   * An `up` event can change the member's `memberKey`, and the log may not tell which messages were sent before that
-   * event. Each message is therefore listed under every `memberKey` that the member has had.
+   * An `up` event can change the member's `memberKey`, and the log may not tell which messages were sent
+   * before that event. Each message is therefore listed under every `memberKey` that the member has had.
    */
   readonly sent: SentMessages
   readonly memberships: readonly (readonly Stay[])[]

@@ -12,8 +12,9 @@ import {
 import { play } from './transport-stage.ts'
 
 /**
- * Returns the tests of the guarantees in {@link Transport}, for any test framework. Each test opens a cluster of three
- * nodes, and finally checks the events of all members. A failure also shows the last events of each member.
+ * Returns the tests of the guarantees in {@link Transport}, for any test framework. Each test opens a cluster
+ * of three nodes, and finally checks the events of all members. A failure also shows the last events of each
+ * member.
  *
  * ```ts
  * for (const { name, run } of transportContract(subject)) test(name, run)
@@ -30,7 +31,9 @@ export function transportContract(subject: TransportContractSubject): ContractCa
   return Object.entries(scenes).map(([name, scene]) => ({ name, run: () => play(subject, scene) }))
 }
 
-/** The membership of one process in one group. The process may run elsewhere, so all methods are asynchronous. */
+/**
+ * The membership of one process in one group. The process may run elsewhere, so all methods are asynchronous.
+ */
 export interface ContractMember {
   /** `Channel.self` right after the join. Later `up` events do not change this field. */
   readonly self: Member
@@ -65,7 +68,10 @@ export interface ContractCluster {
   readonly startDaemon?: (nodeid: number) => Promise<void>
 }
 
-/** Abilities of a cluster besides joining, sending and closing. Tests that need a missing ability are left out. */
+/**
+ * Abilities of a cluster besides joining, sending and closing. Tests that need a missing ability are left
+ * out.
+ */
 export type ContractAbility = 'partition' | 'kill' | 'restart'
 
 /** The implementation to test. */
@@ -73,7 +79,10 @@ export interface TransportContractSubject {
   readonly abilities: readonly ContractAbility[]
   /** Longest wait for anything, in milliseconds. Default: 60,000, which is only meant to detect hangs. */
   readonly waitMs?: number
-  /** Opens a cluster of `count` nodes with one vote each. Tests run one at a time, and each uses its own groups. */
+  /**
+   * Opens a cluster of `count` nodes with one vote each. Tests run one at a time, and each uses its own
+   * groups.
+   */
   open(count: number): Promise<ContractCluster>
 }
 

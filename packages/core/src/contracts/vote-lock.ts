@@ -1,5 +1,5 @@
-// The test suite for implementations of the vote lock port. It runs in one process, so an implementation also needs a
-// test that a vote is released when the process that holds it dies.
+// The test suite for implementations of the vote lock port. It runs in one process, so an implementation also
+// needs a test that a vote is released when the process that holds it dies.
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,8 +9,8 @@ import type { ContractCase } from './transport.ts'
 type Scenes = Readonly<Record<string, (lock: VoteLock, vote: VoteName) => Promise<void>>>
 
 /**
- * Returns the tests of the guarantees in {@link VoteLock}, for any test framework. The tests use groups whose names
- * start with `prefix`, which nobody else may use.
+ * Returns the tests of the guarantees in {@link VoteLock}, for any test framework. The tests use groups whose
+ * names start with `prefix`, which nobody else may use.
  *
  * ```ts
  * for (const { name, run } of voteLockContract(myVoteLock, `test-${process.pid}`)) test(name, run)

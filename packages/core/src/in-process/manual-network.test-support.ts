@@ -12,8 +12,8 @@ export interface LoggedMember extends MemberLog {
 }
 
 /**
- * Returns a network that does nothing by itself. The view of a new ring says whether the ring is quorate, unless
- * `options.quorum` is `'after'`.
+ * Returns a network that does nothing by itself. The view of a new ring says whether the ring is quorate,
+ * unless `options.quorum` is `'after'`.
  */
 export function manualNetwork(
   nodes: readonly number[],

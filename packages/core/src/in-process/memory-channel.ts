@@ -1,5 +1,5 @@
-// One process in one group of a `MemoryNetwork`. Events wait here, because none may be delivered while the process
-// calls the channel.
+// One process in one group of a `MemoryNetwork`. Events wait here, because none may be delivered while the
+// process calls the channel.
 
 import { isolated } from '../errors.ts'
 import { Fifo } from '../fifo.ts'
@@ -70,8 +70,8 @@ export class MemoryChannel implements Channel, Client {
   /** Number of messages that were accepted and are not ordered yet. */
   #queued = 0
   /**
-   * Position in `#events` after the first view of this membership. If the daemon dies, unread events from this position
-   * on are lost.
+   * Position in `#events` after the first view of this membership. If the daemon dies, unread events from
+   * this position on are lost.
    */
   #firstViewEnd = 0
   #drainPosition = -1
@@ -143,7 +143,9 @@ export class MemoryChannel implements Channel, Client {
     this.end('left')
   }
 
-  /** Ends the membership, because the process has closed the channel or died. The other members are notified. */
+  /**
+   * Ends the membership, because the process has closed the channel or died. The other members are notified.
+   */
   end(reason: 'left' | 'process-died'): void {
     if (this.#state === 'closed' || this.#state === 'killed') return
     this.#state = reason === 'left' ? 'closed' : 'killed'
@@ -187,7 +189,8 @@ export class MemoryChannel implements Channel, Client {
   }
 
   /**
-   * While the process joins, it reads the report immediately. Its first view can then say whether the ring is quorate.
+   * While the process joins, it reads the report immediately. Its first view can then say whether the ring is
+   * quorate.
    */
   quorumReported(ring: Ring): void {
     this.#quorumUnread = ring
@@ -230,7 +233,9 @@ export class MemoryChannel implements Channel, Client {
     return this.#quorumUnread !== undefined
   }
 
-  /** Hands over the events that wait now, but none that the listener causes. Returns whether any event waited. */
+  /**
+   * Hands over the events that wait now, but none that the listener causes. Returns whether any event waited.
+   */
   dispatchAll(): boolean {
     const happened = this.hasEvents
     for (let left = happened ? this.#events.length : 0; left > 0; left--) this.dispatch()

@@ -1,5 +1,6 @@
-// Plays hundreds of short runs of random operations, and checks the guarantees of the transport port over the logs of
-// all members. A failure names its seed. QUORATE_SEED=N plays only the run with seed N, and prints its transcript.
+// Plays hundreds of short runs of random operations, and checks the guarantees of the transport port over the
+// logs of all members. A failure names its seed. QUORATE_SEED=N plays only the run with seed N, and prints
+// its transcript.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isSample } from '@quorate/test-support/sample'
@@ -155,7 +156,9 @@ class RandomRun {
     else this.#network.killProcess(member.self)
   }
 
-  /** Drains twice, because a member that joins during the first `drain` gets its events only in the second. */
+  /**
+   * Drains twice, because a member that joins during the first `drain` gets its events only in the second.
+   */
   async #settle(): Promise<void> {
     this.#network.drain()
     await nextTurn()

@@ -1,5 +1,5 @@
-// Behaviour that the `Transport` interface permits, shown on the in-memory network (docs/internals/transport.md, "What is not
-// promised").
+// Behaviour that the `Transport` interface permits, shown on the in-memory network
+// (docs/internals/transport.md, "What is not promised").
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
@@ -155,8 +155,8 @@ test("a new ring of the same members causes one view, with cause 'ring'", async 
   for (const member of [a, b, c]) assert.equal(orderedEvents(member), ['ring [1,2,3]'])
 })
 
-// In the sync of a new ring, its nodes agree on the members of each group. If the ring breaks before they have agreed,
-// the sync is aborted.
+// In the sync of a new ring, its nodes agree on the members of each group. If the ring breaks before they
+// have agreed, the sync is aborted.
 
 test('members do not notice a partition if the syncs of both sides and the first sync after the merge are aborted', async () => {
   const [network, a, b] = await three()

@@ -1,5 +1,5 @@
-// The vote lock of a `MemoryNetwork`. In each group, only one replica of a node can vote at a time. Other voters of
-// this node wait, and get the vote in the order of their calls.
+// The vote lock of a `MemoryNetwork`. In each group, only one replica of a node can vote at a time. Other
+// voters of this node wait, and get the vote in the order of their calls.
 
 import type { HeldVote, VoteLock, VoteName, VoteWait } from '../ports/vote-lock.ts'
 

@@ -77,7 +77,10 @@ export interface CommandParts {
   readonly timeMs?: number
 }
 
-/** By default, the commands have the numbers from 1 on, and come from process 1, whose session began with entry 1. */
+/**
+ * By default, the commands have the numbers from 1 on, and come from process 1, whose session began with
+ * entry 1.
+ */
 export function commands(sent: readonly Submitted[], parts: CommandParts = {}): CommandsBody {
   const { origin = 1, session = 1, first = 1, lowest = 1, timeMs = 1000 } = parts
   return {

@@ -14,7 +14,9 @@ interface TestGroupOptions {
   readonly history?: HistoryLog
 }
 
-/** Stands in for the protocol: numbers entries and commands, and applies them. The first entry must be a VIEW. */
+/**
+ * Stands in for the protocol: numbers entries and commands, and applies them. The first entry must be a VIEW.
+ */
 export class TestGroup<State = unknown> {
   replicated: ReplicatedState<State>
   readonly #machine: Machine<State>
@@ -31,7 +33,10 @@ export class TestGroup<State = unknown> {
     return this.replicated.apply(this.replicated.index + 1, body, incarnation(own))
   }
 
-  /** Applies the next commands of a process as one entry. By default, the process has received all earlier outcomes. */
+  /**
+   * Applies the next commands of a process as one entry. By default, the process has received all earlier
+   * outcomes.
+   */
   applyCommands(sent: readonly Submitted[], parts: Omit<CommandParts, 'first'> = {}): Applied {
     const { origin = 1 } = parts
     const first = this.#next.get(origin) ?? 1

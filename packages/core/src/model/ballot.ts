@@ -1,8 +1,8 @@
 import type { Incarnation } from './identity.ts'
 
 /**
- * Identifies a round (the attempt of a coordinator to start an epoch), and the epoch itself. Ballots are ordered by
- * number, node id and incarnation.
+ * Identifies a round (the attempt of a coordinator to start an epoch), and the epoch itself. Ballots are
+ * ordered by number, node id and incarnation.
  */
 export interface Ballot {
   readonly number: number

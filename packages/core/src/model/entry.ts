@@ -45,7 +45,10 @@ export interface VoterClock {
   readonly aheadMs: number
 }
 
-/** The first entry of each epoch. Each replica that adopts the epoch makes this entry from INSTALL alone (R4.4). */
+/**
+ * The first entry of each epoch. Each replica that adopts the epoch makes this entry from INSTALL alone
+ * (R4.4).
+ */
 export interface ViewBody {
   readonly type: 'view'
   readonly ballot: Ballot
@@ -61,7 +64,10 @@ export interface ViewBody {
   readonly timeMs: number
   /** The clocks of the participants that vote. */
   readonly clocks: readonly VoterClock[]
-  /** Whether the determinism guard is on (R3.2). It makes some commands fail, so all replicas need the same setting. */
+  /**
+   * Whether the determinism guard is on (R3.2). It makes some commands fail, so all replicas need the same
+   * setting.
+   */
   readonly guard: boolean
 }
 
@@ -71,7 +77,9 @@ export interface CommandsBody {
   readonly origin: Incarnation
   /** Index of the VIEW entry that opened the session. */
   readonly session: Index
-  /** Number of the first command. The others have the next numbers. A later session continues the numbering. */
+  /**
+   * Number of the first command. The others have the next numbers. A later session continues the numbering.
+   */
   readonly first: number
   readonly count: number
   /** The lowest number whose result the origin has not received yet. */
@@ -120,8 +128,8 @@ export function chainAfter(previous: Chain, payload: Uint8Array): Chain {
 }
 
 /**
- * Scrambles a chain, so that the same entries in another order give another chain. Different chains stay different,
- * because a Feistel network is a permutation.
+ * Scrambles a chain, so that the same entries in another order give another chain. Different chains stay
+ * different, because a Feistel network is a permutation.
  */
 function scatter(value: number): number {
   let high = highOf(value)

@@ -37,8 +37,8 @@ export interface GroupId {
 }
 
 /**
- * When a group can continue. `majority`: when more than half of its voters participate. `votequorum`: when Corosync's
- * quorum service allows it. This requires fencing and storage (R5.21).
+ * When a group can continue. `majority`: when more than half of its voters participate. `votequorum`: when
+ * Corosync's quorum service allows it. This requires fencing and storage (R5.21).
  */
 export type QuorumPolicy = 'majority' | 'votequorum'
 
@@ -48,8 +48,8 @@ export interface VoterSet {
   readonly nodeids: readonly number[]
   readonly policy: QuorumPolicy
   /**
-   * The nodes that will vote when a change of the voters is done, in ascending order. Present only during a change. The
-   * set is then *joint*: a quorum needs a majority of `nodeids` and a majority of `next`.
+   * The nodes that will vote when a change of the voters is done, in ascending order. Present only during a
+   * change. The set is then *joint*: a quorum needs a majority of `nodeids` and a majority of `next`.
    */
   readonly next?: readonly number[]
 }
@@ -73,7 +73,10 @@ export const unite = (...lists: readonly (readonly number[])[]): number[] =>
 export const allVoters = ({ nodeids, next }: VoterSet): readonly number[] =>
   next === undefined ? nodeids : unite(nodeids, next)
 
-/** Returns the lists of nodes of which a quorum needs a majority each: one list, or two in a joint set (R5.37). */
+/**
+ * Returns the lists of nodes of which a quorum needs a majority each: one list, or two in a joint set
+ * (R5.37).
+ */
 export const electorates = ({ nodeids, next }: VoterSet): readonly (readonly number[])[] =>
   next === undefined ? [nodeids] : [nodeids, next]
 
@@ -83,11 +86,17 @@ export const majorityOf = (nodeids: readonly number[]): number => Math.floor(nod
 export const isMajority = (electorate: readonly number[], nodeids: readonly number[]): boolean =>
   electorate.filter((nodeid) => nodeids.includes(nodeid)).length >= majorityOf(electorate)
 
-/** Whether these nodes are a majority of the voters. During a change, that needs the old and the new ones (R5.37). */
+/**
+ * Whether these nodes are a majority of the voters. During a change, that needs the old and the new ones
+ * (R5.37).
+ */
 export const isQuorum = (voters: VoterSet, nodeids: readonly number[]): boolean =>
   electorates(voters).every((electorate) => isMajority(electorate, nodeids))
 
-/** Returns the role of a process under these voters. `mayVote` is true if the process holds its node's vote (R2.1). */
+/**
+ * Returns the role of a process under these voters. `mayVote` is true if the process holds its node's vote
+ * (R2.1).
+ */
 export function roleUnder({ nodeids, next }: VoterSet, nodeid: number, mayVote: boolean): Role {
   if (!mayVote) return 'learner'
   return nodeids.includes(nodeid) || next?.includes(nodeid) ? 'voter' : 'standby'

@@ -18,10 +18,10 @@ export interface RingId {
  * Why a process is no longer a member:
  *
  * - `'left'`: it has closed its replica or channel.
- * - `'process-died'`: it lost its connection to Corosync without closing its channel. The process has died, or Corosync
- *   was stopped on its node. If Corosync was stopped, the process may still run, and return.
- * - `'node-lost'`: its node has crashed or was cut off, or the reason is unknown. The process may still run, and
- *   return.
+ * - `'process-died'`: it lost its connection to Corosync without closing its channel. The process has died,
+ *   or Corosync was stopped on its node. If Corosync was stopped, the process may still run, and return.
+ * - `'node-lost'`: its node has crashed or was cut off, or the reason is unknown. The process may still run,
+ *   and return.
  */
 export type LeaveReason = 'left' | 'process-died' | 'node-lost'
 
@@ -32,12 +32,14 @@ declare const incarnationBrand: unique symbol
 declare const storeBrand: unique symbol
 
 /**
- * Distinguishes a process from earlier ones with the same node id and pid: 53 random bits, drawn at its start. Never 0.
- * The probability that two of a million processes draw the same bits is 1 in 18,000.
+ * Distinguishes a process from earlier ones with the same node id and pid: 53 random bits, drawn at its
+ * start. Never 0. The probability that two of a million processes draw the same bits is 1 in 18,000.
  */
 export type Incarnation = number & { readonly [incarnationBrand]: true }
 
-/** Identifies a voter's storage: 53 random bits, never 0. A voter without storage gets a new id at each start. */
+/**
+ * Identifies a voter's storage: 53 random bits, never 0. A voter without storage gets a new id at each start.
+ */
 export type StoreId = number & { readonly [storeBrand]: true }
 
 /** A process, distinguished from earlier ones with the same node id and pid. */
@@ -46,8 +48,8 @@ export interface Process extends Member {
 }
 
 /**
- * All members receive everything, but only a voter counts towards majorities. A standby becomes a voter when its node
- * is added to the voters. A learner never votes.
+ * All members receive everything, but only a voter counts towards majorities. A standby becomes a voter when
+ * its node is added to the voters. A learner never votes.
  */
 export type Role = 'voter' | 'standby' | 'learner'
 

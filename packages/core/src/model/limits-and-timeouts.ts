@@ -3,19 +3,25 @@ import { getHeapStatistics } from 'node:v8'
 /** Timeouts of a replica in milliseconds. */
 export interface ReplicaTimeouts {
   /**
-   * How long the first round of a view waits for PROMISEs. The time doubles when rounds take longer (R5.7). A silent
-   * coordinator is replaced after a multiple of this time (`protocol/round/takeover.ts`).
+   * How long the first round of a view waits for PROMISEs. The time doubles when rounds take longer (R5.7). A
+   * silent coordinator is replaced after a multiple of this time (`protocol/round/takeover.ts`).
    */
   readonly collectionMs: number
   /** Longest collection timeout. On a network where a round takes much longer, no round can succeed. */
   readonly collectionMsMax: number
-  /** How long a joiner waits for a chunk before it asks the next donor. The time grows on a slow network (R8.8). */
+  /**
+   * How long a joiner waits for a chunk before it asks the next donor. The time grows on a slow network
+   * (R8.8).
+   */
   readonly stallMs: number
-  /** How long a donor keeps an unused snapshot and the log after it. On a slow network, it keeps them longer (R8.8). */
+  /**
+   * How long a donor keeps an unused snapshot and the log after it. On a slow network, it keeps them longer
+   * (R8.8).
+   */
   readonly snapshotIdleMs: number
   /**
-   * When a timer is due, the coordinator proposes a TICK. If no TICK comes, the other members propose one in turn, at
-   * this interval (R11.5).
+   * When a timer is due, the coordinator proposes a TICK. If no TICK comes, the other members propose one in
+   * turn, at this interval (R11.5).
    */
   readonly tickMs: number
   /** With storage: a new snapshot is written once the last one is this old. */
@@ -34,22 +40,24 @@ export interface ReplicaLimits {
   /** Uncommitted entries with this replica's commands. The limit bounds the size of a PROMISE (R5.19). */
   readonly uncommittedEntriesMax: number
   /**
-   * Bytes of the proposals that a joiner queues, and of the messages that wait for the machine (R7.8). Must have room for
-   * all uncommitted entries of the group (R8.9).
+   * Bytes of the proposals that a joiner queues, and of the messages that wait for the machine (R7.8). Must
+   * have room for all uncommitted entries of the group (R8.9).
    */
   readonly queuedBytesMax: number
-  /** Entries and bytes that wait for the disk. Must have room for all uncommitted entries of the group (R9.6). */
+  /**
+   * Entries and bytes that wait for the disk. Must have room for all uncommitted entries of the group (R9.6).
+   */
   readonly backlogEntriesMax: number
   readonly backlogBytesMax: number
   /**
-   * Committed entries that are kept in memory for joiners. The default covers one minute at 2,000 entries per second.
-   * Each entry takes about 500 bytes in addition to its payload.
+   * Committed entries that are kept in memory for joiners. The default covers one minute at 2,000 entries per
+   * second. Each entry takes about 500 bytes in addition to its payload.
    */
   readonly retainedEntriesMax: number
   readonly retainedBytesMax: number
   /**
-   * With storage: a new snapshot is written once the log exceeds both this size and a quarter of the last snapshot. A
-   * restart replays the log since that snapshot, so a larger value makes it slower.
+   * With storage: a new snapshot is written once the log exceeds both this size and a quarter of the last
+   * snapshot. A restart replays the log since that snapshot, so a larger value makes it slower.
    */
   readonly logBytesMax: number
   /** Bytes of one CHUNK, and of one chunk of a stored snapshot. */
@@ -57,8 +65,8 @@ export interface ReplicaLimits {
   /** CHUNKs that a joiner requests, and a donor sends, at a time. */
   readonly chunksInFlightMax: number
   /**
-   * Maximum number of commands in flight. Further commands wait, or are rejected: see the option `overload`. Reads have
-   * the same limit, and are rejected above it.
+   * Maximum number of commands in flight. Further commands wait, or are rejected: see the option `overload`.
+   * Reads have the same limit, and are rejected above it.
    */
   readonly openCommandsMax: number
   /** Highest total size of the encoded commands in flight, in bytes. A single command may be larger. */
@@ -66,8 +74,9 @@ export interface ReplicaLimits {
   /** Maximum number of events that a reader of `events()` may leave unread. */
   readonly unreadEventsMax: number
   /**
-   * Estimated memory of the state from which on commands cannot add to it. The lowest value of a voter applies to the
-   * group (R10.11). The default follows from the heap of this process: see docs/core/memory.md.
+   * Estimated memory of the state from which on commands cannot add to it. The lowest value of a voter
+   * applies to the group (R10.11). The default follows from the heap of this process: see
+   * docs/core/memory.md.
    */
   readonly stateBytesMax: number
 }

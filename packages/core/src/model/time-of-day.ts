@@ -1,5 +1,6 @@
-// The time of day that a group agrees on (R11.4). It is cluster time plus an offset. Each voter reports how far its wall
-// clock is ahead of cluster time, and the offset moves only as far as a quorum of these clocks agrees.
+// The time of day that a group agrees on (R11.4). It is cluster time plus an offset. Each voter reports how
+// far its wall clock is ahead of cluster time, and the offset moves only as far as a quorum of these clocks
+// agrees.
 
 import type { EntryBody, VoterClock } from './entry.ts'
 import { electorates, majorityOf, type VoterSet } from './group.ts'
@@ -19,7 +20,9 @@ export interface TimeOfDay extends EpochClocks {
 /** The time of day before the first VIEW entry. */
 export const noTimeOfDay: TimeOfDay = { voters: { nodeids: [], policy: 'majority' }, clocks: [], offsetMs: 0 }
 
-/** Changes of a clock up to this size are ignored in VIEW entries, so that the time of day does not jitter. */
+/**
+ * Changes of a clock up to this size are ignored in VIEW entries, so that the time of day does not jitter.
+ */
 const jitterMsMax = 50
 
 /** Returns the time of day after an entry. */
@@ -52,7 +55,9 @@ export const agreedMax = (epoch: EpochClocks): number => -reachedByQuorum(epoch,
 export const isConfirmed = (timeOfDay: TimeOfDay, withinMs: number): boolean =>
   reachedByQuorum(timeOfDay, (aheadMs) => Number(Math.abs(aheadMs - timeOfDay.offsetMs) < withinMs)) === 1
 
-/** A quorum of clocks is a majority of each electorate, or with `votequorum`, of the voters that participate. */
+/**
+ * A quorum of clocks is a majority of each electorate, or with `votequorum`, of the voters that participate.
+ */
 function reachedByQuorum({ voters, clocks }: EpochClocks, score: (aheadMs: number) => number): number {
   const reached = electorates(voters).map((electorate) => {
     const scores = clocks

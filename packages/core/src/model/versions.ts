@@ -1,4 +1,5 @@
-// The versions that a group runs, and the names that belong to a version of the machine (docs/protocol/versions.md).
+// The versions that a group runs, and the names that belong to a version of the machine
+// (docs/protocol/versions.md).
 
 /** The versions that a group has agreed to run (R5.33). */
 export interface Versions {

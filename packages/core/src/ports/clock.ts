@@ -4,8 +4,8 @@
 export type CancelTimer = () => void
 
 /**
- * Time as a replica sees it. An implementation guarantees that `monotonicMs` never goes back. A timer fires on a later
- * turn of the event loop, and never early.
+ * Time as a replica sees it. An implementation guarantees that `monotonicMs` never goes back. A timer fires
+ * on a later turn of the event loop, and never early.
  */
 export interface Clock {
   /** Milliseconds since an arbitrary moment, with fractions. */
@@ -13,8 +13,9 @@ export interface Clock {
   /** Milliseconds since 1970. This clock can jump when somebody sets it. */
   wallMs(): number
   /**
-   * Like `monotonicMs`, but it must also work while the determinism guard forbids `performance.now`. It measures the
-   * machine's work. Without it, as in virtual time, the machine never pauses and is never reported as slow.
+   * Like `monotonicMs`, but it must also work while the determinism guard forbids `performance.now`. It
+   * measures the machine's work. Without it, as in virtual time, the machine never pauses and is never
+   * reported as slow.
    */
   readonly stopwatchMs?: () => number
   /**

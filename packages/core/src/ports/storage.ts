@@ -26,13 +26,13 @@ export interface SnapshotChunk {
 }
 
 /**
- * One atomic write. Its fields take effect in the order in which they are listed here. An idle replica makes empty
- * writes to test the disk.
+ * One atomic write. Its fields take effect in the order in which they are listed here. An idle replica makes
+ * empty writes to test the disk.
  */
 export interface StorageWrite {
   /**
-   * Archives the current content for later investigation, and leaves the storage empty. An empty storage is not
-   * archived. The backend never deletes its archives.
+   * Archives the current content for later investigation, and leaves the storage empty. An empty storage is
+   * not archived. The backend never deletes its archives.
    */
   readonly archive?: true
   /** Comes with the first write to an empty storage, and with `archive`. Replaces the current owner. */
@@ -40,8 +40,8 @@ export interface StorageWrite {
   /** Replaces the current record. */
   readonly record?: StorageRecord
   /**
-   * A chunk of a new snapshot. Such a write has no other field. Offset 0 starts a new snapshot, in place of an
-   * incomplete one. An incomplete snapshot survives all other writes, even `archive`, but not a restart.
+   * A chunk of a new snapshot. Such a write has no other field. Offset 0 starts a new snapshot, in place of
+   * an incomplete one. An incomplete snapshot survives all other writes, even `archive`, but not a restart.
    */
   readonly chunk?: SnapshotChunk
   /** Completes the new snapshot, which has this position. Its chunks replace the previous snapshot. */
@@ -52,12 +52,15 @@ export interface StorageWrite {
   readonly truncate?: Index
   /** Entries to add at the end of the log. */
   readonly append?: readonly Entry[]
-  /** Allows the storage to delete entries up to this index. A snapshot covers them, and no replica needs them. */
+  /**
+   * Allows the storage to delete entries up to this index. A snapshot covers them, and no replica needs them.
+   */
   readonly forget?: Index
 }
 
 /**
- * Checks whether a write fits the log and the incomplete snapshot of the storage. Implementations may call this first.
+ * Checks whether a write fits the log and the incomplete snapshot of the storage. Implementations may call
+ * this first.
  *
  * @param log `start` is the index before the first entry, and `end` that of the last entry
  * @param chunkBytes size of the incomplete snapshot
@@ -102,13 +105,20 @@ export interface Stored {
  *
  * 1. **Atomic.** After a crash, each write is there completely or not at all.
  * 2. **In order.** If a write is there, so are all writes before it.
- * 3. **Durable.** Once `done` was called without an error, the write survives any crash, including a power failure.
+ * 3. **Durable.** Once `done` was called without an error, the write survives any crash, including a power
+ *    failure.
  * 4. **No silent errors.** A write that fails calls `done` with the error, and so does every later write.
  */
 export interface Storage {
-  /** Returns the content, or `null` if nothing was ever written. A replica calls this once, before the first write. */
+  /**
+   * Returns the content, or `null` if nothing was ever written. A replica calls this once, before the first
+   * write.
+   */
   load(): Promise<Stored | null>
-  /** Starts a write. Several may be in flight. `done` is called once, on a later turn, in the order of the writes. */
+  /**
+   * Starts a write. Several may be in flight. `done` is called once, on a later turn, in the order of the
+   * writes.
+   */
   write(write: StorageWrite, done: (error?: Error) => void): void
   /** Waits for all writes, and closes the storage. */
   close(): Promise<void>

@@ -1,5 +1,6 @@
-// The transport port: the interface to a totally ordered multicast with membership. It promises only what Corosync's
-// CPG gives (docs/internals/transport.md). An application that relies only on these guarantees works on every implementation.
+// The transport port: the interface to a totally ordered multicast with membership. It promises only what
+// Corosync's CPG gives (docs/internals/transport.md). An application that relies only on these guarantees
+// works on every implementation.
 
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { VoteLock } from './vote-lock.ts'
@@ -9,24 +10,29 @@ export type { Departed, LeaveReason, Member, RingId } from '../model/identity.ts
 /**
  * The members of the group from this point of the stream until the next view.
  *
- * A view is delivered at every change of the membership and at every new ring, **even if the members are the same as
- * before**. Messages may have been missed between two rings.
+ * A view is delivered at every change of the membership and at every new ring, **even if the members are the
+ * same as before**. Messages may have been missed between two rings.
  */
 export interface View {
   readonly type: 'view'
   /** All members, including this one, sorted by node id and pid. */
   readonly members: readonly Member[]
-  /** Members of the previous view that are missing in this one, and why. A membership's first view has none. */
+  /**
+   * Members of the previous view that are missing in this one, and why. A membership's first view has none.
+   */
   readonly left: readonly Departed[]
   /** The ring in force. While the ring is changing, views still name the old one. */
   readonly ring: RingId
   /** Nodes of `ring` in ascending order, including those without a member. */
   readonly nodeids: readonly number[]
-  /** `'membership'`: a process joined, left or died, or a ring change started. `'ring'`: a new ring is in force. */
+  /**
+   * `'membership'`: a process joined, left or died, or a ring change started. `'ring'`: a new ring is in
+   * force.
+   */
   readonly cause: 'membership' | 'ring'
   /**
-   * Whether `ring` has a quorum, according to the quorum service. `null` while the ring is changing, and while the
-   * service has not responded. Its response follows as a {@link QuorumChange}.
+   * Whether `ring` has a quorum, according to the quorum service. `null` while the ring is changing, and
+   * while the service has not responded. Its response follows as a {@link QuorumChange}.
    */
   readonly quorate: boolean | null
 }
@@ -36,14 +42,15 @@ export interface Delivery {
   readonly type: 'message'
   readonly from: Member
   /**
-   * The receiver owns these bytes. The underlying `buffer` may contain other messages, so copy the bytes before you
-   * transfer the buffer to a worker.
+   * The receiver owns these bytes. The underlying `buffer` may contain other messages, so copy the bytes
+   * before you transfer the buffer to a worker.
    */
   readonly bytes: Uint8Array
 }
 
 /**
- * The quorum service has decided whether `ring` has a quorum. This is not a new view, and not ordered with messages.
+ * The quorum service has decided whether `ring` has a quorum. This is not a new view, and not ordered with
+ * messages.
  */
 export interface QuorumChange {
   readonly type: 'quorum'
@@ -57,11 +64,11 @@ export interface Drain {
 }
 
 /**
- * The membership has ended without `close`: the local daemon died or expelled this process. It is unknown whether the
- * others received messages that were accepted and not yet delivered.
+ * The membership has ended without `close`: the local daemon died or expelled this process. It is unknown
+ * whether the others received messages that were accepted and not yet delivered.
  *
- * The channel joins again automatically, as a **new membership** that starts with {@link Up} and a view. While it
- * cannot join, `down` is repeated only if the reason changes.
+ * The channel joins again automatically, as a **new membership** that starts with {@link Up} and a view.
+ * While it cannot join, `down` is repeated only if the reason changes.
  */
 export interface Down {
   readonly type: 'down'
@@ -78,8 +85,8 @@ export interface Up {
 export type TransportEvent = View | Delivery | QuorumChange | Drain | Down | Up
 
 /**
- * Receives the events of one channel, one after the other. An error thrown here becomes an uncaught exception, and the
- * stream continues.
+ * Receives the events of one channel, one after the other. An error thrown here becomes an uncaught
+ * exception, and the stream continues.
  */
 export type TransportListener = (event: TransportEvent) => void
 
@@ -102,7 +109,9 @@ export interface Connections {
 /** An event of the direct channel. It has no order relative to the group's events. */
 export type DirectEvent = DirectDelivery | Connections
 
-/** Receives the events of the direct channel. It is never called while another listener of the channel runs. */
+/**
+ * Receives the events of the direct channel. It is never called while another listener of the channel runs.
+ */
 export type DirectListener = (event: DirectEvent) => void
 
 /** Another process on this node that does not keep up with its messages. It may belong to any group. */
@@ -123,9 +132,9 @@ export interface Channel {
   /**
    * Multicasts a message to the group, including the sender.
    *
-   * Returns `true` if the message was accepted. The caller may then reuse `bytes`. Returns `false` if the queue is full
-   * or the membership is down. A `drain` follows when there is room. If nothing is queued and the membership is up, a
-   * message of any allowed size is accepted.
+   * Returns `true` if the message was accepted. The caller may then reuse `bytes`. Returns `false` if the
+   * queue is full or the membership is down. A `drain` follows when there is room. If nothing is queued and
+   * the membership is up, a message of any allowed size is accepted.
    *
    * @throws {QuorateError} `BadOption`: `bytes` is not a Uint8Array
    * @throws {RangeError} the message is longer than `messageBytesMax`
@@ -133,26 +142,27 @@ export interface Channel {
    */
   send(bytes: Uint8Array): boolean
   /**
-   * Sends a message of at most `messageBytesMax` bytes to one other member, beside the ring. The method is present if
-   * the transport has a direct channel, and `join` got a listener for it. The caller must not change `bytes` afterwards.
+   * Sends a message of at most `messageBytesMax` bytes to one other member, beside the ring. The method is
+   * present if the transport has a direct channel, and `join` got a listener for it. The caller must not
+   * change `bytes` afterwards.
    *
-   * Delivery is best effort: messages may be lost, delayed, duplicated or reordered, but never damaged. The transport
-   * drops the message if it has no connection to `member`. Its queue for each member is bounded.
+   * Delivery is best effort: messages may be lost, delayed, duplicated or reordered, but never damaged. The
+   * transport drops the message if it has no connection to `member`. Its queue for each member is bounded.
    *
    * @throws {QuorateError} `BadOption`: an argument has a wrong type
    * @throws {RangeError} the message is too long
    */
   sendTo?(member: Member, bytes: Uint8Array): void
   /**
-   * Returns the other processes of this node that have unread messages in the daemon. Closing the channel rejects the
-   * promise. A transport whose daemon does not keep unread messages leaves this method out.
+   * Returns the other processes of this node that have unread messages in the daemon. Closing the channel
+   * rejects the promise. A transport whose daemon does not keep unread messages leaves this method out.
    *
    * @throws {Error} the daemon cannot respond
    */
   consumers?(): Promise<readonly Consumer[]>
   /**
-   * Sends the queued messages, leaves the group and frees everything. After that, no event follows. Closing takes a
-   * bounded time even if the daemon hangs. A second call waits for the first.
+   * Sends the queued messages, leaves the group and frees everything. After that, no event follows. Closing
+   * takes a bounded time even if the daemon hangs. A second call waits for the first.
    */
   close(): Promise<void>
 }
@@ -170,34 +180,38 @@ export interface FailureDetection {
  *
  * An implementation guarantees for each membership:
  *
- * 1. **Order.** If two members deliver the same two messages in one ring, they deliver them in the same order. Messages
- *    of one sender are delivered in the order of sending.
- * 2. **Self-delivery.** A member delivers its own accepted messages exactly once while its membership lasts. This
- *    proves nothing about others: a member that is cut off continues to deliver its own messages.
- * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and unchanged. A gap
- *    (4) might splice the fragments of two messages, however, so add a checksum, as replicas do.
- * 4. **Gaps.** A ring has one sequence of messages and views, and each member delivers all of it up to its own first
- *    gap, except for (5). After a gap, the member may deliver some of the rest. No event marks a gap, and **two members
- *    can have different gaps even if they stay together.** The safety of replicas depends on three limits:
- *    - A gap occurs only when the ring breaks, so a view with the cause `'ring'` follows unless the membership ends.
- *    - A gap never hides a member's own messages. The member delivers all that the ring ordered, before any view of the
- *      ring change.
- *    - Once a member has received a message or view that follows a gap, whatever it sends is ordered only in a later
- *      ring. No member delivers such a message before that ring's view.
- * 5. **Merge.** A member that was not in a sender's previous ring may miss the sender's first messages in the new ring,
- *    without notice. Once it has delivered one of them, it misses no more, except in a gap. A ring can break before its
- *    members receive a view of it, so the views do not show every merge.
- * 6. **Views.** The first event of a membership is a view that includes this member, which delivers only messages that
- *    are ordered after this view. A member that has left, died or been cut off is missing from the next view on. A gap
- *    can hide the view of a join or leave, so that the list of members is wrong until the next ring's view, and may
- *    lack the sender of a message. The reason `'node-lost'` is reported only when the ring is over: no message follows
- *    until the next ring's view.
- * 7. **Late order.** A message that is accepted in one view can be ordered in a later one. It is then delivered to the
- *    members of that view. A sender that cares about the view must name it in the message.
- * 8. **One view per message.** A message is delivered within one view, even if the layer below splits it. If a view
- *    interrupts a split message, the sender starts over. A member that misses this view in a gap can deliver the
- *    first attempt instead of the second, and so earlier than the others, or as the only one. This exception to (1) and
- *    (4) applies only to long messages, which on Corosync means about a megabyte or more.
+ * 1. **Order.** If two members deliver the same two messages in one ring, they deliver them in the same
+ *    order. Messages of one sender are delivered in the order of sending.
+ * 2. **Self-delivery.** A member delivers its own accepted messages exactly once while its membership lasts.
+ *    This proves nothing about others: a member that is cut off continues to deliver its own messages.
+ * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and
+ *    unchanged. A gap (4) might splice the fragments of two messages, however, so add a checksum, as replicas
+ *    do.
+ * 4. **Gaps.** A ring has one sequence of messages and views, and each member delivers all of it up to its
+ *    own first gap, except for (5). After a gap, the member may deliver some of the rest. No event marks a
+ *    gap, and **two members can have different gaps even if they stay together.** The safety of replicas
+ *    depends on three limits:
+ *    - A gap occurs only when the ring breaks, so a view with the cause `'ring'` follows unless the
+ *      membership ends.
+ *    - A gap never hides a member's own messages. The member delivers all that the ring ordered, before any
+ *      view of the ring change.
+ *    - Once a member has received a message or view that follows a gap, whatever it sends is ordered only in
+ *      a later ring. No member delivers such a message before that ring's view.
+ * 5. **Merge.** A member that was not in a sender's previous ring may miss the sender's first messages in the
+ *    new ring, without notice. Once it has delivered one of them, it misses no more, except in a gap. A ring
+ *    can break before its members receive a view of it, so the views do not show every merge.
+ * 6. **Views.** The first event of a membership is a view that includes this member, which delivers only
+ *    messages that are ordered after this view. A member that has left, died or been cut off is missing from
+ *    the next view on. A gap can hide the view of a join or leave, so that the list of members is wrong until
+ *    the next ring's view, and may lack the sender of a message. The reason `'node-lost'` is reported only
+ *    when the ring is over: no message follows until the next ring's view.
+ * 7. **Late order.** A message that is accepted in one view can be ordered in a later one. It is then
+ *    delivered to the members of that view. A sender that cares about the view must name it in the message.
+ * 8. **One view per message.** A message is delivered within one view, even if the layer below splits it. If
+ *    a view interrupts a split message, the sender starts over. A member that misses this view in a gap can
+ *    deliver the first attempt instead of the second, and so earlier than the others, or as the only one.
+ *    This exception to (1) and (4) applies only to long messages, which on Corosync means about a megabyte or
+ *    more.
  */
 export interface Transport {
   /**
@@ -209,8 +223,8 @@ export interface Transport {
   /** Ensures that only one replica of each node votes in a group. Default: a lock of the operating system. */
   readonly voteLock?: VoteLock
   /**
-   * Joins a group. Events start with the first view, after the promise is fulfilled. A process can join a group only
-   * once at a time.
+   * Joins a group. Events start with the first view, after the promise is fulfilled. A process can join a
+   * group only once at a time.
    *
    * @param group 1 to 127 bytes of UTF-8 without NUL.
    * @param direct requests the direct channel, if the transport has one: see {@link Channel.sendTo}
@@ -219,9 +233,9 @@ export interface Transport {
    */
   join(group: string, listener: TransportListener, direct?: DirectListener): Promise<Channel>
   /**
-   * Returns the ids of all configured nodes in ascending order, whether they run or not. The list is empty if the
-   * configuration has none. Other nodes may have another configuration for a while. A transport without a configuration
-   * leaves this method out.
+   * Returns the ids of all configured nodes in ascending order, whether they run or not. The list is empty if
+   * the configuration has none. Other nodes may have another configuration for a while. A transport without a
+   * configuration leaves this method out.
    *
    * @throws {Error} the configuration cannot be read
    */

@@ -1,9 +1,10 @@
-// Turns Corosync's membership notifications into the views that a transport reports (transport.ts). Corosync describes
-// the membership in three separate streams: CPG's confchg lists the processes in the group, its totem confchg announces
-// a new ring of nodes, and the quorum service says whether a ring is quorate. `ViewMerger` remembers the latest report
-// of each kind, and produces a view whenever the group or the ring changes. The quorum service has its own connection
-// and can be ahead of CPG or behind it, so its reports are matched by ring id. See "Membership" in docs/internals/corosync.md for
-// Corosync's behaviour, and protocol/round/view.ts for how a replica reacts to a view.
+// Turns Corosync's membership notifications into the views that a transport reports (transport.ts). Corosync
+// describes the membership in three separate streams: CPG's confchg lists the processes in the group, its
+// totem confchg announces a new ring of nodes, and the quorum service says whether a ring is quorate.
+// `ViewMerger` remembers the latest report of each kind, and produces a view whenever the group or the ring
+// changes. The quorum service has its own connection and can be ahead of CPG or behind it, so its reports are
+// matched by ring id. See "Membership" in docs/internals/corosync.md for Corosync's behaviour, and
+// protocol/round/view.ts for how a replica reacts to a view.
 
 import { compareMembers, sameMember, sameRing } from '../model/identity.ts'
 import type { Departed, Member, QuorumChange, RingId, View } from './transport.ts'
@@ -32,8 +33,8 @@ export interface RingQuorum {
 }
 
 /**
- * Merges the reports that Corosync sends to one member of a group. Create a new merger each time the member joins the
- * group. Each method returns the event to deliver, or `undefined` if there is none.
+ * Merges the reports that Corosync sends to one member of a group. Create a new merger each time the member
+ * joins the group. Each method returns the event to deliver, or `undefined` if there is none.
  */
 export class ViewMerger {
   readonly #self: Member
@@ -45,9 +46,10 @@ export class ViewMerger {
   /** True once the first view was delivered. */
   #begun = false
   /**
-   * Members that CPG still lists although their node is not in the ring, and that are therefore omitted from views. Up
-   * to Corosync 3.1.10, this can happen if a node dies while a ring is forming. We look for ghosts only on a new ring
-   * and on our own join, because at any other time a node that is missing from the ring may be about to join it.
+   * Members that CPG still lists although their node is not in the ring, and that are therefore omitted from
+   * views. Up to Corosync 3.1.10, this can happen if a node dies while a ring is forming. We look for ghosts
+   * only on a new ring and on our own join, because at any other time a node that is missing from the ring
+   * may be about to join it.
    */
   #ghosts: readonly Member[] = []
   /** True while a new ring is forming, during which the old ring's quorum no longer applies. */
@@ -65,8 +67,9 @@ export class ViewMerger {
   }
 
   /**
-   * Returns a view even if the members are unchanged, because messages may have been missed between the two rings.
-   * Returns `undefined` if Corosync merely repeats the current ring, as it may whenever any process joins any group.
+   * Returns a view even if the members are unchanged, because messages may have been missed between the two
+   * rings. Returns `undefined` if Corosync merely repeats the current ring, as it may whenever any process
+   * joins any group.
    */
   ringChanged({ ring, nodeids }: RingChange): View | undefined {
     if (this.#ring !== undefined && sameRing(ring, this.#ring.ring)) return undefined
@@ -77,8 +80,8 @@ export class ViewMerger {
   }
 
   /**
-   * Returns an event if the verdict changes what is known about the current ring. A verdict on a ring that CPG has not
-   * announced yet is kept, and reported as part of that ring's view.
+   * Returns an event if the verdict changes what is known about the current ring. A verdict on a ring that
+   * CPG has not announced yet is kept, and reported as part of that ring's view.
    */
   quorumReported(quorum: RingQuorum): QuorumChange | undefined {
     const before = this.#quorate()
@@ -101,8 +104,8 @@ export class ViewMerger {
   }
 
   /**
-   * @param reported the departures that CPG reported, with their reasons. A process that disappears without being
-   * listed here, such as a new ghost, gets the reason `node-lost`.
+   * @param reported the departures that CPG reported, with their reasons. A process that disappears without
+   * being listed here, such as a new ghost, gets the reason `node-lost`.
    */
   #view(cause: View['cause'], reported: readonly Departed[] = []): View | undefined {
     if (this.#ring === undefined) return undefined

@@ -1,6 +1,6 @@
-// The vote lock port: the interface to the lock that guards a node's vote (R2.1). If two processes of a node voted, one
-// could help to commit an entry that the other lacks. If a later majority included the other process, the group could
-// lose this entry.
+// The vote lock port: the interface to the lock that guards a node's vote (R2.1). If two processes of a node
+// voted, one could help to commit an entry that the other lacks. If a later majority included the other
+// process, the group could lose this entry.
 
 /** Identifies a vote: each node has one in each group. */
 export interface VoteName {
@@ -26,8 +26,9 @@ export interface VoteWait {
  * Guards votes, so that each has at most one holder. An implementation guarantees:
  *
  * 1. **Exclusive.** A vote never has two holders, neither in one process nor in two.
- * 2. **Bound to the process.** A vote is held until `release` or the end of the process, including SIGKILL and power
- *    failures. A process that hangs or is paused (SIGSTOP) keeps it, because it may continue at any time.
+ * 2. **Bound to the process.** A vote is held until `release` or the end of the process, including SIGKILL
+ *    and power failures. A process that hangs or is paused (SIGSTOP) keeps it, because it may continue at any
+ *    time.
  * 3. **Handed on.** When a vote is released, one of the waiting calls of `take` gets it within a second.
  */
 export interface VoteLock {

@@ -66,7 +66,10 @@ export class Actor {
     return this.state.obstacle?.reason ?? 'none'
   }
 
-  /** Carries out an output. Returns the input that reports the result, or `null` if there is no immediate result. */
+  /**
+   * Carries out an output. Returns the input that reports the result, or `null` if there is no immediate
+   * result.
+   */
   perform(output: Output, say: (line: string) => void): Input | null {
     const { machine } = this
     const own = this.state.self.incarnation
@@ -236,8 +239,8 @@ function decodeWords(commands: Uint8Array): string[] {
 }
 
 /**
- * A simple machine for tests of the protocol. Commands are words, and the state is the list of all words. It has a
- * session table, but only as far as the protocol needs it.
+ * A simple machine for tests of the protocol. Commands are words, and the state is the list of all words. It
+ * has a session table, but only as far as the protocol needs it.
  */
 export class ModelMachine {
   index: Index = 0

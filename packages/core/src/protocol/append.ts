@@ -1,8 +1,8 @@
-// Appends proposals to the log, which is the first step in committing a command. Corosync delivers PROPOSE messages to
-// all members in the same order, so no leader has to assign indexes: each replica checks that a proposal belongs to its
-// current epoch and appends it as the next entry. Appending commits nothing, because that order does not survive
-// failures. The entry still has to be written to disk (disk.ts) and acked by a majority of the voters (epoch.ts). See
-// "In the epoch" in docs/protocol.
+// Appends proposals to the log, which is the first step in committing a command. Corosync delivers PROPOSE
+// messages to all members in the same order, so no leader has to assign indexes: each replica checks that a
+// proposal belongs to its current epoch and appends it as the next entry. Appending commits nothing, because
+// that order does not survive failures. The entry still has to be written to disk (disk.ts) and acked by a
+// majority of the voters (epoch.ts). See "In the epoch" in docs/protocol.
 
 import { sameBallot } from '../model/ballot.ts'
 import type { Participant, ProposedBody } from '../model/entry.ts'
@@ -29,8 +29,8 @@ export function onPropose(state: State, from: Process, propose: Propose): void {
 }
 
 /**
- * Whether a proposal was sent in the installed epoch, by a participant that may propose it. The ballot must match
- * because a message that was sent in one view can be delivered in the next (R5.18).
+ * Whether a proposal was sent in the installed epoch, by a participant that may propose it. The ballot must
+ * match because a message that was sent in one view can be delivered in the next (R5.18).
  */
 function belongs({ installed }: State, from: Process, { ballot, body }: Propose): boolean {
   if (installed === null) return false
@@ -40,8 +40,8 @@ function belongs({ installed }: State, from: Process, { ballot, body }: Propose)
 }
 
 /**
- * Whether a participant may propose this entry. Any participant may propose a TICK, but commands must be the sender's
- * own, and a CLOCK must come from a voter and report that voter's own clock (R4.8, cases 4 and 5).
+ * Whether a participant may propose this entry. Any participant may propose a TICK, but commands must be the
+ * sender's own, and a CLOCK must come from a voter and report that voter's own clock (R4.8, cases 4 and 5).
  */
 function mayPropose({ incarnation, role, nodeid }: Participant, body: ProposedBody): boolean {
   if (body.type === 'commands') return body.origin === incarnation

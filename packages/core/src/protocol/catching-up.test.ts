@@ -1,4 +1,5 @@
-// Catching up under load, beyond limits, and from donors that fail or have other limits (docs/protocol, "Catching up").
+// Catching up under load, beyond limits, and from donors that fail or have other limits (docs/protocol,
+// "Catching up").
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -177,8 +178,8 @@ test('a joiner with a full queue drops the uncommitted entries that it had fetch
     ensemble.deliver()
   }
   for (const id of [1, 2]) ensemble.actor(id).slow = false
-  // Nodes 1 and 2 store x, y and z only after the next view, too late to ack them. So the next epoch's log contains
-  // these entries, but they are not committed.
+  // Nodes 1 and 2 store x, y and z only after the next view, too late to ack them. So the next epoch's log
+  // contains these entries, but they are not committed.
   ensemble.view([1, 2, 3])
   for (const id of [1, 2]) ensemble.sync(id)
   ensemble.deliverUntil(({ type }) => type === 'install')
@@ -278,8 +279,8 @@ function tune(ensemble: Ensemble, id: number, timeouts: Partial<ReplicaTimeouts>
 }
 
 /**
- * Checks that node 3 catches up within `withinMs` if each `fetch` and `snapshot` message takes 20 ms. Returns the
- * number of chunks that donors have sent.
+ * Checks that node 3 catches up within `withinMs` if each `fetch` and `snapshot` message takes 20 ms. Returns
+ * the number of chunks that donors have sent.
  */
 function chunksToCatchUp(ensemble: Ensemble, withinMs = 20_000): number {
   ensemble.passSlowly(withinMs, ({ type }) => (type === 'snapshot' || type === 'fetch' ? 20 : 0.2))
@@ -369,8 +370,8 @@ const large = 'large'.repeat(40)
 const messageBytesMax = 250
 
 /**
- * Node 3 has the small words, but lacks the large one that follows. The large word does not fit into a message of the
- * nodes in `limited`. `before` runs before node 3 is cut off.
+ * Node 3 has the small words, but lacks the large one that follows. The large word does not fit into a
+ * message of the nodes in `limited`. `before` runs before node 3 is cut off.
  */
 function withLarge(limited: readonly number[], before: (ensemble: Ensemble) => void = () => {}): Ensemble {
   const limits = { ...defaultReplicaLimits, chunkBytesMax: 100, retainedEntriesMax: 4 }

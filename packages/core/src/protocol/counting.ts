@@ -1,4 +1,5 @@
-// Decides which messages count in an epoch, and when enough voters have responded (docs/protocol, "Acks and commit").
+// Decides which messages count in an epoch, and when enough voters have responded (docs/protocol, "Acks and
+// commit").
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
 import type { Index, Participant } from '../model/entry.ts'
@@ -12,19 +13,27 @@ export function participantOf({ install }: InstalledState, from: Process): Parti
   return install.participants.find((participant) => sameProcess(participant, from))
 }
 
-/** Returns the installed epoch if it has this ballot, and this replica is in it or joins it; otherwise `null`. */
+/**
+ * Returns the installed epoch if it has this ballot, and this replica is in it or joins it; otherwise `null`.
+ */
 export function currentEpoch({ installed, active, joiner }: State, ballot: Ballot): InstalledState | null {
   if (installed === null || (!active && joiner === null)) return null
   return sameBallot(installed.install.ballot, ballot) ? installed : null
 }
 
-/** Returns the installed epoch if it has this ballot, and `from` is one of its voters; otherwise `null` (R7.2). */
+/**
+ * Returns the installed epoch if it has this ballot, and `from` is one of its voters; otherwise `null`
+ * (R7.2).
+ */
 export function epochOfVoter(state: State, from: Process, ballot: Ballot): InstalledState | null {
   const installed = currentEpoch(state, ballot)
   return installed !== null && participantOf(installed, from)?.role === 'voter' ? installed : null
 }
 
-/** Returns the highest number, such as an acked index, reached by as many voters as a commit needs (R7.3, R5.37). */
+/**
+ * Returns the highest number, such as an acked index, reached by as many voters as a commit needs (R7.3,
+ * R5.37).
+ */
 export function reachedByEnough(
   { voters, participants }: Pick<Install, 'voters' | 'participants'>,
   reachedBy: (nodeid: number) => number,
@@ -46,8 +55,8 @@ export const isEnough = (install: Install, has: (nodeid: number) => boolean): bo
   reachedByEnough(install, (nodeid) => Number(has(nodeid))) === 1
 
 /**
- * Returns the highest index for which this replica has delivered the acks of a quorum (R7.3). A joiner delivers acks,
- * too, so this can be far above its `commit`.
+ * Returns the highest index for which this replica has delivered the acks of a quorum (R7.3). A joiner
+ * delivers acks, too, so this can be far above its `commit`.
  */
 export function quorumAckedIndex({ install, acks }: InstalledState): Index {
   return reachedByEnough(install, (nodeid) => acks.get(nodeid)?.index ?? 0)

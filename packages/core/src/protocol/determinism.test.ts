@@ -1,4 +1,5 @@
-// Engines are deterministic: for the inputs of a recorded run, a new engine returns the same outputs, byte for byte.
+// Engines are deterministic: for the inputs of a recorded run, a new engine returns the same outputs, byte
+// for byte.
 
 import { isSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'

@@ -10,14 +10,17 @@ import type { InputOf } from './input.ts'
 import { notify, send, stop } from './output.ts'
 import type { ReportedDigest, State } from './state.ts'
 
-// States are compared after this many entries, and at least once in a minute: a group with few commands could otherwise
-// take a week until the next comparison.
+// States are compared after this many entries, and at least once in a minute: a group with few commands could
+// otherwise take a week until the next comparison.
 const digestIntervalEntries = 16_384
 const digestIntervalMs = 60_000
 /** Number of indexes whose digests are kept, for members that lag (R13.3). */
 const keptIndexesMax = 16
 
-/** True if replicas compare their states after this entry. It advanced cluster time from `fromMs` to `toMs` (R13.1). */
+/**
+ * True if replicas compare their states after this entry. It advanced cluster time from `fromMs` to `toMs`
+ * (R13.1).
+ */
 export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toMs: number): boolean {
   const isLater = Math.floor(toMs / digestIntervalMs) > Math.floor(fromMs / digestIntervalMs)
   return body.type === 'view' || index % digestIntervalEntries === 0 || isLater
@@ -53,7 +56,9 @@ function sendDigest(state: State, index: Index, digest: number): void {
   }
 }
 
-/** Repeats this replica's digest once when a different one arrives: its sender may have missed ours (R13.1). */
+/**
+ * Repeats this replica's digest once when a different one arrives: its sender may have missed ours (R13.1).
+ */
 function respond(state: State, index: Index, digest: number): void {
   const own = state.digests.get(index)?.get(state.self.incarnation)?.digest
   if (own === undefined || own === digest || state.digestsRepeated.has(index)) return
@@ -82,8 +87,8 @@ export function forgetDigests({ digests, digestsRepeated }: State): void {
 }
 
 /**
- * Compares the digests at `index`. If a majority of the voters report the same digest, that digest is right (R13.2).
- * Voters whose states come from the same store count as one (R13.5).
+ * Compares the digests at `index`. If a majority of the voters report the same digest, that digest is right
+ * (R13.2). Voters whose states come from the same store count as one (R13.5).
  */
 function compare(state: State, index: Index): void {
   const atIndex = state.digests.get(index)
@@ -116,8 +121,8 @@ function isConfirmed(voters: VoterSet, reports: readonly NodeReport[], digest: n
 }
 
 /**
- * Notes that others have confirmed this replica's state. If the state came from a donor, it now counts as this
- * replica's own (R13.5).
+ * Notes that others have confirmed this replica's state. If the state came from a donor, it now counts as
+ * this replica's own (R13.5).
  */
 function confirm(state: State, index: Index): void {
   state.agreedIndex = Math.max(state.agreedIndex, index)

@@ -1,4 +1,5 @@
-// Reads and state transfers on the direct channel, and their way back to the ring (R4.10, R8.13, R8.14, R12.6 to R12.9).
+// Reads and state transfers on the direct channel, and their way back to the ring (R4.10, R8.13, R8.14, R12.6
+// to R12.9).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,5 +1,5 @@
-// The direct channel: messages to a single member, beside the ring (R4.10). It only makes reads and state transfers
-// faster. Whenever it fails, they continue through the ring.
+// The direct channel: messages to a single member, beside the ring (R4.10). It only makes reads and state
+// transfers faster. Whenever it fails, they continue through the ring.
 
 import { type Member, type Process, sameMember } from '../model/identity.ts'
 import type { DirectMessage } from '../wire/messages.ts'
@@ -12,11 +12,16 @@ export function sendTo(state: State, to: Member, message: DirectMessage): void {
 export const isConnected = ({ connections }: State, member: Member): boolean =>
   connections.some((each) => sameMember(each, member))
 
-/** Whether a participant is connected, and has not let a direct request time out since its last direct message. */
+/**
+ * Whether a participant is connected, and has not let a direct request time out since its last direct
+ * message.
+ */
 export const isResponsive = (state: State, participant: Process): boolean =>
   isConnected(state, participant) && state.installed?.silent.has(participant.incarnation) === false
 
-/** Notes the open connections. A participant that lost its connection gets another chance with the next one. */
+/**
+ * Notes the open connections. A participant that lost its connection gets another chance with the next one.
+ */
 export function noteConnections(state: State, members: readonly Member[]): void {
   state.connections = members
   const { installed } = state

@@ -1,5 +1,5 @@
-// Tests a replica whose disk is slower than the group (R9.6). If too many writes wait for the disk, the replica leaves
-// its epoch or gives up joining. Once all of them are stored, it returns in a new round.
+// Tests a replica whose disk is slower than the group (R9.6). If too many writes wait for the disk, the
+// replica leaves its epoch or gives up joining. Once all of them are stored, it returns in a new round.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -15,7 +15,9 @@ import { isNeededForCommits } from './round/votequorum.ts'
 import type { Backlog, Covered, State, WriteState } from './state.ts'
 import { wallAhead } from './time.ts'
 
-/** A disk counts as hung once a write has waited for this long. Reserved ballots then do not apply (R5.46). */
+/**
+ * A disk counts as hung once a write has waited for this long. Reserved ballots then do not apply (R5.46).
+ */
 const hungMs = 30_000
 
 /** Writes what has changed since the last write, in one transaction. */
@@ -61,8 +63,9 @@ function addWrite(state: State, covers: Covered | null, backlog: Backlog): numbe
 }
 
 /**
- * Marks the finished snapshot of this replica's own state as the current one on disk. This write must reach the storage
- * before any chunk of another snapshot. The write deletes the entries up to `at`, except those kept for joiners (R9.7).
+ * Marks the finished snapshot of this replica's own state as the current one on disk. This write must reach
+ * the storage before any chunk of another snapshot. The write deletes the entries up to `at`, except those
+ * kept for joiners (R9.7).
  */
 export function onCompact(state: State, { at }: InputOf<'compact'>): void {
   state.unsavedSnapshot = at
@@ -71,7 +74,10 @@ export function onCompact(state: State, { at }: InputOf<'compact'>): void {
   persist(state)
 }
 
-/** Writes `commit`, which otherwise reaches the disk only with the next entry (R9.4, R10.10), and a digest (R13.6). */
+/**
+ * Writes `commit`, which otherwise reaches the disk only with the next entry (R9.4, R10.10), and a digest
+ * (R13.6).
+ */
 export function onSave(state: State, { digest = state.savedDigest }: InputOf<'save'>): void {
   state.savedDigest = digest
   state.unsaved = true
@@ -110,7 +116,10 @@ function sendWhatIsStored(state: State, { promised, reserved, adoption, last }: 
   if (adoption === state.adoptions) sendAck(state, last)
 }
 
-/** Sends the PROMISE of a reserved ballot without waiting for the disk, unless the disk is too far behind (R5.46). */
+/**
+ * Sends the PROMISE of a reserved ballot without waiting for the disk, unless the disk is too far behind
+ * (R5.46).
+ */
 export function promiseIfReserved(state: State): void {
   if (state.promise?.pending == null || compareBallots(state.promised, state.reservedOnDisk) > 0) return
   // An epoch that needs a disk which has just died would have no witness (R5.21).
@@ -154,7 +163,9 @@ function backlogExceeds({ backlog, limits }: State, share: number): boolean {
   return backlog.entries > share * limits.backlogEntriesMax || backlog.bytes > share * limits.backlogBytesMax
 }
 
-/** Asks for a new round if this replica has left because of its disk, and everything is now on disk (R9.6). */
+/**
+ * Asks for a new round if this replica has left because of its disk, and everything is now on disk (R9.6).
+ */
 function returnIfStored(state: State): void {
   if (!state.lagging || state.writes.length > 0) return
   state.lagging = false

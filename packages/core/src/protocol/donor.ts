@@ -1,9 +1,10 @@
-// The sending side of catching up. A donor is a replica that already had the chosen log when the epoch was installed,
-// and it responds to FETCH requests from the joiners that did not (joiner.ts). It normally sends entries from the log
-// that it keeps in memory. If those entries are gone, or the joiner cannot use them, it sends a snapshot instead, which
-// it encodes one chunk at a time so that it can keep handling commands. Each FETCH carries a credit, the number of
-// chunks that the joiner is ready to receive. This file also decides when old entries are dropped from memory, because
-// a running transfer may still need them. See "Catching up" in docs/protocol.
+// The sending side of catching up. A donor is a replica that already had the chosen log when the epoch was
+// installed, and it responds to FETCH requests from the joiners that did not (joiner.ts). It normally sends
+// entries from the log that it keeps in memory. If those entries are gone, or the joiner cannot use them, it
+// sends a snapshot instead, which it encodes one chunk at a time so that it can keep handling commands. Each
+// FETCH carries a credit, the number of chunks that the joiner is ready to receive. This file also decides
+// when old entries are dropped from memory, because a running transfer may still need them. See "Catching up"
+// in docs/protocol.
 
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
@@ -18,8 +19,8 @@ import { reportObstacle, send } from './output.ts'
 import { type ChunksWanted, type DonorState, type InstalledState, memberKey, type State } from './state.ts'
 
 /**
- * Responds to a FETCH from the direct channel. That channel is not ordered with the ring, so a FETCH can arrive before
- * the INSTALL of its epoch, and is then kept until this replica adopts the epoch (R8.13).
+ * Responds to a FETCH from the direct channel. That channel is not ordered with the ring, so a FETCH can
+ * arrive before the INSTALL of its epoch, and is then kept until this replica adopts the epoch (R8.13).
  */
 export function onDirectFetch(state: State, from: Process, request: Fetch): void {
   const { promise, installed } = state
@@ -61,12 +62,13 @@ export function onFetch(state: State, from: Process, request: Fetch, isDirect = 
 }
 
 /**
- * Handles a joiner whose build is too new to run the machine version of the committed entries. A later VIEW entry
- * raises the version, but until that entry is committed, this donor has nothing that the joiner can use.
+ * Handles a joiner whose build is too new to run the machine version of the committed entries. A later VIEW
+ * entry raises the version, but until that entry is committed, this donor has nothing that the joiner can
+ * use.
  *
- * If a majority already has the VIEW entry, the group will soon commit it and the joiner only has to wait. Otherwise
- * the commit may need an ack from the joiner, which cannot ack until it has caught up, so this is reported as an
- * obstacle.
+ * If a majority already has the VIEW entry, the group will soon commit it and the joiner only has to wait.
+ * Otherwise the commit may need an ack from the joiner, which cannot ack until it has caught up, so this is
+ * reported as an obstacle.
  */
 function onJoinerTooNew(state: State, { nodeid }: Process): void {
   const { install } = state.installed as InstalledState
@@ -80,14 +82,14 @@ function onJoinerTooNew(state: State, { nodeid }: Process): void {
 }
 
 /**
- * Returns the machine version needed to apply the entry after `index`, which the last VIEW entry before it records.
- * Entry 1 has no predecessor, but is itself a VIEW entry and records its own version.
+ * Returns the machine version needed to apply the entry after `index`, which the last VIEW entry before it
+ * records. Entry 1 has no predecessor, but is itself a VIEW entry and records its own version.
  */
 const versionAfter = ({ log }: State, index: Index): number => log.versionsAt(Math.max(index, 1)).machine
 
 /**
- * Returns how many more chunks this donor may multicast for a joiner. The limit holds however often the joiner asks, so
- * that commands do not queue behind a transfer (R8.10).
+ * Returns how many more chunks this donor may multicast for a joiner. The limit holds however often the
+ * joiner asks, so that commands do not queue behind a transfer (R8.10).
  */
 function roomFor({ installed, limits }: State, { incarnation }: Process): number {
   const inFlight = installed?.chunksFor.filter((joiner) => joiner === incarnation).length ?? 0
@@ -106,7 +108,10 @@ function sendChunk(
   }
 }
 
-/** Handles the delivery of a chunk that this donor multicast itself, which means that it is no longer in flight. */
+/**
+ * Handles the delivery of a chunk that this donor multicast itself, which means that it is no longer in
+ * flight.
+ */
 export function onOwnChunk(state: State, { ballot }: EntriesMessage | SnapshotMessage): void {
   const { installed, donor } = state
   if (installed !== null && sameBallot(installed.install.ballot, ballot)) installed.chunksFor.shift()
@@ -114,8 +119,8 @@ export function onOwnChunk(state: State, { ballot }: EntriesMessage | SnapshotMe
 }
 
 /**
- * Sends the entries up to the base, the last entry before the epoch. A joiner that has given up on the epoch gets all
- * committed entries instead (R8.9).
+ * Sends the entries up to the base, the last entry before the epoch. A joiner that has given up on the epoch
+ * gets all committed entries instead (R8.9).
  */
 function sendEntries(state: State, wanted: ChunksWanted, { index, upTo }: Fetch): void {
   const { install } = state.installed as InstalledState
@@ -125,8 +130,8 @@ function sendEntries(state: State, wanted: ChunksWanted, { index, upTo }: Fetch)
   // The first chunk is sent even if it is empty, because it tells the joiner this donor's `commit`.
   do {
     if (after < end && !fits(state, after + 1)) {
-      // The next entry is too large for this node's messages. If it is committed, a snapshot can cover it; otherwise
-      // the joiner has to get it from another donor (R8.10).
+      // The next entry is too large for this node's messages. If it is committed, a snapshot can cover it;
+      // otherwise the joiner has to get it from another donor (R8.10).
       if (after < state.commit) sendSnapshot(state, { ...wanted, credit: left }, after)
       return
     }
@@ -139,19 +144,22 @@ function sendEntries(state: State, wanted: ChunksWanted, { index, upTo }: Fetch)
   } while (left > 0 && after < end)
 }
 
-// Upper bounds on a CHUNK's encoding overhead, in bytes: for each entry's length, and for the rest of the message.
+// Upper bounds on a CHUNK's encoding overhead, in bytes: for each entry's length, and for the rest of the
+// message.
 const lengthBytesMax = 5
 const headerBytesMax = 128
 
 /**
- * Whether an entry fits into one of this node's messages. It may not, if it was proposed on a node that allows larger
- * messages.
+ * Whether an entry fits into one of this node's messages. It may not, if it was proposed on a node that
+ * allows larger messages.
  */
 function fits({ log, messageBytesMax }: State, index: Index): boolean {
   return headerBytesMax + lengthBytesMax + log.entry(index).payload.length <= messageBytesMax
 }
 
-/** Returns as many entries after `after` as fit into one chunk, and at least one if `after` is below `end`. */
+/**
+ * Returns as many entries after `after` as fit into one chunk, and at least one if `after` is below `end`.
+ */
 function chunkOf({ log, limits }: State, after: Index, end: Index): EntriesMessage['entries'] {
   const entries: EntriesMessage['entries'][number][] = []
   let bytes = 0
@@ -177,8 +185,8 @@ function sendSnapshot(state: State, wanted: ChunksWanted, after: Index): void {
 }
 
 /**
- * Returns the byte offset at which to resume the joiner's partial snapshot, or 0 if this donor cannot continue it and
- * has to start over (R8.12).
+ * Returns the byte offset at which to resume the joiner's partial snapshot, or 0 if this donor cannot
+ * continue it and has to start over (R8.12).
  */
 function offsetIn({ at, bytes, digest }: DonorState, partial: PartialSnapshot | null): number {
   if (partial === null || !samePosition(partial, at)) return 0
@@ -187,8 +195,8 @@ function offsetIn({ at, bytes, digest }: DonorState, partial: PartialSnapshot | 
 }
 
 /**
- * Sends the snapshot chunks that are already encoded, as far as the joiner's credit allows. If credit is left over,
- * asks the state machine to encode the next chunk (R8.11).
+ * Sends the snapshot chunks that are already encoded, as far as the joiner's credit allows. If credit is left
+ * over, asks the state machine to encode the next chunk (R8.11).
  */
 function sendChunks(state: State, donor: DonorState, wanted: ChunksWanted): void {
   const { partial, credit } = wanted
@@ -212,8 +220,8 @@ function sendChunks(state: State, donor: DonorState, wanted: ChunksWanted): void
 }
 
 /**
- * Returns the time at which to drop the snapshot if nobody asks for it. This is late enough for a joiner whose request
- * timed out to ask again and still find the same snapshot (R8.8).
+ * Returns the time at which to drop the snapshot if nobody asks for it. This is late enough for a joiner
+ * whose request timed out to ask again and still find the same snapshot (R8.8).
  */
 function dropAtMs(state: State): number {
   const { nowMs, collectionMs, timeouts } = state
@@ -263,14 +271,14 @@ export function dropSnapshot(state: State): void {
 }
 
 /**
- * The longest that a joiner waits for a chunk before it asks again, in collection timeouts. The takeover timeout must
- * be longer, so that the joiner retries before it starts a new round (R8.8).
+ * The longest that a joiner waits for a chunk before it asks again, in collection timeouts. The takeover
+ * timeout must be longer, so that the joiner retries before it starts a new round (R8.8).
  */
 export const stallCollectionsMax = 4
 
 /**
- * A donor keeps the entries after its snapshot for joiners. Once the log exceeds this multiple of `retainedBytesMax`,
- * it drops the snapshot, so that a slow joiner cannot exhaust its memory (R8.8).
+ * A donor keeps the entries after its snapshot for joiners. Once the log exceeds this multiple of
+ * `retainedBytesMax`, it drops the snapshot, so that a slow joiner cannot exhaust its memory (R8.8).
  */
 const pinnedRetentions = 2
 
@@ -279,7 +287,8 @@ export function forgetOld(state: State): void {
   const { log, limits, applied } = state
   if (state.snapshotWanted !== null) return
   if (log.bytes > pinnedRetentions * limits.retainedBytesMax) dropSnapshot(state)
-  // Keep the entries after the snapshot, which joiners need, and the chain that this replica's next ack will carry.
+  // Keep the entries after the snapshot, which joiners need, and the chain that this replica's next ack will
+  // carry.
   const pinned = Math.min(state.donor?.at.index ?? applied, nextAck(state) ?? applied)
   const end = Math.min(applied, state.written, pinned)
   const excess = end - log.start - limits.retainedEntriesMax
@@ -288,8 +297,8 @@ export function forgetOld(state: State): void {
 }
 
 /**
- * Returns the index of the next ack that a pending write will trigger. Writes from before the latest adoption of an
- * epoch trigger none.
+ * Returns the index of the next ack that a pending write will trigger. Writes from before the latest adoption
+ * of an epoch trigger none.
  */
 const nextAck = ({ writes, adoptions }: State): Index | undefined =>
   writes.find(({ covers }) => covers?.adoption === adoptions)?.covers?.last

@@ -1,9 +1,10 @@
-// The entry point of the replication protocol. The engine is a pure state machine with no I/O, clock or external
-// randomness, so the same code runs in production and in the simulator. Its driver (`replica/`, or the simulator)
-// passes each event to `step`, such as a delivered message, a new view or a completed write, and then carries out the
-// outputs that `step` returns: send this message, store these entries, apply those. This file mostly routes inputs to
-// their handlers and keeps track of the timers. To follow a command, read append.ts and then epoch.ts; to follow a
-// membership change, start at round/view.ts. Rule numbers such as R5.12 refer to docs/protocol.
+// The entry point of the replication protocol. The engine is a pure state machine with no I/O, clock or
+// external randomness, so the same code runs in production and in the simulator. Its driver (`replica/`, or
+// the simulator) passes each event to `step`, such as a delivered message, a new view or a completed write,
+// and then carries out the outputs that `step` returns: send this message, store these entries, apply those.
+// This file mostly routes inputs to their handlers and keeps track of the timers. To follow a command, read
+// append.ts and then epoch.ts; to follow a membership change, start at round/view.ts. Rule numbers such as
+// R5.12 refer to docs/protocol.
 
 import type { Ballot } from '../model/ballot.ts'
 import { type Process, sameProcess } from '../model/identity.ts'
@@ -58,8 +59,8 @@ export class Engine {
   constructor(options: EngineOptions) {
     this.state = new State(options)
     const { log, commit, applied } = this.state
-    // After a restart, the application's state is only as recent as its snapshot, so replay the later committed
-    // entries.
+    // After a restart, the application's state is only as recent as its snapshot, so replay the later
+    // committed entries.
     if (commit > applied) {
       this.state.outputs.push({ type: 'apply', first: applied + 1, entries: log.slice(applied, commit) })
     }
@@ -70,14 +71,17 @@ export class Engine {
     return this.#take()
   }
 
-  /** When the driver must next pass the input `time`, or infinity if no timer is running. Any step can change it. */
+  /**
+   * When the driver must next pass the input `time`, or infinity if no timer is running. Any step can change
+   * it.
+   */
   get deadlineMs(): number {
     return this.state.stopped ? Number.POSITIVE_INFINITY : deadlineOf(this.state)
   }
 
   /**
-   * Handles one input and returns the resulting outputs, which the driver must carry out in order. `nowMs` is monotonic
-   * time and must never decrease.
+   * Handles one input and returns the resulting outputs, which the driver must carry out in order. `nowMs` is
+   * monotonic time and must never decrease.
    */
   step(input: Input, nowMs: number): readonly Output[] {
     const { state } = this
@@ -152,8 +156,8 @@ type Receivers<Messages extends Message> = {
 }
 
 /**
- * Handlers for messages that arrive through the ring. The ring and the direct channel each have their own table, and a
- * message that arrives on the wrong channel is ignored (R4.10).
+ * Handlers for messages that arrive through the ring. The ring and the direct channel each have their own
+ * table, and a message that arrives on the wrong channel is ignored (R4.10).
  */
 const receivers: Receivers<Exclude<Message, Ask | IndexMessage>> = {
   prepare: onPrepare,
@@ -198,8 +202,9 @@ function receiveDirect(state: State, received: Received): void {
 }
 
 /**
- * How far a message's ballot number may exceed the highest one seen so far (R5.3). Without a limit, one absurd number
- * could leave no higher numbers for later ballots. At ten rounds per second, 2^40 rounds take over 3,000 years.
+ * How far a message's ballot number may exceed the highest one seen so far (R5.3). Without a limit, one
+ * absurd number could leave no higher numbers for later ballots. At ten rounds per second, 2^40 rounds take
+ * over 3,000 years.
  */
 const ballotLeapMax = 2 ** 40
 
@@ -225,8 +230,8 @@ function onApplied(state: State, applied: AppliedInput): void {
 }
 
 /**
- * Handles a report that a node was fenced. Under the `votequorum` policy, the report may allow a waiting group to
- * continue without that node, so this replica starts a new round or asks for one (R5.22).
+ * Handles a report that a node was fenced. Under the `votequorum` policy, the report may allow a waiting
+ * group to continue without that node, so this replica starts a new round or asks for one (R5.22).
  */
 function onFenced(state: State, report: InputOf<'fenced'>): void {
   if (!noteFenced(state, report)) return
@@ -241,8 +246,8 @@ function onTune(state: State, { limits, timeouts }: InputOf<'tune'>): void {
 }
 
 /**
- * Starts any round that is due, and sends and stores what has accumulated since the last flush. The driver calls for a
- * flush when no more input is waiting, which lets a burst of commands share one disk write.
+ * Starts any round that is due, and sends and stores what has accumulated since the last flush. The driver
+ * calls for a flush when no more input is waiting, which lets a burst of commands share one disk write.
  */
 function flush(state: State): void {
   if (state.roundWanted) {
@@ -291,8 +296,8 @@ function onTime(state: State): void {
 }
 
 /**
- * Returns the time at which this replica, as coordinator, stops waiting for PROMISEs. A process that was recently
- * paused waits longer, because the PROMISEs may have arrived without being read yet (R5.48).
+ * Returns the time at which this replica, as coordinator, stops waiting for PROMISEs. A process that was
+ * recently paused waits longer, because the PROMISEs may have arrived without being read yet (R5.48).
  */
 function collectedMs({ round, pauseMs }: State): number {
   return round !== null && round.install === null && !round.expired ? round.deadlineMs + 2 * pauseMs : never

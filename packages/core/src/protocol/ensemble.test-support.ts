@@ -1,5 +1,6 @@
-// Several engines on a simulated network. A test sets the views, loses messages and slows down disks. Nothing is
-// random. The members of a view receive all messages in the same order. A transcript records what they send.
+// Several engines on a simulated network. A test sets the views, loses messages and slows down disks. Nothing
+// is random. The members of a view receive all messages in the same order. A transcript records what they
+// send.
 
 import * as assert from 'uvu/assert'
 import type { VoterSet } from '../model/group.ts'
@@ -156,8 +157,8 @@ export class Ensemble {
   }
 
   /**
-   * Creates a view for each group of ids. The earlier partitions of these members end, and all messages in flight there
-   * are lost. Other members are not notified.
+   * Creates a view for each group of ids. The earlier partitions of these members end, and all messages in
+   * flight there are lost. Other members are not notified.
    */
   view(...groups: readonly (readonly number[])[]): void {
     const ids = new Set(groups.flat())
@@ -184,7 +185,9 @@ export class Ensemble {
     return left.map((member) => ({ ...member, reason: this.reasonFor(id) }))
   }
 
-  /** Connects these members on the direct channel, and disconnects all others. At first, none is connected. */
+  /**
+   * Connects these members on the direct channel, and disconnects all others. At first, none is connected.
+   */
   connect(ids: readonly number[]): void {
     for (const id of this.actors.keys()) {
       const peers = ids.includes(id) ? ids.filter((other) => other !== id) : []
@@ -297,8 +300,8 @@ export class Ensemble {
   }
 
   /**
-   * Returns a PREPARE of `from` that `to` accepts. It names the ring of the view, and a ballot above all that `to` has
-   * seen.
+   * Returns a PREPARE of `from` that `to` accepts. It names the ring of the view, and a ballot above all that
+   * `to` has seen.
    */
   prepareFor(to: number, from: number): Prepare {
     const { view, group, voters, highestBallotNumber } = this.actor(to).state
@@ -313,7 +316,10 @@ export class Ensemble {
     return this.transcript.splice(0)
   }
 
-  /** Advances `now` to the next deadline of any engine, and tells the engine. Returns false if none is due by `end`. */
+  /**
+   * Advances `now` to the next deadline of any engine, and tells the engine. Returns false if none is due by
+   * `end`.
+   */
   #fireNext(end: number): boolean {
     const due = [...this.actors.values()].filter(({ hung }) => !hung)
     due.sort((a, b) => a.engine.deadlineMs - b.engine.deadlineMs)

@@ -1,9 +1,9 @@
-// Enters an epoch and commits its entries. An epoch is the period of normal operation between two rounds, like a term
-// in Raft, and a replica adopts it once its log matches the one that the round chose. From then on, each voter
-// multicasts an ACK when new entries reach its disk, and every replica counts these acks for itself. When a majority of
-// the voters have acked an entry, it is committed and goes to the state machine (replica/loop/apply.ts). Each ack also
-// carries the chain, a running hash of the sender's log, so a replica notices when logs have diverged and asks for a
-// new round. See "Acks and commit" in docs/protocol.
+// Enters an epoch and commits its entries. An epoch is the period of normal operation between two rounds,
+// like a term in Raft, and a replica adopts it once its log matches the one that the round chose. From then
+// on, each voter multicasts an ACK when new entries reach its disk, and every replica counts these acks for
+// itself. When a majority of the voters have acked an entry, it is committed and goes to the state machine
+// (replica/loop/apply.ts). Each ack also carries the chain, a running hash of the sender's log, so a replica
+// notices when logs have diverged and asks for a new round. See "Acks and commit" in docs/protocol.
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
 import {
@@ -31,8 +31,8 @@ import type { InstalledState, QueuedProposal, State } from './state.ts'
 import { advanceCommit, confirmAck, enterEpoch } from './transitions.ts'
 
 /**
- * Adopts the installed epoch (R5.15, R5.18). The log must end at the base, which is the last entry before the epoch,
- * unless it was restored from a snapshot that already covers the epoch's first entries (R8.6).
+ * Adopts the installed epoch (R5.15, R5.18). The log must end at the base, which is the last entry before the
+ * epoch, unless it was restored from a snapshot that already covers the epoch's first entries (R8.6).
  *
  * @param queue the epoch's proposals that were delivered while this replica was catching up
  */
@@ -48,7 +48,8 @@ export function adopt(state: State, queue: readonly QueuedProposal[]): void {
   for (const { body, payload } of entries) state.log.append(body, payload)
   dropPartial(state)
   notify(state, { notice: 'adopted', ballot: install.ballot, base: install.base })
-  // Acks that arrived while this replica was catching up could not be checked against its log until now (R7.2).
+  // Acks that arrived while this replica was catching up could not be checked against its log until now
+  // (R7.2).
   if ([...installed.acks.values()].every((ack) => fits(state, ack))) {
     noteUncommitted(state)
     scheduleOpenCommands(state)
@@ -63,8 +64,8 @@ function epochEntries(install: Install, queue: readonly QueuedProposal[]): Uncha
 }
 
 /**
- * Builds the VIEW entry that opens the epoch. It depends on the INSTALL alone, so that every replica appends exactly
- * the same bytes (R4.4).
+ * Builds the VIEW entry that opens the epoch. It depends on the INSTALL alone, so that every replica appends
+ * exactly the same bytes (R4.4).
  */
 function viewEntry(install: Install): Unchained {
   const { ballot, group, voters, participants, members, left, versions, timeMs, clocks, guard } = install
@@ -74,9 +75,9 @@ function viewEntry(install: Install): Unchained {
 }
 
 /**
- * Whether a joiner whose log ends at `end` can adopt the epoch. Normally `end` must be the base itself. A snapshot can
- * reach past the base, in which case the extra entries must be the epoch's first ones, as this replica received them
- * (R8.6).
+ * Whether a joiner whose log ends at `end` can adopt the epoch. Normally `end` must be the base itself. A
+ * snapshot can reach past the base, in which case the extra entries must be the epoch's first ones, as this
+ * replica received them (R8.6).
  */
 export function leadsTo(install: Install, queue: readonly QueuedProposal[], end: Position): boolean {
   const covered = epochEntries(install, queue).slice(0, end.index - install.base)
@@ -86,8 +87,8 @@ export function leadsTo(install: Install, queue: readonly QueuedProposal[], end:
 }
 
 /**
- * Counts a voter's ack and commits whatever it can. If the ack contradicts this replica's log, the replica leaves the
- * epoch instead (R7.2, R7.3).
+ * Counts a voter's ack and commits whatever it can. If the ack contradicts this replica's log, the replica
+ * leaves the epoch instead (R7.2, R7.3).
  */
 export function onAck(state: State, from: Process, ballot: Ballot, ack: Position): void {
   noteUpToDate(state, from, ballot)
@@ -113,8 +114,9 @@ function noteUpToDate(state: State, from: Process, ballot: Ballot): void {
 }
 
 /**
- * Whether an ack agrees with this replica's log. If it does not, either this replica or the sender missed a message. An
- * ack for an entry that was already dropped from memory is accepted, because that entry is committed (R7.2).
+ * Whether an ack agrees with this replica's log. If it does not, either this replica or the sender missed a
+ * message. An ack for an entry that was already dropped from memory is accepted, because that entry is
+ * committed (R7.2).
  */
 function fits(state: State, { index, chain }: Position): boolean {
   if (index > state.log.last) return false
@@ -130,8 +132,8 @@ function leaveAfterLoss(state: State): void {
 }
 
 /**
- * Acks the log up to `index`, which must already be on disk (R7.1, R9.2). A standby has no vote in the epoch, and acks
- * only once to show that it has caught up (R5.38).
+ * Acks the log up to `index`, which must already be on disk (R7.1, R9.2). A standby has no vote in the epoch,
+ * and acks only once to show that it has caught up (R5.38).
  */
 export function sendAck(state: State, index: number): void {
   const { active, installed, role, log } = state
@@ -156,8 +158,9 @@ function tryCommit(state: State): void {
 }
 
 /**
- * Records that the epoch has committed its first entry. If the voters are being changed, the round that completes the
- * change is now due, so the takeover timer starts in case the coordinator fails to run it (R5.40).
+ * Records that the epoch has committed its first entry. If the voters are being changed, the round that
+ * completes the change is now due, so the takeover timer starts in case the coordinator fails to run it
+ * (R5.40).
  */
 function noteFirstCommit(state: State): void {
   state.sawCommit = state.epoch.ballot

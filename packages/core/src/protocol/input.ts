@@ -10,8 +10,8 @@ import type { Received } from '../wire/messages.ts'
 
 export type Input =
   /**
-   * The transport reports a new view (`ports/transport.ts`). `nodeids` are all nodes of `ring`, including those
-   * without a member.
+   * The transport reports a new view (`ports/transport.ts`). `nodeids` are all nodes of `ring`, including
+   * those without a member.
    */
   | {
       readonly type: 'view'
@@ -33,7 +33,10 @@ export type Input =
   | { readonly type: 'down' }
   /** The write with this token and all earlier ones are on disk. */
   | { readonly type: 'stored'; readonly token: number }
-  /** The storage has all chunks of this replica's own snapshot at `at`. The next write makes it current (R9.7). */
+  /**
+   * The storage has all chunks of this replica's own snapshot at `at`. The next write makes it current
+   * (R9.7).
+   */
   | { readonly type: 'compact'; readonly at: Position }
   | AppliedInput
   /** Responds to the output `take-snapshot`: the machine now keeps its state at `index` for joiners. */
@@ -46,15 +49,19 @@ export type Input =
       readonly bytes: Uint8Array
       readonly last: boolean
     }
-  /** Digest of the machine's state after the entry at `index`. Required wherever `isDigestIndex` returns true. */
+  /**
+   * Digest of the machine's state after the entry at `index`. Required wherever `isDigestIndex` returns true.
+   */
   | { readonly type: 'digest'; readonly index: Index; readonly digest: number }
-  /** The application submits a command. `request` identifies it until the output `numbered` assigns a number. */
+  /**
+   * The application submits a command. `request` identifies it until the output `numbered` assigns a number.
+   */
   | { readonly type: 'submit'; readonly request: number; readonly command: Uint8Array }
   /** The application cancels a command. This has no effect once the command has a number. */
   | { readonly type: 'withdraw'; readonly request: number }
   /**
-   * The application requests a linearizable read. The output `readable` names it by this number. With `viaRing`, only a
-   * PROBE serves it (R12.9).
+   * The application requests a linearizable read. The output `readable` names it by this number. With
+   * `viaRing`, only a PROBE serves it (R12.9).
    */
   | { readonly type: 'read'; readonly read: number; readonly viaRing?: boolean }
   /** A fencing report: all processes that ran on node `nodeid` until `agoMs` ago have ended (R5.22). */
@@ -62,9 +69,14 @@ export type Input =
   /** The process is about to stop. With policy `votequorum`, it hands over to the other voters (R5.44). */
   | { readonly type: 'leave' }
   | { readonly type: 'force'; readonly force: Force }
-  /** An order to change the voters. It replaces the previous order. `null` only withdraws that one (R5.39). */
+  /**
+   * An order to change the voters. It replaces the previous order. `null` only withdraws that one (R5.39).
+   */
   | { readonly type: 'change'; readonly change: VoterChange | null }
-  /** The node's wall clock in ms since 1970, minus monotonic time. The driver reads both once a second (R11.4). */
+  /**
+   * The node's wall clock in ms since 1970, minus monotonic time. The driver reads both once a second
+   * (R11.4).
+   */
   | { readonly type: 'wall'; readonly offsetMs: number }
   /** The limits or timeouts have changed. `chunkBytesMax` and `chunksInFlightMax` cannot change. */
   | ({ readonly type: 'tune' } & ReplicaBounds)
@@ -79,7 +91,9 @@ export type Input =
 
 export type InputOf<Type extends Input['type']> = Extract<Input, { readonly type: Type }>
 
-/** Facts about the machine's state after each output `apply`, `restore` and `archive`, and after a restart. */
+/**
+ * Facts about the machine's state after each output `apply`, `restore` and `archive`, and after a restart.
+ */
 export interface AppliedInput {
   readonly type: 'applied'
   readonly index: Index
@@ -88,8 +102,8 @@ export interface AppliedInput {
   /** Numbers of this process's commands whose outcome has become known. */
   readonly completed: readonly number[]
   /**
-   * Number of this process's first command that was passed over since the last `applied`; 0 if none was. A command that
-   * is passed over has no effect, and must be sent again (R10.5).
+   * Number of this process's first command that was passed over since the last `applied`; 0 if none was. A
+   * command that is passed over has no effect, and must be sent again (R10.5).
    */
   readonly firstPassedOver: number
   /** While command `n` is open, the machine passes over command `n + openCommandsMax` and all later ones. */

@@ -1,9 +1,10 @@
-// The receiving side of catching up. A replica becomes a joiner when it accepts an INSTALL but lacks the base, the last
-// entry of the log that the round chose. It sends FETCH to a donor (donor.ts), which responds with chunks of entries,
-// preceded by a snapshot if necessary, and it moves on to the next donor if the transfer stalls. The group keeps
-// running in the meantime, so the joiner queues new proposals until it reaches the base and can adopt the epoch
-// (epoch.ts). Committed entries and snapshots take effect as soon as they arrive, so that a membership change does not
-// undo the progress made so far. See "Catching up" in docs/protocol.
+// The receiving side of catching up. A replica becomes a joiner when it accepts an INSTALL but lacks the
+// base, the last entry of the log that the round chose. It sends FETCH to a donor (donor.ts), which responds
+// with chunks of entries, preceded by a snapshot if necessary, and it moves on to the next donor if the
+// transfer stalls. The group keeps running in the meantime, so the joiner queues new proposals until it
+// reaches the base and can adopt the epoch (epoch.ts). Committed entries and snapshots take effect as soon as
+// they arrive, so that a membership change does not undo the progress made so far. See "Catching up" in
+// docs/protocol.
 
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
@@ -49,8 +50,9 @@ export function beginJoining(state: State): void {
 }
 
 /**
- * Returns the position after which to fetch, normally the last committed entry. If the epoch belongs to a later
- * generation, an operator has forced a log that may lack entries committed here, so everything is fetched (R5.31).
+ * Returns the position after which to fetch, normally the last committed entry. If the epoch belongs to a
+ * later generation, an operator has forced a log that may lack entries committed here, so everything is
+ * fetched (R5.31).
  */
 function startOf(state: State, install: Install): Position {
   const { commit, log } = state
@@ -64,9 +66,9 @@ function reportProgress(state: State, { at }: JoinerState, to: Index): void {
 }
 
 /**
- * Returns the list index of the first donor to ask. The k-th joiner normally asks the k-th donor, which spreads the
- * load (R8.8). A joiner that has part of a snapshot returns to the donor that sent the last chunk, because another
- * donor may have a different snapshot (R8.12).
+ * Returns the list index of the first donor to ask. The k-th joiner normally asks the k-th donor, which
+ * spreads the load (R8.8). A joiner that has part of a snapshot returns to the donor that sent the last
+ * chunk, because another donor may have a different snapshot (R8.12).
  */
 function firstDonor(state: State, install: Install): number {
   const { partial, self } = state
@@ -124,16 +126,17 @@ function fetch(state: State, joiner: JoinerState): void {
     partial: state.partial === null ? null : { ...state.partial.at, bytes: state.partial.bytes },
     machineVersionMin: state.machineVersions.lowest,
   }
-  // The direct channel may silently drop the request, so leave enough time to retry through the ring before this
-  // replica takes over and starts a new round (R8.13).
+  // The direct channel may silently drop the request, so leave enough time to retry through the ring before
+  // this replica takes over and starts a new round (R8.13).
   if (joiner.isDirect) resetTakeover(state)
   if (joiner.isDirect) sendTo(state, donor, request)
   else send(state, request)
 }
 
 /**
- * Returns the time at which to ask again if no chunk arrives. The wait grows with the collection timeout and doubles
- * with each stall, so that on a slow network several donors do not end up sending the same data (R8.8).
+ * Returns the time at which to ask again if no chunk arrives. The wait grows with the collection timeout and
+ * doubles with each stall, so that on a slow network several donors do not end up sending the same data
+ * (R8.8).
  */
 function askAgainAtMs(state: State, { stalls }: JoinerState): number {
   const { nowMs, collectionMs, timeouts } = state
@@ -145,10 +148,10 @@ const donorsFor = ({ self }: State, { donors }: Install): readonly Incarnation[]
   donors.filter((donor) => donor !== self.incarnation)
 
 /**
- * Repeats the FETCH because the next chunk is overdue, normally to the next donor. The same donor is asked again if it
- * has just sent part of a snapshot (R8.12), or if a direct FETCH brought nothing, in which case the retry goes through
- * the ring (R8.13). If only some of the requested chunks arrived, the donor may allow fewer in flight, so later
- * requests ask for only that many (R8.10).
+ * Repeats the FETCH because the next chunk is overdue, normally to the next donor. The same donor is asked
+ * again if it has just sent part of a snapshot (R8.12), or if a direct FETCH brought nothing, in which case
+ * the retry goes through the ring (R8.13). If only some of the requested chunks arrived, the donor may allow
+ * fewer in flight, so later requests ask for only that many (R8.10).
  */
 export function onStall(state: State, joiner: JoinerState): void {
   const { partial } = state
@@ -167,8 +170,8 @@ export function onStall(state: State, joiner: JoinerState): void {
 }
 
 /**
- * Queues a proposal until the log has been fetched up to the base (R8.1). If the queue outgrows its limit, the joiner
- * gives up on this epoch (R8.9).
+ * Queues a proposal until the log has been fetched up to the base (R8.1). If the queue outgrows its limit,
+ * the joiner gives up on this epoch (R8.9).
  */
 export function enqueue(state: State, joiner: JoinerState, proposal: QueuedProposal): void {
   if (joiner.overflowed) return
@@ -179,8 +182,8 @@ export function enqueue(state: State, joiner: JoinerState, proposal: QueuedPropo
 }
 
 /**
- * Gives up on adopting this epoch, but keeps fetching committed entries, so that little is left to fetch after the next
- * round (R8.9).
+ * Gives up on adopting this epoch, but keeps fetching committed entries, so that little is left to fetch
+ * after the next round (R8.9).
  */
 function overflow(state: State, joiner: JoinerState): void {
   joiner.overflowed = true
@@ -209,7 +212,10 @@ function countFetched({ fetched }: State, { nodeid }: Process, { length }: Uint8
   fetched.donor = nodeid
 }
 
-/** Returns the joiner's state if the message comes from a donor of the epoch being joined, or else `null` (R4.8). */
+/**
+ * Returns the joiner's state if the message comes from a donor of the epoch being joined, or else `null`
+ * (R4.8).
+ */
 function joinerFor(
   { joiner, installed }: State,
   from: Process,
@@ -221,8 +227,9 @@ function joinerFor(
 }
 
 /**
- * Returns the entries of a chunk that this joiner still needs, or `null` if the chunk does not continue what it has
- * fetched. A chunk may overlap or start too late, because joiners also receive chunks meant for others (R8.10).
+ * Returns the entries of a chunk that this joiner still needs, or `null` if the chunk does not continue what
+ * it has fetched. A chunk may overlap or start too late, because joiners also receive chunks meant for others
+ * (R8.10).
  */
 function freshEntries(
   { install, at, overflowed }: JoinerState,
@@ -240,8 +247,9 @@ function freshEntries(
 }
 
 /**
- * Appends and applies the fetched entries that the donor has already committed. They remain valid even if this epoch is
- * never adopted, so a replica that is far behind makes progress even when views change often (R8.2).
+ * Appends and applies the fetched entries that the donor has already committed. They remain valid even if
+ * this epoch is never adopted, so a replica that is far behind makes progress even when views change often
+ * (R8.2).
  */
 function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): void {
   const { install } = joiner
@@ -263,15 +271,18 @@ function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): v
 }
 
 /**
- * Takes the group id from the INSTALL ahead of adoption, because this replica now holds committed data and must know
- * which group and generation that data belongs to (R8.5).
+ * Takes the group id from the INSTALL ahead of adoption, because this replica now holds committed data and
+ * must know which group and generation that data belongs to (R8.5).
  */
 function joinGroup(state: State, { group, voters }: Install): void {
   enterGroup(state, group)
   if (state.blank) expectVoters(state, voters)
 }
 
-/** Removes the entries from `index` on, because they conflict with entries that the group has committed (R8.3). */
+/**
+ * Removes the entries from `index` on, because they conflict with entries that the group has committed
+ * (R8.3).
+ */
 function cutDeadTail(state: State, index: Index): void {
   if (index > state.log.last) return
   state.log.truncate(index - 1)
@@ -280,9 +291,9 @@ function cutDeadTail(state: State, index: Index): void {
 }
 
 /**
- * Decides what to do after a chunk: adopt the epoch if the base has been reached, or request more chunks if all the
- * requested ones have arrived. A joiner whose queue overflowed instead continues until it has everything that the donor
- * has committed, and then asks for a new round (R8.9).
+ * Decides what to do after a chunk: adopt the epoch if the base has been reached, or request more chunks if
+ * all the requested ones have arrived. A joiner whose queue overflowed instead continues until it has
+ * everything that the donor has committed, and then asks for a new round (R8.9).
  */
 function continueJoining(state: State, joiner: JoinerState, donorCommit: Index, isFresh: boolean): void {
   const { install } = joiner
@@ -305,9 +316,9 @@ function endJoining(state: State, { ballot }: Install, reason: 'room' | 'lost'):
 }
 
 /**
- * Adopts the epoch with the fetched entries, or asks for a new round if their chain shows that a message was lost
- * (R8.6). A snapshot on the direct channel can cover proposals that the ring has not delivered here yet. The joiner
- * then waits for them first, because it would otherwise append them a second time (R8.14).
+ * Adopts the epoch with the fetched entries, or asks for a new round if their chain shows that a message was
+ * lost (R8.6). A snapshot on the direct channel can cover proposals that the ring has not delivered here yet.
+ * The joiner then waits for them first, because it would otherwise append them a second time (R8.14).
  */
 function complete(state: State, joiner: JoinerState): void {
   const { install, queue, tail, at } = joiner
@@ -345,13 +356,14 @@ export function onSnapshotChunk(state: State, from: Process, chunk: SnapshotMess
   countFetched(state, from, chunk.bytes)
   if (chunk.digest !== null) restore(state, joiner, partial, chunk.digest)
   continueJoining(state, joiner, chunk.commit, true)
-  // Make a completed snapshot the current one on disk now, before the chunks of another can overwrite it (R9.7).
+  // Make a completed snapshot the current one on disk now, before the chunks of another can overwrite it
+  // (R9.7).
   if (state.unsavedSnapshot !== null) persist(state)
 }
 
 /**
- * Adds a chunk to the snapshot being received, or starts a new snapshot with it. Returns `null` if the chunk can do
- * neither.
+ * Adds a chunk to the snapshot being received, or starts a new snapshot with it. Returns `null` if the chunk
+ * can do neither.
  */
 function continuePartial(
   state: State,
@@ -377,9 +389,9 @@ function continuePartial(
 }
 
 /**
- * Whether a chunk may start a new snapshot, which discards any partly received one. The chunk may have been meant for
- * another joiner, so a partial snapshot is abandoned only if no donor can continue it and the chunk looks like the
- * response to this joiner's own FETCH (R8.12).
+ * Whether a chunk may start a new snapshot, which discards any partly received one. The chunk may have been
+ * meant for another joiner, so a partial snapshot is abandoned only if no donor can continue it and the chunk
+ * looks like the response to this joiner's own FETCH (R8.12).
  */
 function mayStart(
   state: State,
@@ -397,9 +409,9 @@ function mayStart(
 }
 
 /**
- * Restores the state from a fully received snapshot. The replica's `epoch` does not change until adoption, because it
- * must not claim an epoch whose entries it may still lack (R8.5). A wrong digest means that the chunks came from donors
- * with different states, and the transfer starts over.
+ * Restores the state from a fully received snapshot. The replica's `epoch` does not change until adoption,
+ * because it must not claim an epoch whose entries it may still lack (R8.5). A wrong digest means that the
+ * chunks came from donors with different states, and the transfer starts over.
  */
 function restore(state: State, joiner: JoinerState, partial: PartialState, digest: number): void {
   if (partial.digest.finish() !== digest) {

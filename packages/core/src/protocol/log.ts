@@ -85,8 +85,8 @@ export class Log {
 
   append(body: EntryBody, payload: Uint8Array): void {
     const chain = chainAfter(this.lastChain, payload)
-    // A short message shares its buffer, such as Node's pool, with data that soon is garbage. Each entry would keep
-    // kilobytes of that alive, which no limit counts.
+    // A short message shares its buffer, such as Node's pool, with data that soon is garbage. Each entry
+    // would keep kilobytes of that alive, which no limit counts.
     const isCopied = payload.length <= copiedBytesMax && payload.buffer.byteLength > 2 * payload.length
     this.#entries.push(isCopied ? this.#copy(body, payload, chain) : { body, payload, chain })
     this.#bytes += payload.length

@@ -1,5 +1,6 @@
-// Tests of how replicas handle lost, late and unexpected messages. The random runs of `npm run simulate` rarely reveal
-// mistakes in this handling. Some mistakes only delay the group, because another round begins after a timeout.
+// Tests of how replicas handle lost, late and unexpected messages. The random runs of `npm run simulate`
+// rarely reveal mistakes in this handling. Some mistakes only delay the group, because another round begins
+// after a timeout.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -212,7 +213,8 @@ testRule(
   'possible-for-certain',
   (protocol) => {
     const ensemble = running(protocol)
-    // Each node receives only its own messages. Node 3 then crashes, so the others cannot know what it has acked.
+    // Each node receives only its own messages. Node 3 then crashes, so the others cannot know what it has
+    // acked.
     ensemble.lose = (to, from) => to !== from
     ensemble.submit(1, 'acked')
     ensemble.deliver()

@@ -9,7 +9,10 @@ import type { NameDifference, Versions } from '../model/versions.ts'
 import type { DirectMessage, Message } from '../wire/messages.ts'
 import type { State } from './state.ts'
 
-/** Write this in one transaction, then report it with the input `stored`. Without storage, report it immediately. */
+/**
+ * Write this in one transaction, then report it with the input `stored`. Without storage, report it
+ * immediately.
+ */
 export interface PersistOutput {
   readonly type: 'persist'
   readonly token: number
@@ -32,7 +35,10 @@ export interface ApplyOutput {
   readonly entries: readonly Entry[]
 }
 
-/** Store a chunk of a donor's snapshot, then report it with the input `stored`. Offset 0 replaces earlier chunks. */
+/**
+ * Store a chunk of a donor's snapshot, then report it with the input `stored`. Offset 0 replaces earlier
+ * chunks.
+ */
 export interface RestoreChunkOutput {
   readonly type: 'restore-chunk'
   readonly token: number
@@ -48,11 +54,15 @@ export interface Unable {
   readonly names?: NameDifference
 }
 
-/** The proof that the last epoch of the present nodes gives about their data, with the policy `votequorum` (R5.21). */
+/**
+ * The proof that the last epoch of the present nodes gives about their data, with the policy `votequorum`
+ * (R5.21).
+ */
 export interface Evidence {
   /**
    * - `complete`: no absent node can have continued the group. Only the quorum of Corosync is missing.
-   * - `awaits-fencing`: the data is complete once `nodeids` are reported as fenced, because a witness is here.
+   * - `awaits-fencing`: the data is complete once `nodeids` are reported as fenced, because a witness is
+   *   here.
    * - `unknown`: `nodeids` voted beside a present node, and may have continued without it.
    * - `behind`: only `nodeids` voted, for example after a hand-over. They have all that was committed since.
    */
@@ -64,9 +74,9 @@ export interface Evidence {
 /** Why no epoch can start in this view. */
 export type Obstacle =
   /**
-   * Too few intact voters participate. These nodes are missing. A voter is intact if it remembers everything that it
-   * ever acked (R2.2). If `missing` is empty, the quorum service of at least one voter does not report a quorum for
-   * this ring (R5.21). Only the policy `votequorum` has `evidence`.
+   * Too few intact voters participate. These nodes are missing. A voter is intact if it remembers everything
+   * that it ever acked (R2.2). If `missing` is empty, the quorum service of at least one voter does not
+   * report a quorum for this ring (R5.21). Only the policy `votequorum` has `evidence`.
    */
   | {
       readonly reason: 'no-quorum'
@@ -76,36 +86,44 @@ export type Obstacle =
       readonly evidence?: Evidence
     }
   /**
-   * Every voter is present, but these started without the group's data, and may have been the only ones with a
-   * committed entry (R5.20, R5.21). The group waits until the data is back, or an operator calls `force({})`.
+   * Every voter is present, but these started without the group's data, and may have been the only ones with
+   * a committed entry (R5.20, R5.21). The group waits until the data is back, or an operator calls
+   * `force({})`.
    */
   | { readonly reason: 'lost-data'; readonly nodeids: readonly number[] }
-  /** This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves. */
+  /**
+   * This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves.
+   */
   | { readonly reason: 'cut-off'; readonly missing: readonly number[] }
   /**
-   * A new group needs all voters, and a response from every member (R5.23). These nodes are missing, or have not
-   * responded. If `missing` is empty, no new group may start, because one already exists.
+   * A new group needs all voters, and a response from every member (R5.23). These nodes are missing, or have
+   * not responded. If `missing` is empty, no new group may start, because one already exists.
    */
   | { readonly reason: 'bootstrap'; readonly missing: readonly number[] }
   /**
-   * Logs contradict each other at this index. Only the voters in `missing` could show which entry is committed (R6.5).
-   * If `missing` is empty, the operator must choose.
+   * Logs contradict each other at this index. Only the voters in `missing` could show which entry is
+   * committed (R6.5). If `missing` is empty, the operator must choose.
    */
   | { readonly reason: 'ambiguous'; readonly index: Index; readonly missing: readonly number[] }
   /** Members belong to different groups. */
   | { readonly reason: 'groups'; readonly nodeids: readonly number[] }
-  /** These voters are in the view, but belong to another group of the same name, or would start one (R5.28). */
+  /**
+   * These voters are in the view, but belong to another group of the same name, or would start one (R5.28).
+   */
   | {
       readonly reason: 'strangers'
       readonly nodeids: readonly number[]
-      /** The sides that belong to a group, and so have data to lose: this replica (`here`), or these voters (`there`). */
+      /**
+       * The sides that belong to a group, and so have data to lose: this replica (`here`), or these voters
+       * (`there`).
+       */
       readonly data: 'none' | 'here' | 'there' | 'both'
       /** The policy of these voters. Present only if this replica has another one. */
       readonly policy?: QuorumPolicy
     }
   /**
-   * The group was forced in several places, and an operator must choose one of these histories (R5.51). Each element of
-   * `sides` lists the nodes that have the same one.
+   * The group was forced in several places, and an operator must choose one of these histories (R5.51). Each
+   * element of `sides` lists the nodes that have the same one.
    */
   | { readonly reason: 'siblings'; readonly sides: readonly (readonly number[])[] }
   /** Two processes of the same node claim its vote (R5.29). */
@@ -131,13 +149,17 @@ export type Notice =
   | { readonly notice: 'catching-up'; readonly from: Index; readonly to: Index; readonly bytes: number }
   /** The state was replaced by a donor's snapshot. */
   | { readonly notice: 'restored'; readonly index: Index }
-  /** The group continues the forced or restored log of the nodes in `intact`, which most voters lack (R5.20). */
+  /**
+   * The group continues the forced or restored log of the nodes in `intact`, which most voters lack (R5.20).
+   */
   | { readonly notice: 'intact-minority'; readonly intact: readonly number[] }
   /** Members of the view have different histories, and each side may be serving clients (R5.25, R5.51). */
   | { readonly notice: 'conflict'; readonly conflict: Conflict }
   /** The coordinator ignores these nodes, because they cannot run the agreed versions (R5.33). */
   | ({ readonly notice: 'left-out' } & Unable)
-  /** The group keeps its version, because these nodes have other names for the next one than the rest (R5.42). */
+  /**
+   * The group keeps its version, because these nodes have other names for the next one than the rest (R5.42).
+   */
   | ({ readonly notice: 'upgrade-blocked' } & Unable)
   /** Too many writes wait for the disk. The replica takes part in no epoch until all of them are stored. */
   | { readonly notice: 'slow-disk'; readonly entries: number; readonly bytes: number }
@@ -148,13 +170,16 @@ export type Notice =
       readonly aheadMs: number
       readonly text: string
     }
-  /** A fencing report named a node that is in the view, or is older than the last epoch. It came too late, or is wrong. */
+  /**
+   * A fencing report named a node that is in the view, or is older than the last epoch. It came too late, or
+   * is wrong.
+   */
   | { readonly notice: 'fencing-rejected'; readonly fenced: number }
   /** This replica's state differs from that of a majority at `index`. The last agreement was at `after`. */
   | { readonly notice: 'diverged'; readonly after: Index; readonly index: Index }
   /**
-   * The voters' states differ at `index`, and nothing tells which one is right. The last agreement was at `after`. Each
-   * element of `nodeids` lists the nodes that have the same state.
+   * The voters' states differ at `index`, and nothing tells which one is right. The last agreement was at
+   * `after`. Each element of `nodeids` lists the nodes that have the same state.
    */
   | {
       readonly notice: 'states-differ'
@@ -162,7 +187,10 @@ export type Notice =
       readonly index: Index
       readonly nodeids: readonly (readonly number[])[]
     }
-  /** The state was archived: an operator has forced another log, or the voters have started another group (R5.27). */
+  /**
+   * The state was archived: an operator has forced another log, or the voters have started another group
+   * (R5.27).
+   */
   | { readonly notice: 'archived' }
 
 /** The replica must stop, because continuing would do harm. */
@@ -184,17 +212,27 @@ export type Output =
   | { readonly type: 'restore'; readonly index: Index }
   /** Delete the received chunks: the snapshot will not be completed. */
   | { readonly type: 'drop-restore' }
-  /** Keep the machine's current state for joiners, instead of the previous one. Then report the input `snapshot`. */
+  /**
+   * Keep the machine's current state for joiners, instead of the previous one. Then report the input
+   * `snapshot`.
+   */
   | { readonly type: 'take-snapshot' }
-  /** Encode the next chunk of the kept state: `bytes` bytes, or the rest. Report it with the input `encoded-chunk`. */
+  /**
+   * Encode the next chunk of the kept state: `bytes` bytes, or the rest. Report it with the input
+   * `encoded-chunk`.
+   */
   | { readonly type: 'encode-chunk'; readonly bytes: number }
   /** Release the kept state and its chunks. */
   | { readonly type: 'drop-snapshot' }
-  /** Try to migrate the machine's state to `version`, without changing it. Report it with the input `trial`. */
+  /**
+   * Try to migrate the machine's state to `version`, without changing it. Report it with the input `trial`.
+   */
   | { readonly type: 'try-migration'; readonly version: number }
   /** Archive the stored state, and start with an empty one. Then report the input `applied`. */
   | { readonly type: 'archive' }
-  /** These requests are being sent for the first time. They have the numbers `first`, `first` + 1 and so on. */
+  /**
+   * These requests are being sent for the first time. They have the numbers `first`, `first` + 1 and so on.
+   */
   | { readonly type: 'numbered'; readonly first: number; readonly requests: readonly number[] }
   /** This replica will never learn the outcome of these commands, because their session has ended. */
   | { readonly type: 'expired'; readonly numbers: readonly number[] }

@@ -46,7 +46,8 @@ test('commands wait for a larger batch while others are in flight', () => {
   ensemble.takeTranscript()
   const long = 'f'.repeat(200)
   assert.is(sent(...Array(100).fill('short')), 1)
-  // While 100 commands are in flight, the next ones are sent once there are 100 of them, or 16 KiB (82 long commands).
+  // While 100 commands are in flight, the next ones are sent once there are 100 of them, or 16 KiB (82 long
+  // commands).
   assert.equal([sent(...Array(81).fill(long)), sent(long)], [0, 1])
 })
 
@@ -140,8 +141,8 @@ test('ticks do not count towards the limit of uncommitted commands', () => {
   assert.is(ensemble.words(2), 'word')
 })
 
-// A command is sent only if its number is in the window (R10.5). The window has `openCommandsMax` numbers. It begins
-// with the number of the oldest command that still waits for its result.
+// A command is sent only if its number is in the window (R10.5). The window has `openCommandsMax` numbers. It
+// begins with the number of the oldest command that still waits for its result.
 
 test('commands beyond the window wait until lower ones are applied', () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })

@@ -17,8 +17,8 @@ export function onWithdraw(state: State, { request }: InputOf<'withdraw'>): void
 }
 
 /**
- * Schedules the open commands to be sent again, except those that are in the log (R5.19). Called when this replica
- * adopts an epoch.
+ * Schedules the open commands to be sent again, except those that are in the log (R5.19). Called when this
+ * replica adopts an epoch.
  */
 export function scheduleOpenCommands(state: State): void {
   const { log, applied } = state
@@ -43,7 +43,9 @@ const hasRoom = ({ uncommittedOwn, proposalsInFlight, limits }: State): boolean 
 export const hasProposals = (state: State): boolean =>
   state.tickDue || state.clockDue || state.waiting.size > 0 || state.unsent.length > 0
 
-/** If nothing was committed for this long although entries wait, an origin holds its proposals back (R11.14). */
+/**
+ * If nothing was committed for this long although entries wait, an origin holds its proposals back (R11.14).
+ */
 const commitWaitMsMax = 500
 
 const isStalled = ({ commit, nowMs }: State, { commitWait }: InstalledState): boolean =>
@@ -54,7 +56,9 @@ function noteCommitWait({ commit, log, proposalsInFlight, nowMs }: State, instal
   else if (installed.commitWait?.commit !== commit) installed.commitWait = { commit, sinceMs: nowMs }
 }
 
-/** Sends a due TICK, a due CLOCK, and commands, unless they must wait (R11.9, R11.14). Called at each flush. */
+/**
+ * Sends a due TICK, a due CLOCK, and commands, unless they must wait (R11.9, R11.14). Called at each flush.
+ */
 export function sendProposals(state: State): void {
   if (!state.active || state.installed === null) return
   if (isTrialEpoch(state.installed)) return // R5.43
@@ -94,7 +98,10 @@ function propose(state: State, { install }: InstalledState, body: ProposedBody):
 const windowEnd = ({ open, nextNumber, openCommandsMax }: State): number =>
   (open.keys().next().value ?? nextNumber) + openCommandsMax
 
-/** Returns the next batch of commands with consecutive numbers that must be sent again; `null` if there is none. */
+/**
+ * Returns the next batch of commands with consecutive numbers that must be sent again; `null` if there is
+ * none.
+ */
 function nextToResend(state: State): OpenCommand[] | null {
   const batch: OpenCommand[] = []
   let bytes = 0
@@ -116,12 +123,14 @@ function nextToResend(state: State): OpenCommand[] | null {
   return batch.length > 0 ? batch : null
 }
 
-/** An entry with this many bytes is worth its messages and its disk write, however few commands it contains. */
+/**
+ * An entry with this many bytes is worth its messages and its disk write, however few commands it contains.
+ */
 const worthwhileBytes = 16 * 1024
 
 /**
- * True if the waiting commands are worth an entry: they are large, fill a batch, or are at least as many as those in
- * flight (R10.3).
+ * True if the waiting commands are worth an entry: they are large, fill a batch, or are at least as many as
+ * those in flight (R10.3).
  */
 function isWorthwhile({ waiting, open, limits }: State): boolean {
   if (waiting.size >= Math.min(open.size, limits.batchCommandsMax)) return true
@@ -134,8 +143,8 @@ function isWorthwhile({ waiting, open, limits }: State): boolean {
 }
 
 /**
- * Assigns numbers to commands that were never sent, and returns them as the next batch. Returns `null` if there are
- * none, or all must wait (R10.2, R10.3, R10.5).
+ * Assigns numbers to commands that were never sent, and returns them as the next batch. Returns `null` if
+ * there are none, or all must wait (R10.2, R10.3, R10.5).
  */
 function nextNew(state: State): OpenCommand[] | null {
   const { waiting, session } = state
@@ -183,8 +192,8 @@ export function noteAppended(state: State, body: EntryBody): void {
   if (isTickOrClock(body)) {
     state.tickIndex = state.log.last
     state.tickDue = false
-    // Another member's TICK also clears this flag, although our own may still be in flight. One TICK too many does no
-    // harm.
+    // Another member's TICK also clears this flag, although our own may still be in flight. One TICK too many
+    // does no harm.
     state.tickInFlight = false
   }
   if (!isOwn(state, body)) return
@@ -220,7 +229,9 @@ export function noteSession(state: State, applied: AppliedInput): void {
   if (firstPassedOver > 0) sendFrom(state, firstPassedOver)
 }
 
-/** Ends a session. Its open commands are never sent in another one, so their outcome remains unknown (R10.2). */
+/**
+ * Ends a session. Its open commands are never sent in another one, so their outcome remains unknown (R10.2).
+ */
 function endSession(state: State, session: Index): void {
   const expired = [...state.open.values()].filter((command) => command.session !== session)
   const numbers = expired.map(({ number }) => number)
@@ -230,8 +241,8 @@ function endSession(state: State, session: Index): void {
 }
 
 /**
- * Schedules command `firstPassedOver` and all later ones to be sent again, at most once per epoch. The machine did not
- * apply that command, because an earlier one was missing (R10.5).
+ * Schedules command `firstPassedOver` and all later ones to be sent again, at most once per epoch. The
+ * machine did not apply that command, because an earlier one was missing (R10.5).
  */
 function sendFrom(state: State, firstPassedOver: number): void {
   if (!state.active || state.resentInAdoption === state.adoptions) return

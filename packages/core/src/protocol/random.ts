@@ -1,5 +1,6 @@
-// The engine's random numbers. Their seed is the replica's incarnation. Simulations choose it, so their runs can be
-// repeated. Two xorshift generators of 32 bits are fast in JavaScript, and good enough for ids and timeouts.
+// The engine's random numbers. Their seed is the replica's incarnation. Simulations choose it, so their runs
+// can be repeated. Two xorshift generators of 32 bits are fast in JavaScript, and good enough for ids and
+// timeouts.
 
 export class Random {
   #a: number

@@ -1,5 +1,5 @@
-// Catching up with a snapshot: how its chunks are sent, resumed and replaced, and what it contains (docs/protocol,
-// "Snapshots").
+// Catching up with a snapshot: how its chunks are sent, resumed and replaced, and what it contains
+// (docs/protocol, "Snapshots").
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -32,7 +32,10 @@ test('a donor that no longer has the entries sends a snapshot, and no more chunk
   ])
 })
 
-/** No FETCH of node 3 arrives until the epoch's first two entries are committed. So the snapshot contains them. */
+/**
+ * No FETCH of node 3 arrives until the epoch's first two entries are committed. So the snapshot contains
+ * them.
+ */
 function snapshotBeyondBase(protocol?: Protocol): Ensemble {
   const ensemble = withNode3Behind({ retainedEntriesMax: 2 }, protocol)
   ensemble.view([1, 2, 3])
@@ -64,7 +67,8 @@ testRule(test, 'restoring a snapshot does not change the epoch', 'snapshot-bring
   const { epoch } = ensemble.actor(3).state
   ensemble.view([1, 2, 3])
   ensemble.deliverUntil(({ type }) => type === 'snapshot')
-  // Move the base one entry beyond the snapshot. The joiner then restores the snapshot, but cannot adopt the epoch yet.
+  // Move the base one entry beyond the snapshot. The joiner then restores the snapshot, but cannot adopt the
+  // epoch yet.
   const { installed } = ensemble.actor(3).state
   assert.ok(installed)
   Object.assign(installed.install, { base: installed.install.base + 1 })
@@ -263,8 +267,8 @@ test('a very slow joiner does not make its donor keep the log for ever', () => {
 })
 
 /**
- * Returns a list that grows while the node runs: it gets an item for each step that completes a snapshot. The item is
- * true if the same step also makes this snapshot the current one.
+ * Returns a list that grows while the node runs: it gets an item for each step that completes a snapshot. The
+ * item is true if the same step also makes this snapshot the current one.
  */
 function snapshotSteps(ensemble: Ensemble, id: number): boolean[] {
   const { engine } = ensemble.actor(id)

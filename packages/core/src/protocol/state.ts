@@ -32,7 +32,10 @@ export interface ViewState {
   readonly ring: RingId
   /** Nodes of the ring, whether a member runs on them or not. */
   readonly nodeids: readonly number[]
-  /** By member key: what each member has last named in a message of a round. It reveals strangers and siblings. */
+  /**
+   * By member key: what each member has last named in a message of a round. It reveals strangers and
+   * siblings.
+   */
   readonly claims: Map<string, Claim & { readonly nodeid: number }>
 }
 
@@ -72,7 +75,9 @@ export interface PrepareResponse {
   readonly promise: PromiseMessage
   /** When the PROMISE was delivered here. */
   readonly atMs: number
-  /** True if the sender does not vote in the new epoch, even if its node is in the voter set (R5.44, R5.45). */
+  /**
+   * True if the sender does not vote in the new epoch, even if its node is in the voter set (R5.44, R5.45).
+   */
   readonly isStandby?: boolean
 }
 
@@ -104,7 +109,10 @@ export interface RoundState {
 export type RoundResponses = Pick<RoundState, 'promises' | 'refusals' | 'force'>
 
 export interface ChangeState extends VoterChange {
-  /** True once this replica has sent a joint INSTALL. Withdrawing the order may then no longer prevent the change. */
+  /**
+   * True once this replica has sent a joint INSTALL. Withdrawing the order may then no longer prevent the
+   * change.
+   */
   isInstalled: boolean
 }
 
@@ -147,7 +155,10 @@ export interface InstalledState {
   isSkewed: boolean
   /** Since when entries have waited for a commit after this one; `null` if none waits (R11.14). */
   commitWait: { readonly commit: Index; readonly sinceMs: number } | null
-  /** For each chunk that this replica has in flight in the ring, the joiner that requested it, in the order of sending. */
+  /**
+   * For each chunk that this replica has in flight in the ring, the joiner that requested it, in the order of
+   * sending.
+   */
   readonly chunksFor: Incarnation[]
 }
 
@@ -195,7 +206,10 @@ export interface PartialState {
   donor: Incarnation
   /** Number of requests without a response since the last chunk came. */
   stalls: number
-  /** The joiner's `creditMax` after its last stall, for the next round (R8.10). Missing before the first stall. */
+  /**
+   * The joiner's `creditMax` after its last stall, for the next round (R8.10). Missing before the first
+   * stall.
+   */
   creditMax?: number
 }
 
@@ -277,7 +291,9 @@ export interface EngineOptions extends ReplicaBounds {
   readonly mayVote: boolean
   /** The configured voters. They apply until this replica belongs to a group (R3.5). */
   readonly voters: VoterSet
-  /** A group that this replica starts has at most this many of the configured voters (R5.23). Default: all. */
+  /**
+   * A group that this replica starts has at most this many of the configured voters (R5.23). Default: all.
+   */
   readonly votersMax?: number | undefined
   /** A new store id, for a replica without a stored one. */
   readonly storeId: StoreId
@@ -332,9 +348,13 @@ export class State {
   written: Index
   /** True if the next `persist` must write even without new entries in the log. */
   unsaved = false
-  /** Position of a snapshot whose chunks the storage has. The next write makes this snapshot the current one. */
+  /**
+   * Position of a snapshot whose chunks the storage has. The next write makes this snapshot the current one.
+   */
   unsavedSnapshot: Position | null = null
-  /** The next write can delete the entries up to this index, because this replica's own snapshot covers them. */
+  /**
+   * The next write can delete the entries up to this index, because this replica's own snapshot covers them.
+   */
   unsavedForget: Index | null = null
   /** If the log was started over since the last write, the position after which it starts. */
   unsavedBegin: Position | null = null
@@ -343,7 +363,10 @@ export class State {
   lastToken = 0
   readonly writes: WriteState[] = []
   readonly backlog = { entries: 0, bytes: 0 }
-  /** True after the backlog has exceeded its limit, until everything is on disk or another round starts (R9.6). */
+  /**
+   * True after the backlog has exceeded its limit, until everything is on disk or another round starts
+   * (R9.6).
+   */
   lagging = false
   /** Durations of the last two writes that did not overlap, and the end of the second. Only for reports. */
   writeTimes = { previousMs: 0, lastMs: 0, endMs: 0 }
@@ -368,7 +391,10 @@ export class State {
   /** Cluster time of the machine. */
   appliedTimeMs = 0
   timeOfDay: TimeOfDay = noTimeOfDay
-  /** Number of readings in a row in which this node's wall clock was far from the group's time of day (R11.10). */
+  /**
+   * Number of readings in a row in which this node's wall clock was far from the group's time of day
+   * (R11.10).
+   */
   wrongReadings = 0
 
   // The view and the epoch
@@ -385,11 +411,17 @@ export class State {
   readonly adoptions: number = 0
   /** The last epoch that this process has adopted. */
   readonly adoptedHere: Ballot = noBallot
-  /** Siblings from earlier views, which keep this replica from resuming. Empty once it has adopted an epoch (R5.52). */
+  /**
+   * Siblings from earlier views, which keep this replica from resuming. Empty once it has adopted an epoch
+   * (R5.52).
+   */
   metSiblings: readonly NodeGeneration[] = []
   /** Time by which all participants of `epoch` had started; `null` before the first step (R5.22). */
   epochKnownMs: number | null = null
-  /** The last epoch of which this process has seen an entry committed, unless it has lost Corosync since (R5.21). */
+  /**
+   * The last epoch of which this process has seen an entry committed, unless it has lost Corosync since
+   * (R5.21).
+   */
   sawCommit: Ballot = noBallot
   /** Voter nodes of `epoch` that were reported as fenced since it started (R5.22). */
   readonly fenced: Set<number> = new Set()
@@ -428,18 +460,24 @@ export class State {
   lastCoordinator: string | null = null
   /** Keys of the members that have coordinated in this view without result (R5.4). */
   readonly failedCoordinators: Set<string> = new Set()
-  /** By member key: when the member's wait budget is full again, and whether its last PROMISE was prompt (R5.47). */
+  /**
+   * By member key: when the member's wait budget is full again, and whether its last PROMISE was prompt
+   * (R5.47).
+   */
   readonly waitBudgets: Map<string, { fullAtMs: number; wasPrompt: boolean }> = new Map()
   /** The longest pause that this process has noticed in the rounds of this view, or 0 (R5.48). */
   pauseMs = 0
   /** When the takeover timer expires (R5.4). */
   takeoverMs: number | null = null
-  /** True if the last restart of that timer was due to a pause. The next pause then does not restart it (R5.48). */
+  /**
+   * True if the last restart of that timer was due to a pause. The next pause then does not restart it
+   * (R5.48).
+   */
   isTakeoverDeferred = false
   /**
-   * Why this replica sends neither PREPARE nor REFUSE in this view, or `null` (R5.6). An operator can still order a
-   * round here. `left-out`: it cannot run the agreed versions, or another process claims its node's vote.
-   * `beside-strangers`: it has no group, and a stranger that has one has refused its PREPARE.
+   * Why this replica sends neither PREPARE nor REFUSE in this view, or `null` (R5.6). An operator can still
+   * order a round here. `left-out`: it cannot run the agreed versions, or another process claims its node's
+   * vote. `beside-strangers`: it has no group, and a stranger that has one has refused its PREPARE.
    */
   uncounted: 'left-out' | 'beside-strangers' | null = null
 
@@ -471,15 +509,15 @@ export class State {
   /** True if this voter will propose a CLOCK, because its wall clock has changed. */
   clockDue = false
   /**
-   * Time that limits how often this voter sends a CLOCK (R11.4). Each CLOCK moves this time forward. While this time is
-   * too far ahead of `nowMs`, the voter sends no CLOCK.
+   * Time that limits how often this voter sends a CLOCK (R11.4). Each CLOCK moves this time forward. While
+   * this time is too far ahead of `nowMs`, the voter sends no CLOCK.
    */
   reportDueMs = 0
   /** True if this replica has sent a TICK or CLOCK, and none was delivered since. */
   tickInFlight = false
   /**
-   * Index of the last TICK or CLOCK in the log. An adoption resets this index to 0 if the log has no uncommitted TICK
-   * or CLOCK.
+   * Index of the last TICK or CLOCK in the log. An adoption resets this index to 0 if the log has no
+   * uncommitted TICK or CLOCK.
    */
   tickIndex: Index = 0
 

@@ -6,7 +6,9 @@ import type { SeededFault } from '../../seeded-faults/catalogue.ts'
 import { importFaulty } from '../../seeded-faults/faulty-copy.ts'
 import type { Protocol } from './ensemble.test-support.ts'
 
-/** `scenario` runs an ensemble with the given protocol. Without an argument, it uses the product's protocol. */
+/**
+ * `scenario` runs an ensemble with the given protocol. Without an argument, it uses the product's protocol.
+ */
 export function testRule(
   test: Test,
   name: string,

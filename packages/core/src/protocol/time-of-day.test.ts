@@ -54,7 +54,9 @@ class Nodes {
     return this.ensemble.takeTranscript().filter((line) => line.endsWith('propose clock')).length
   }
 
-  /** For each new `wrong-clock` notice of node `id`: how many hours its clock was ahead of the group's time. */
+  /**
+   * For each new `wrong-clock` notice of node `id`: how many hours its clock was ahead of the group's time.
+   */
   warnings(id: number): number[] {
     const notices = this.ensemble.actor(id).notices.splice(0)
     return notices.flatMap((notice) =>
@@ -182,8 +184,8 @@ testRule(
   (protocol) => {
     const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
     const { ensemble } = nodes
-    // After this command, the disks also store that the first VIEW entry is committed. So node 3 applies that entry as
-    // soon as it restarts.
+    // After this command, the disks also store that the first VIEW entry is committed. So node 3 applies that
+    // entry as soon as it restarts.
     ensemble.submit(1, 'word')
     ensemble.deliver()
     const disk = ensemble.crash(3)

@@ -359,7 +359,10 @@ test('an INSTALL that does not come from the coordinator does not set the time',
   for (const id of participants) assertNear(machineMs(ensemble, id), ensemble.now + beginMs)
 })
 
-/** Pauses a process just before it receives INSTALL. Returns a function that resumes it and delivers what it missed. */
+/**
+ * Pauses a process just before it receives INSTALL. Returns a function that resumes it and delivers what it
+ * missed.
+ */
 function pauseAtInstall(ensemble: Ensemble, id: number): () => void {
   const unread: [number, Message][] = []
   const actor = ensemble.actor(id)
@@ -434,7 +437,10 @@ function drift(ensemble: Ensemble, id: number, ms: number): void {
   state.clusterOffsetMs = (state.clusterOffsetMs as number) + ms
 }
 
-/** Stops node 3, and an hour later the others. After another hour, starts `ids`. Returns the time that the group gains. */
+/**
+ * Stops node 3, and an hour later the others. After another hour, starts `ids`. Returns the time that the
+ * group gains.
+ */
 function restartWith(
   protocol: Protocol | undefined,
   ids: number[],

@@ -16,9 +16,13 @@ import type { InstalledState, State } from './state.ts'
 /** An entry's time may be at most this far ahead of the time that the messages of its epoch show (R11.9). */
 export const leapMsMax = 5000
 
-/** Returns this member's estimate of cluster time, which advances with its monotonic clock (R11.2). 0 if unknown. */
+/**
+ * Returns this member's estimate of cluster time, which advances with its monotonic clock (R11.2). 0 if
+ * unknown.
+ */
 export function estimateTime({ clusterOffsetMs, nowMs }: State): number {
-  // If the wall clock was set back by decades before a restart, the result lies before 1970 and means nothing.
+  // If the wall clock was set back by decades before a restart, the result lies before 1970 and means
+  // nothing.
   return clusterOffsetMs === null ? 0 : Math.max(0, clusterOffsetMs + nowMs)
 }
 
@@ -28,8 +32,8 @@ export const toMessageTime = (timeMs: number): number => Math.floor(Math.min(tim
 /** Continues from the time in INSTALL, even if this member's estimate is ahead of it (R11.6). */
 export function beginTime(state: State, { timeMs, roundMs }: Install): void {
   const { nowMs, promise } = state
-  // `roundMs` is the time from the coordinator's PREPARE to its INSTALL. If more time has passed here since the
-  // PREPARE, INSTALL is late, and the difference is added to its time.
+  // `roundMs` is the time from the coordinator's PREPARE to its INSTALL. If more time has passed here since
+  // the PREPARE, INSTALL is late, and the difference is added to its time.
   const waitedMs = Math.max(0, nowMs - (promise?.atMs ?? nowMs) - roundMs)
   state.clusterOffsetMs = timeMs + waitedMs - nowMs
 }
@@ -46,7 +50,10 @@ export function timesOfLog(state: State): Pick<PromiseMessage, 'logTimeMs' | 'ti
 
 export const promisedTime = (state: State): number => toMessageTime(estimateTime(state))
 
-/** The estimate never goes back to a time that has come in a message, because this time is already past (R11.2). */
+/**
+ * The estimate never goes back to a time that has come in a message, because this time is already past
+ * (R11.2).
+ */
 function raiseEstimate(state: State, timeMs: number): void {
   state.clusterOffsetMs = Math.max(timeMs - state.nowMs, state.clusterOffsetMs ?? Number.NEGATIVE_INFINITY)
 }
@@ -68,12 +75,14 @@ export function noteVoterTime(state: State, from: Process, { ballot, timeMs }: P
 }
 
 /**
- * Returns the latest time that an entry may have now (R11.9). This limit depends only on messages of the epoch, so that
- * all participants accept the same entries.
+ * Returns the latest time that an entry may have now (R11.9). This limit depends only on messages of the
+ * epoch, so that all participants accept the same entries.
  */
 const latestTime = ({ timeMs, votersMs }: InstalledState): number => Math.max(timeMs, votersMs) + leapMsMax
 
-/** Notes the time of a new entry. Returns false if it is too far ahead, and the entry must be dropped (R11.9). */
+/**
+ * Notes the time of a new entry. Returns false if it is too far ahead, and the entry must be dropped (R11.9).
+ */
 export function acceptTime(state: State, timeMs: number): boolean {
   const { installed } = state
   if (installed === null) return true
@@ -82,7 +91,10 @@ export function acceptTime(state: State, timeMs: number): boolean {
   return true
 }
 
-/** Whether participants would accept an entry with this member's estimate. If not, it must send a PROBE (R11.9). */
+/**
+ * Whether participants would accept an entry with this member's estimate. If not, it must send a PROBE
+ * (R11.9).
+ */
 export const isTimely = (state: State, installed: InstalledState): boolean =>
   toMessageTime(estimateTime(state)) <= latestTime(installed)
 
@@ -94,8 +106,8 @@ export const isComparisonDue = (state: State, { install, votersMs }: InstalledSt
 const skewMsMax = 500
 
 /**
- * Whether a voter's response to the last PROBE shows that its estimate differs from ours (R11.13). The voter has read
- * its clock between the PROBE and now, so no delay can look like a difference.
+ * Whether a voter's response to the last PROBE shows that its estimate differs from ours (R11.13). The voter
+ * has read its clock between the PROBE and now, so no delay can look like a difference.
  */
 export const isSkewed = (state: State, { timeMs }: Seen): boolean =>
   timeMs > estimateTime(state) + skewMsMax || timeMs < state.lastProbeTimeMs - skewMsMax
@@ -136,8 +148,8 @@ const reportMs = 10_000
 const reportsAtOnce = 5
 
 export function onWall(state: State, { offsetMs }: InputOf<'wall'>): void {
-  // If the wall clock was set, store its new difference from cluster time. With the old difference, this member would
-  // estimate a wrong cluster time after a restart (R11.8).
+  // If the wall clock was set, store its new difference from cluster time. With the old difference, this
+  // member would estimate a wrong cluster time after a restart (R11.8).
   if (Math.abs(offsetMs - state.wallOffsetMs) > ignoredMsMax) state.unsaved = true
   state.wallOffsetMs = offsetMs
   const { active, installed, applied, timeOfDay } = state
@@ -164,17 +176,24 @@ export function reportClock(state: State): ClockBody {
   return { type: 'clock', timeMs, nodeid, aheadMs: wallAhead(state) as number }
 }
 
-// A clock is wrong if `wrongReadingsMin` readings in a row are at least `wrongMsMin` from the time of day (R11.10).
+// A clock is wrong if `wrongReadingsMin` readings in a row are at least `wrongMsMin` from the time of day
+// (R11.10).
 const wrongMsMin = 60_000
 const wrongReadingsMin = 3
 
-/** Judges this node's wall clock. `disputed`: it differs from a time of day that no quorum of the clocks confirms. */
+/**
+ * Judges this node's wall clock. `disputed`: it differs from a time of day that no quorum of the clocks
+ * confirms.
+ */
 export function judgeClock({ wrongReadings, timeOfDay }: State): 'right' | 'wrong' | 'disputed' {
   if (wrongReadings < wrongReadingsMin) return 'right'
   return isConfirmed(timeOfDay, wrongMsMin) ? 'wrong' : 'disputed'
 }
 
-/** Reports that this node's wall clock differs. Repeats the report only if the clock was right in the meantime. */
+/**
+ * Reports that this node's wall clock differs. Repeats the report only if the clock was right in the
+ * meantime.
+ */
 function checkClock(state: State, aheadMs: number): void {
   state.wrongReadings = Math.abs(aheadMs) < wrongMsMin ? 0 : state.wrongReadings + 1
   if (state.wrongReadings !== wrongReadingsMin) return

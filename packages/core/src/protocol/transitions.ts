@@ -1,10 +1,10 @@
-// The only code that changes what this replica has promised, adopted and committed, and its ack bounds. After a
-// failure, each voter must say which of its acks were counted. It cannot know exactly what others received, so it gives
-// two bounds, `certain` and `possible` (docs/protocol, "Acks and commit").
+// The only code that changes what this replica has promised, adopted and committed, and its ack bounds. After
+// a failure, each voter must say which of its acks were counted. It cannot know exactly what others received,
+// so it gives two bounds, `certain` and `possible` (docs/protocol, "Acks and commit").
 //
-// Each transition checks the invariants, in production too: `promised` and `epoch` never go back (I4), and always
-// `commit` ≤ `certain` ≤ `possible` (R7.6). Only `giveUpLog` resets `epoch`. A broken invariant means a bug or damaged
-// memory. The engine then stops, and drops the other outputs of the step.
+// Each transition checks the invariants, in production too: `promised` and `epoch` never go back (I4), and
+// always `commit` ≤ `certain` ≤ `possible` (R7.6). Only `giveUpLog` resets `epoch`. A broken invariant means
+// a bug or damaged memory. The engine then stops, and drops the other outputs of the step.
 
 import { type Ballot, compareBallots, describeBallot, noBallot, sameBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
@@ -43,7 +43,10 @@ export function promiseBallot(state: State, ballot: Ballot): void {
   state.unsaved = true
 }
 
-/** Changes the group id. A generation gives way only to one that replaces it (I12). `null` leaves the group (R5.27). */
+/**
+ * Changes the group id. A generation gives way only to one that replaces it (I12). `null` leaves the group
+ * (R5.27).
+ */
 export function enterGroup(state: State, group: GroupId | null): void {
   const writable: Writable = state
   const { group: own } = state
@@ -56,7 +59,9 @@ export function enterGroup(state: State, group: GroupId | null): void {
   state.metSiblings = []
 }
 
-/** Adopts an epoch with its voter set (R5.15, R5.36). Acks of earlier epochs do not count for its log (R7.4). */
+/**
+ * Adopts an epoch with its voter set (R5.15, R5.36). Acks of earlier epochs do not count for its log (R7.4).
+ */
 export function enterEpoch(state: State, { ballot, group, voters, participants, base }: Install): void {
   const writable: Writable = state
   const { promised, epoch, commit } = state
@@ -130,7 +135,10 @@ export function giveUpLog(state: State): void {
   state.unsaved = true
 }
 
-/** Gives a blank replica the voter set of the group that it joins. Other replicas keep that of their epoch (R5.36). */
+/**
+ * Gives a blank replica the voter set of the group that it joins. Other replicas keep that of their epoch
+ * (R5.36).
+ */
 export function expectVoters(state: State, voters: VoterSet): void {
   const writable: Writable = state
   if (!state.blank) broken(`the voters change within epoch ${describeBallot(state.epoch.ballot)}`)

@@ -130,7 +130,8 @@ test(
         error.code === 'BadOption' &&
         error.message.includes("no command 'multiply'"),
     )
-    // `await` looks for `then`, and `String` for `Symbol.toPrimitive`. Neither may be reported as an unknown command.
+    // `await` looks for `then`, and `String` for `Symbol.toPrimitive`. Neither may be reported as an unknown
+    // command.
     assert.is((replica.submit as unknown as Record<symbol, unknown>)[Symbol.toPrimitive], undefined)
   }),
 )

@@ -31,11 +31,11 @@ export type Selector<M, T> = (state: StateOf<M>) => T
 /** Commands and reads that share one deadline or signal. See {@link Replica.with}. */
 export interface BoundReplica<M extends Machine> {
   /**
-   * One function for each command of the machine. The returned promise is fulfilled with the command's result, once a
-   * majority of the voters has stored the command and this replica has applied it.
+   * One function for each command of the machine. The returned promise is fulfilled with the command's
+   * result, once a majority of the voters has stored the command and this replica has applied it.
    *
-   * It is rejected with the `Rejection` that the reducer threw, or with a {@link QuorateError}. The error's `outcome`
-   * says whether the command can still be applied.
+   * It is rejected with the `Rejection` that the reducer threw, or with a {@link QuorateError}. The error's
+   * `outcome` says whether the command can still be applied.
    *
    * ```ts
    * const total = await replica.submit.add(5)
@@ -49,8 +49,8 @@ export interface BoundReplica<M extends Machine> {
    * const total = await replica.read((state) => state.total)
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`; `VersionTooOld`, `VersionTooNew`: see
-   * {@link Replica.previous}
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`; `VersionTooOld`,
+   * `VersionTooNew`: see {@link Replica.previous}
    */
   read<T>(select: Selector<M, T>, call?: CallOptions): Promise<T>
 }
@@ -67,8 +67,9 @@ export type PreviousReplica<M extends Machine> = ReplicaOf<M['previous']>
 type ReplicaOf<M> = M extends Machine ? Replica<M> : undefined
 
 /**
- * One member of a replicated group. {@link openReplica} returns it. Calls with invalid arguments fail with `BadOption`.
- * After the replica has stopped or closed, calls fail with the code of `status.ended`, such as `Closed`.
+ * One member of a replicated group. {@link openReplica} returns it. Calls with invalid arguments fail with
+ * `BadOption`. After the replica has stopped or closed, calls fail with the code of `status.ended`, such as
+ * `Closed`.
  */
 export class Replica<M extends Machine = Machine> implements BoundReplica<M>, AsyncDisposable {
   readonly submit: Commands<M>
@@ -97,27 +98,28 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * The version of the machine that the group runs, as this replica has applied it; 0 while it is unknown. For
-   * `replica.part(name)`, this is the version of the part, and 0 until the group has the part.
+   * The version of the machine that the group runs, as this replica has applied it; 0 while it is unknown.
+   * For `replica.part(name)`, this is the version of the part, and 0 until the group has the part.
    */
   get version(): number {
     return this.#view.version(this.#runtime.version)
   }
 
   /**
-   * A replica object for the machine's `previous` version; `undefined` if it has none. Through it, a new build serves
-   * the old version until the group switches.
+   * A replica object for the machine's `previous` version; `undefined` if it has none. Through it, a new
+   * build serves the old version until the group switches.
    *
    * ```ts
    * if (replica.version === 1) await replica.previous.submit.add(5)
    * else await replica.submit.add({ amount: 5 })
    * ```
    *
-   * - Before the switch, the new version's `submit`, `read` and `state` fail with `VersionTooOld`. If the new version has
-   *   no `migrate`, they work immediately, but run the old reducers. They then fail only for a command that the old
-   *   version lacks, or an input that needs the new schema.
+   * - Before the switch, the new version's `submit`, `read` and `state` fail with `VersionTooOld`. If the new
+   *   version has no `migrate`, they work immediately, but run the old reducers. They then fail only for a
+   *   command that the old version lacks, or an input that needs the new schema.
    * - After the switch, the old version's `submit`, `read` and `state` fail with `VersionTooNew`.
-   * - While a version's `state` fails, its subscriptions and events are silent, and its `whileLeading` does not run.
+   * - While a version's `state` fails, its subscriptions and events are silent, and its `whileLeading` does
+   *   not run.
    *
    * Both errors have the outcome `unapplied`. A command that is in flight at the switch can get them, too.
    */
@@ -128,8 +130,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Returns a replica object for one part of a combined machine (`combine`). Its state, history, timers, commands,
-   * effects and machine events are those of the part. All other methods concern the whole replica, even `close`.
+   * Returns a replica object for one part of a combined machine (`combine`). Its state, history, timers,
+   * commands, effects and machine events are those of the part. All other methods concern the whole replica,
+   * even `close`.
    *
    * ```ts
    * const locks = replica.part('locks')
@@ -149,8 +152,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * A replica that has applied nothing yet has the machine's initial state, so await `ready` first.
    *
-   * @throws {QuorateError} `VersionTooOld`, `VersionTooNew`: the group runs a version with another shape (see `previous`);
-   * `NoQuorum`: the replica has given up its state (`diverged`, `archived`), and does not have the group's state yet
+   * @throws {QuorateError} `VersionTooOld`, `VersionTooNew`: the group runs a version with another shape (see
+   * `previous`); `NoQuorum`: the replica has given up its state (`diverged`, `archived`), and does not have
+   * the group's state yet
    */
   get state(): StateOf<M> {
     if (this.#runtime.participation.isStartingOver) throw startingOver()
@@ -167,7 +171,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * The last entries that this replica has applied, and the state after each of them. This needs the option `history`.
+   * The last entries that this replica has applied, and the state after each of them. This needs the option
+   * `history`.
    *
    * ```ts
    * for (const { index, records } of replica.history.entries()) console.log(index, records)
@@ -185,8 +190,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Returns the next times at which a timer of the machine fires, in milliseconds since 1970. The list is empty if no
-   * timer with this key is scheduled, or if the next time of its cron expression is not known yet.
+   * Returns the next times at which a timer of the machine fires, in milliseconds since 1970. The list is
+   * empty if no timer with this key is scheduled, or if the next time of its cron expression is not known
+   * yet.
    *
    * ```ts
    * const [next] = replica.timesOf('backup')
@@ -216,23 +222,24 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * True while this replica is part of a quorum, so that the group can commit its commands. It equals `status.primary`,
-   * but is cheaper to read because it does not compute the rest of the status.
+   * True while this replica is part of a quorum, so that the group can commit its commands. It equals
+   * `status.primary`, but is cheaper to read because it does not compute the rest of the status.
    */
   get hasQuorum(): boolean {
     return this.#runtime.participation.primary
   }
 
   /**
-   * Returns `submit` and `read` with a deadline or a signal for each call. If the call ends early, but its command was
-   * already sent, the command may still be applied. The error then has the outcome `unknown`.
+   * Returns `submit` and `read` with a deadline or a signal for each call. If the call ends early, but its
+   * command was already sent, the command may still be applied. The error then has the outcome `unknown`.
    *
    * ```ts
    * await replica.with({ deadlineMs: 500 }).submit.add(5)
    * ```
    *
-   * With `idempotency`, it is safe to submit such a command again, through any replica. Each copy gets the outcome of
-   * the first one. The command can then also fail with `KeyReused`, `TooManyKeys` or `CommandExpired`.
+   * With `idempotency`, it is safe to submit such a command again, through any replica. Each copy gets the
+   * outcome of the first one. The command can then also fail with `KeyReused`, `TooManyKeys` or
+   * `CommandExpired`.
    *
    * ```ts
    * await replica.with({ idempotency: { client: 'ann', key: order.id } }).submit.add(5)
@@ -259,8 +266,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Waits until this replica has applied every write that was confirmed before this call. Unlike `read`, it works
-   * whichever version the group runs.
+   * Waits until this replica has applied every write that was confirmed before this call. Unlike `read`, it
+   * works whichever version the group runs.
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
@@ -269,11 +276,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `listener` whenever the value that `select` returns has changed. Returns a function that cancels the
-   * subscription.
+   * Calls `listener` whenever the value that `select` returns has changed. Returns a function that cancels
+   * the subscription.
    *
-   * Neither function is called while `hasState` is false. If the subscription starts during that time, `listener` gets the
-   * first value as both of its arguments.
+   * Neither function is called while `hasState` is false. If the subscription starts during that time,
+   * `listener` gets the first value as both of its arguments.
    *
    * ```ts
    * const stop = replica.subscribe((state) => state.total, (total, before) => console.log(before, '->', total))
@@ -297,17 +304,18 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `listener` for each entry of a table that was added, changed or removed, in the order of the keys. `before`
-   * is `undefined` for an added entry, and `after` for a removed one. Returns a function that cancels the subscription.
+   * Calls `listener` for each entry of a table that was added, changed or removed, in the order of the keys.
+   * `before` is `undefined` for an added entry, and `after` for a removed one. Returns a function that
+   * cancels the subscription.
    *
    * ```ts
    * for (const [key, job] of replica.state.jobs) show(key, job)
    * replica.changes((state) => state.jobs, ({ key, after }) => show(key, after))
    * ```
    *
-   * If `listener` makes each change in a copy of the table, the copy stays equal to the table. This holds even if the
-   * replica receives a snapshot or starts over. One change can be the result of several commands. If the subscription starts
-   * while `hasState` is false, all entries of the first state count as added.
+   * If `listener` makes each change in a copy of the table, the copy stays equal to the table. This holds
+   * even if the replica receives a snapshot or starts over. One change can be the result of several commands.
+   * If the subscription starts while `hasState` is false, all entries of the first state count as added.
    */
   changes<Value>(
     select: Selector<M, ReadonlyTable<Value> | undefined>,
@@ -329,15 +337,16 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   /**
    * Returns a stream of what the machine emits with `ctx.emit` from now on.
    *
-   * Events can be missed: a replica that receives a snapshot does not emit the events that the snapshot covers. Events
-   * can be repeated: a replica that restarts with its storage may emit the last ones again. After the warning
-   * `archived`, indexes start over.
+   * Events can be missed: a replica that receives a snapshot does not emit the events that the snapshot
+   * covers. Events can be repeated: a replica that restarts with its storage may emit the last ones again.
+   * After the warning `archived`, indexes start over.
    *
    * ```ts
    * for await (const { index, event } of replica.events()) console.log(index, event)
    * ```
    *
-   * @throws {QuorateError} `Overloaded`, from the iteration, if more than `limits.unreadEventsMax` events are unread
+   * @throws {QuorateError} `Overloaded`, from the iteration, if more than `limits.unreadEventsMax` events are
+   * unread
    */
   events(): EmittedStream<EventOf<M>> {
     return this.#runtime.machineEvents.stream((events) =>
@@ -346,12 +355,12 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Offers to perform effects of the machine on this node. The group assigns each effect to one of the replicas that
-   * offer it.
+   * Offers to perform effects of the machine on this node. The group assigns each effect to one of the
+   * replicas that offer it.
    *
-   * Call the returned function to cancel the offer. The replica then aborts these effects, and gives them back to the
-   * group. The function's promise is fulfilled when the group has the effects back and their handlers have returned, or
-   * after six seconds.
+   * Call the returned function to cancel the offer. The replica then aborts these effects, and gives them
+   * back to the group. The function's promise is fulfilled when the group has the effects back and their
+   * handlers have returned, or after six seconds.
    *
    * ```ts
    * replica.perform({
@@ -359,9 +368,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * })
    * ```
    *
-   * The machine's function `done` receives the handler's result. If the handler throws, the effect's `retry` decides
-   * whether another attempt follows. After a `Rejection`, none follows. When `signal` fires, stop the work immediately:
-   * another replica may soon start it.
+   * The machine's function `done` receives the handler's result. If the handler throws, the effect's `retry`
+   * decides whether another attempt follows. After a `Rejection`, none follows. When `signal` fires, stop the
+   * work immediately: another replica may soon start it.
    */
   perform(handlers: EffectHandlers<M>, options: PerformOptions = {}): () => Promise<void> {
     this.#runtime.checkOpen()
@@ -370,15 +379,15 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Replaces the labels of this replica. At first, it has none. The group assigns an effect only to replicas that have
-   * all labels of the effect.
+   * Replaces the labels of this replica. At first, it has none. The group assigns an effect only to replicas
+   * that have all labels of the effect.
    *
    * ```ts
    * replica.setLabels(['ssd', 'backups'])
    * ```
    *
-   * Effects that this replica already performs continue, even if they need a label that it no longer has. All parts of
-   * a combined machine share the labels.
+   * Effects that this replica already performs continue, even if they need a label that it no longer has. All
+   * parts of a combined machine share the labels.
    */
   setLabels(labels: readonly string[]): void {
     this.#runtime.checkOpen()
@@ -386,9 +395,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `lead` whenever this replica starts to lead its group. A group has only one leader at a time, unless clocks
-   * leap (R14.4). In that case, services can reject the leader with the lower `token`. Call the returned function to
-   * stop. Its promise is fulfilled when `lead` has returned.
+   * Calls `lead` whenever this replica starts to lead its group. A group has only one leader at a time,
+   * unless clocks leap (R14.4). In that case, services can reject the leader with the lower `token`. Call the
+   * returned function to stop. Its promise is fulfilled when `lead` has returned.
    *
    * ```ts
    * replica.whileLeading(async ({ token, signal }) => {
@@ -396,12 +405,13 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * })
    * ```
    *
-   * A replica leads until it is closed or drained, or until it has hung or been cut off for some seconds. Then `signal`
-   * fires, and `lead` must stop its work. If `lead` returns earlier, the replica still leads. If `lead` throws, the
-   * replica gives up the leadership, and emits the warning `leading-failed`.
+   * A replica leads until it is closed or drained, or until it has hung or been cut off for some seconds.
+   * Then `signal` fires, and `lead` must stop its work. If `lead` returns earlier, the replica still leads.
+   * If `lead` throws, the replica gives up the leadership, and emits the warning `leading-failed`.
    *
-   * A leader runs only the functions that were passed to its own replica. So pass the same functions on every replica.
-   * During an upgrade, `lead` runs only while the group's state has the shape of this version (see `previous`).
+   * A leader runs only the functions that were passed to its own replica. So pass the same functions on every
+   * replica. During an upgrade, `lead` runs only while the group's state has the shape of this version (see
+   * `previous`).
    */
   whileLeading(lead: (term: Term) => unknown): () => Promise<void> {
     this.#runtime.checkOpen()
@@ -426,8 +436,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Returns the next event with this name. If the replica is closed first, the promise stays pending. Pass a signal to
-   * end the wait.
+   * Returns the next event with this name. If the replica is closed first, the promise stays pending. Pass a
+   * signal to end the wait.
    *
    * @throws {QuorateError} `Aborted`
    */
@@ -439,8 +449,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Waits until this replica is up to date and the group can commit its commands. If its start lets the group switch
-   * to a new version of the machine, also waits until the migration has succeeded or failed.
+   * Waits until this replica is up to date and the group can commit its commands. If its start lets the group
+   * switch to a new version of the machine, also waits until the migration has succeeded or failed.
    *
    * @throws {QuorateError} `DeadlineExceeded`, `Aborted`
    */
@@ -449,14 +459,15 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Leaves the group, and closes the transport's channel and the storage. Open commands and reads are rejected with
-   * `Closed`, and streams of events end.
+   * Leaves the group, and closes the transport's channel and the storage. Open commands and reads are
+   * rejected with `Closed`, and streams of events end.
    *
-   * First, the replica aborts its effects and gives them back to the group. This takes up to six seconds if a handler
-   * does not end, or if the group does not respond. To let the effects finish instead, call `admin.drain` first.
+   * First, the replica aborts its effects and gives them back to the group. This takes up to six seconds if a
+   * handler does not end, or if the group does not respond. To let the effects finish instead, call
+   * `admin.drain` first.
    *
-   * With the policy `votequorum`, it then hands over, so that the other voters continue without it (R5.44). If that
-   * has not succeeded after eight seconds, it closes with the warning `hand-over-failed`.
+   * With the policy `votequorum`, it then hands over, so that the other voters continue without it (R5.44).
+   * If that has not succeeded after eight seconds, it closes with the warning `hand-over-failed`.
    */
   close(): Promise<void> {
     return this.#runtime.close()
@@ -470,8 +481,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 type Submitter = (input?: unknown) => Promise<unknown>
 
 /**
- * Returns an object with a function for each command. Each function is created when it is first used, because a machine
- * cannot list its commands.
+ * Returns an object with a function for each command. Each function is created when it is first used, because
+ * a machine cannot list its commands.
  */
 function submitters<M extends Machine>(
   runtime: ReplicaRuntime,

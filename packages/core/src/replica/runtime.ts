@@ -1,5 +1,5 @@
-// The runtime connects the parts of one open replica. It passes the application's calls and the transport's events to
-// the event loop (loop/loop.ts), and the results to the callers.
+// The runtime connects the parts of one open replica. It passes the application's calls and the transport's
+// events to the event loop (loop/loop.ts), and the results to the callers.
 //
 // The path of one `submit`:
 //
@@ -69,7 +69,10 @@ export interface RuntimeOptions extends CompleteOptions {
   readonly loopStorage: LoopStorage | null
 }
 
-/** Bytes reserved for the headers of a message with commands, entries or snapshot data. Real headers are smaller. */
+/**
+ * Bytes reserved for the headers of a message with commands, entries or snapshot data. Real headers are
+ * smaller.
+ */
 const messageOverheadBytes = 1024
 
 export class ReplicaRuntime {
@@ -111,7 +114,10 @@ export class ReplicaRuntime {
   /** The metadata at the last event `metadata`. */
   #reportedMetadata: ReadonlyMap<string, string>
   #closing: Promise<void> | null = null
-  /** Fulfilled when the channel and the storage are closed and the vote is released; `null` until closing starts. */
+  /**
+   * Fulfilled when the channel and the storage are closed and the vote is released; `null` until closing
+   * starts.
+   */
   #left: Promise<void> | null = null
   /** The functions with which a flush is queued. */
   readonly #queuedFlushes = new Set<unknown>()
@@ -210,7 +216,8 @@ export class ReplicaRuntime {
       timersToSearch: (max) => this.loop.replicated.cronSearches(max),
       rank: () => rankOf(this.loop.engine.state),
       isLast: () => {
-        // Without a quorum, the view may lack members. Then this replica cannot know whether it is the last to search.
+        // Without a quorum, the view may lack members. Then this replica cannot know whether it is the last
+        // to search.
         const { primary, members } = this.participation
         return primary && rankOf(this.loop.engine.state) + 1 === members.length
       },
@@ -409,7 +416,10 @@ export class ReplicaRuntime {
     this.leadership.reportLeader()
   }
 
-  /** A replica that starts passes through earlier migrations, which are no news. One that rejoins reports those it missed. */
+  /**
+   * A replica that starts passes through earlier migrations, which are no news. One that rejoins reports
+   * those it missed.
+   */
   #reportMigration(): void {
     const { primary } = this.participation
     if (this.#hasBeenPrimary && !primary) return
@@ -470,7 +480,10 @@ export class ReplicaRuntime {
     else this.#stop(reason === 'storage' ? 'StorageFailed' : 'Stopped', cause)
   }
 
-  /** Reports the voters of a committed epoch if they are new. The first ones are compared with the configuration. */
+  /**
+   * Reports the voters of a committed epoch if they are new. The first ones are compared with the
+   * configuration.
+   */
   #reportVoters(): void {
     const { voters } = this.loop.engine.state
     const before = this.#reportedVoters
@@ -499,8 +512,8 @@ export class ReplicaRuntime {
   }
 
   /**
-   * Starts over with an empty state, without leaving the group. Open reads and unsent commands continue. Commands that
-   * were sent fail.
+   * Starts over with an empty state, without leaving the group. Open reads and unsent commands continue.
+   * Commands that were sent fail.
    */
   #startOver(): void {
     const { channel, loopStorage: opened } = this.options
@@ -523,8 +536,8 @@ export class ReplicaRuntime {
   }
 
   /**
-   * Warns that the replica waits for a quorum. Otherwise, somebody who starts the first replica of a group by hand
-   * would not know why nothing happens.
+   * Warns that the replica waits for a quorum. Otherwise, somebody who starts the first replica of a group by
+   * hand would not know why nothing happens.
    */
   #warnOfOutage(): void {
     if (this.events.hasListeners('no-quorum')) return
@@ -592,8 +605,8 @@ export class ReplicaRuntime {
   }
 
   /**
-   * Flushes the loop. The protocol's own messages leave in a microtask. The application's calls wait for the end of this
-   * turn of the event loop, so that those from all its connections share one entry.
+   * Flushes the loop. The protocol's own messages leave in a microtask. The application's calls wait for the
+   * end of this turn of the event loop, so that those from all its connections share one entry.
    */
   #wake(isUrgent: boolean): void {
     const defer = isUrgent ? queueMicrotask : setImmediate
@@ -630,7 +643,10 @@ export class ReplicaRuntime {
     return this.#left
   }
 
-  /** Releases the vote last, so that no other replica on this node votes while the channel may still send acks. */
+  /**
+   * Releases the vote last, so that no other replica on this node votes while the channel may still send
+   * acks.
+   */
   async #closePorts(): Promise<void> {
     const { channel, failureDetection, storage, vote } = this.options
     try {
@@ -645,7 +661,10 @@ export class ReplicaRuntime {
   }
 }
 
-/** Time from `quorumLost` to the warning `QUORATE_NO_QUORUM`. Until then, the other replicas may still be starting. */
+/**
+ * Time from `quorumLost` to the warning `QUORATE_NO_QUORUM`. Until then, the other replicas may still be
+ * starting.
+ */
 export const outageWarningMs = 5000
 
 /** Warns that the replica has stopped, because the service may not notice that its state is outdated. */

@@ -1,6 +1,6 @@
-// Codecs for the fields of messages, log entries and records. `encode` assumes that its value has the right type. A
-// value out of range is a bug in this process, so `encode` throws. `decode` checks everything, because the bytes may
-// come from a peer.
+// Codecs for the fields of messages, log entries and records. `encode` assumes that its value has the right
+// type. A value out of range is a bug in this process, so `encode` throws. `decode` checks everything,
+// because the bytes may come from a peer.
 
 /** Converts values of type `T` to values that MessagePack can represent, and back. */
 export interface Codec<T, Raw = unknown> {
@@ -58,7 +58,10 @@ export function oneOf<T extends string>(...names: readonly T[]): Codec<T> {
   }
 }
 
-/** A field that always has `value`, encoded as `code`. Log entries start with such a field, which shows their type. */
+/**
+ * A field that always has `value`, encoded as `code`. Log entries start with such a field, which shows their
+ * type.
+ */
 export function constant<T extends string>(value: T, code: number): Codec<T> {
   return {
     encode: () => code,
@@ -106,12 +109,14 @@ export function where<T>(codec: Codec<T>, rule: string, holds: (value: T) => boo
 /**
  * Like `struct`, but ignores additional fields at the end, which later versions may have added.
  *
- * Earlier versions do not write new fields. So before you add a field, change `decode` in `struct` to use a default if
- * the field is missing.
+ * Earlier versions do not write new fields. So before you add a field, change `decode` in `struct` to use a
+ * default if the field is missing.
  */
 export const growingStruct = <T extends object>(fields: Fields<T>): Codec<T> => struct(fields, true)
 
-/** An object, encoded as an array of its fields. `decode` rejects additional fields unless `mayGrow` is true. */
+/**
+ * An object, encoded as an array of its fields. `decode` rejects additional fields unless `mayGrow` is true.
+ */
 export function struct<T extends object>(fields: Fields<T>, mayGrow: boolean = false): Codec<T> {
   const keys = Object.keys(fields) as (keyof T)[]
   const codecs: readonly Codec<T[keyof T]>[] = Object.values(fields)

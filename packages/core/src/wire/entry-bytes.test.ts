@@ -14,8 +14,8 @@ for (const [type, body] of Object.entries(bodies)) {
   test(`a ${type} body that is truncated or followed by other bytes is refused`, () => {
     const bytes = encodeBody(body)
     for (let length = 0; length < bytes.length; length++) {
-      // `decodeBody` does not parse the commands, but checks that there is at least one byte for each. The sample has 3
-      // commands in 4 bytes, so a missing last byte is not noticed.
+      // `decodeBody` does not parse the commands, but checks that there is at least one byte for each. The
+      // sample has 3 commands in 4 bytes, so a missing last byte is not noticed.
       if (type === 'commands' && length >= bytes.length - 1) continue
       assert.is(decodeBody(bytes.subarray(0, length)), undefined)
     }

@@ -1,5 +1,5 @@
-// Encoding of log entries. All replicas hash these bytes into the chain, and each encodes the VIEW entries itself. So
-// all versions must produce the same bytes (R4.4). To change a format, add a new type.
+// Encoding of log entries. All replicas hash these bytes into the chain, and each encodes the VIEW entries
+// itself. So all versions must produce the same bytes (R4.4). To change a format, add a new type.
 
 import { QuorateError } from '../errors.ts'
 import type { Chain, ClockBody, CommandsBody, Entry, EntryBody, TickBody, ViewBody } from '../model/entry.ts'
@@ -57,7 +57,10 @@ export function encodeBody(body: EntryBody): Uint8Array {
   }
 }
 
-/** Returns `undefined` if `bytes` are not a valid body. The returned commands are a part of `bytes`, not a copy. */
+/**
+ * Returns `undefined` if `bytes` are not a valid body. The returned commands are a part of `bytes`, not a
+ * copy.
+ */
 export function decodeBody(bytes: Uint8Array): EntryBody | undefined {
   const unpacked = unpack(bytes)
   if (unpacked === undefined) return undefined
@@ -66,7 +69,10 @@ export function decodeBody(bytes: Uint8Array): EntryBody | undefined {
   return tick.decode(fields) ?? clock.decode(fields) ?? view.decode(fields)
 }
 
-/** Whether a valid payload is a VIEW entry. Byte 0 is the header of a MessagePack array, and byte 1 is the type. */
+/**
+ * Whether a valid payload is a VIEW entry. Byte 0 is the header of a MessagePack array, and byte 1 is the
+ * type.
+ */
 export const isView = (payload: Uint8Array): boolean => payload[1] === viewCode
 
 function decodeCommands(fields: unknown, raw: Uint8Array): CommandsBody | undefined {
@@ -77,7 +83,9 @@ function decodeCommands(fields: unknown, raw: Uint8Array): CommandsBody | undefi
   return { type, origin, session, first, count, lowest, timeMs, commands: raw }
 }
 
-/** An entry from the storage. It does not keep its decoded body, because most entries are read at most once. */
+/**
+ * An entry from the storage. It does not keep its decoded body, because most entries are read at most once.
+ */
 export class StoredEntry implements Entry {
   readonly payload: Uint8Array
   readonly chain: Chain

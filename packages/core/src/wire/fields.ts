@@ -1,5 +1,5 @@
-// Codecs of the protocol's terms, such as ballots. Add new codecs, but never change one: every version must be able to
-// read PREPARE, PROMISE and REFUSE (R4.2), and stored entries and records.
+// Codecs of the protocol's terms, such as ballots. Add new codecs, but never change one: every version must
+// be able to read PREPARE, PROMISE and REFUSE (R4.2), and stored entries and records.
 
 import type { Ballot } from '../model/ballot.ts'
 import type { Chain, Index, Participant, Position, ViewMember, VoterClock } from '../model/entry.ts'
@@ -28,8 +28,8 @@ export const ordinal: Codec<number> = integer(1, 2 ** 52)
 export const chain: Codec<Chain> = integer<Chain>()
 export const milliseconds: Codec<number> = integer()
 /**
- * Latest time (year 2109). The limit exists because a group's first revision, its start time multiplied by 1,000, must
- * be a safe integer (R10.7).
+ * Latest time (year 2109). The limit exists because a group's first revision, its start time multiplied by
+ * 1,000, must be a safe integer (R10.7).
  */
 export const timeMsMax: number = 2 ** 42
 /** Time in milliseconds since 1970. */

@@ -213,8 +213,8 @@ test('maps, binaries and extensions are refused, even where later versions may a
   }
 })
 
-// Random mutations: flipped bits, replaced bytes, missing ends and mixed messages, half of them with a correct
-// checksum. Decoding them must never throw.
+// Random mutations: flipped bits, replaced bytes, missing ends and mixed messages, half of them with a
+// correct checksum. Decoding them must never throw.
 
 const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 1_000_000 : 50_000
 const memoryBytesMax = 200e6

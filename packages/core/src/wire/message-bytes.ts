@@ -1,5 +1,5 @@
-// Encoding and decoding of whole messages. Peers may send any bytes. Decoding them never throws, and allocates at most
-// a small multiple of their size (R4.1).
+// Encoding and decoding of whole messages. Peers may send any bytes. Decoding them never throws, and
+// allocates at most a small multiple of their size (R4.1).
 //
 // Every message starts with this header, which never changes (R4.2). Numbers are big-endian.
 //
@@ -29,8 +29,8 @@ export function encodeMessage(sender: Sender, message: Message): Uint8Array {
 }
 
 /**
- * Why bytes cannot be decoded. `foreign`: not a message of Quorate. `damaged`: wrong checksum or content. `version`:
- * another format version. `kind`: this build does not know the kind of message.
+ * Why bytes cannot be decoded. `foreign`: not a message of Quorate. `damaged`: wrong checksum or content.
+ * `version`: another format version. `kind`: this build does not know the kind of message.
  */
 export type UnreadableReason = 'foreign' | 'damaged' | 'version' | 'kind'
 
@@ -64,7 +64,9 @@ const version = 1
 const checkedFrom = 8
 const groupOrNone = integer()
 
-/** Writes the header of a message. All other bytes must be there already, because the checksum covers them. */
+/**
+ * Writes the header of a message. All other bytes must be there already, because the checksum covers them.
+ */
 export function seal(bytes: Uint8Array, sender: Sender, kind: number): void {
   const header = new DataView(bytes.buffer, bytes.byteOffset, headerBytes)
   header.setUint32(0, magic)

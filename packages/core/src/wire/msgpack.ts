@@ -36,8 +36,8 @@ const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const scratch = new DataView(new ArrayBuffer(8))
 
 /**
- * Reads nil, booleans, integers, 64-bit floats, strings and arrays. Rejects all other types of MessagePack: a few bytes
- * of some types, such as extensions, can take any amount of time or memory to decode.
+ * Reads nil, booleans, integers, 64-bit floats, strings and arrays. Rejects all other types of MessagePack: a
+ * few bytes of some types, such as extensions, can take any amount of time or memory to decode.
  */
 class FieldReader {
   readonly #bytes: Uint8Array

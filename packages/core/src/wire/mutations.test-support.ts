@@ -9,7 +9,10 @@ import { pack, unpack } from './msgpack.ts'
 type Choose = ReturnType<typeof choiceFrom>
 type Mutation = (bytes: Uint8Array, choose: Choose, originals: readonly Uint8Array[]) => Uint8Array
 
-/** First bytes of MessagePack values that may break a decoder, such as long arrays, extensions and 64-bit integers. */
+/**
+ * First bytes of MessagePack values that may break a decoder, such as long arrays, extensions and 64-bit
+ * integers.
+ */
 const tokens = [
   0x00, 0x7f, 0x80, 0x90, 0x9f, 0xc0, 0xc1, 0xc6, 0xc7, 0xc9, 0xcb, 0xcf, 0xd3, 0xd4, 0xdc, 0xdd, 0xdf, 0xff,
 ]

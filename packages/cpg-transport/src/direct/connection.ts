@@ -1,5 +1,5 @@
-// One connection of the direct channel. Each frame starts with a little-endian uint32: the length of the message that
-// follows, or 0xffffffff for a heartbeat.
+// One connection of the direct channel. Each frame starts with a little-endian uint32: the length of the
+// message that follows, or 0xffffffff for a heartbeat.
 
 import type { Socket } from 'node:net'
 
@@ -7,14 +7,19 @@ const headerBytes = 4
 const heartbeat = 0xffff_ffff
 const heartbeatFrame = Buffer.alloc(headerBytes, 0xff)
 
-/** The send queue holds the largest message and this many bytes more. A state transfer has 1 MiB in flight. */
+/**
+ * The send queue holds the largest message and this many bytes more. A state transfer has 1 MiB in flight.
+ */
 const spareQueueBytes = 4 * 1024 * 1024
 /** The number is limited too, because a queued message costs memory beyond its bytes. */
 const queueMessagesMax = 16_384
 /** Counting ticks instead of time keeps a pause of this process from closing its connections. */
 const silentTicksMax = 4
 
-/** Sends and receives messages on a socket. Destroys the socket if the peer is silent or exceeds `messageBytesMax`. */
+/**
+ * Sends and receives messages on a socket. Destroys the socket if the peer is silent or exceeds
+ * `messageBytesMax`.
+ */
 export class Connection {
   readonly socket: Socket
   readonly #messageBytesMax: number
@@ -54,7 +59,9 @@ export class Connection {
     socket.uncork()
   }
 
-  /** Call it at a fixed interval. TCP's keepalive is no substitute: it pauses while data is unacknowledged. */
+  /**
+   * Call it at a fixed interval. TCP's keepalive is no substitute: it pauses while data is unacknowledged.
+   */
   tick(): void {
     if (++this.#silentTicks > silentTicksMax) this.socket.destroy()
     else if (this.socket.writableLength === 0) this.socket.write(heartbeatFrame)

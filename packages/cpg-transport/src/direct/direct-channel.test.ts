@@ -1,4 +1,5 @@
-// The direct channel over loopback, with a simulated group. test/corosync/direct-channel.long.test.ts uses real daemons.
+// The direct channel over loopback, with a simulated group. test/corosync/direct-channel.long.test.ts uses
+// real daemons.
 
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

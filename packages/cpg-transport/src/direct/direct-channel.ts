@@ -44,8 +44,8 @@ export class DirectChannel {
   }
 
   /**
-   * Listens on each of the addresses. Call it before the first view. A failure causes only a warning: this member can
-   * still dial the others, and the ring needs no connections.
+   * Listens on each of the addresses. Call it before the first view. A failure causes only a warning: this
+   * member can still dial the others, and the ring needs no connections.
    *
    * @param port 0 for any free port
    */
@@ -115,8 +115,8 @@ export class DirectChannel {
   }
 
   /**
-   * A member without a connection may have missed the announcement in a merge (F2), so it is repeated. The interval
-   * doubles, because the member may also be behind a firewall, or have no direct channel.
+   * A member without a connection may have missed the announcement in a merge (F2), so it is repeated. The
+   * interval doubles, because the member may also be behind a firewall, or have no direct channel.
    */
   #announceIfDue(): void {
     if (this.#ticksSinceView < this.#nextAnnouncementTick) return

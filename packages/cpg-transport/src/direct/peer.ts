@@ -39,7 +39,10 @@ export class Peer implements Client {
     this.#options = options
   }
 
-  /** Keeps a connection open until `close`. Tries the endpoints in turn, starting with the preferred first one. */
+  /**
+   * Keeps a connection open until `close`. Tries the endpoints in turn, starting with the preferred first
+   * one.
+   */
   dial(endpoints: readonly Endpoint[], identity: string, failures = 0, place = 0): void {
     const socket = dial(endpoints[place % endpoints.length] as Endpoint, identity, this.psk)
     let next = { failures: failures + 1, place: place + 1 }

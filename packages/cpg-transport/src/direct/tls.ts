@@ -1,6 +1,6 @@
-// Mutual authentication without certificates, which Node.js cannot create. Each member announces an X25519 key through
-// the group, where Corosync vouches for the sender. Two members derive a secret from their keys, and use it as the
-// pre-shared key (PSK) of TLS 1.3. No third member can compute it.
+// Mutual authentication without certificates, which Node.js cannot create. Each member announces an X25519
+// key through the group, where Corosync vouches for the sender. Two members derive a secret from their keys,
+// and use it as the pre-shared key (PSK) of TLS 1.3. No third member can compute it.
 
 import { constants, createPublicKey, diffieHellman, generateKeyPairSync, hkdfSync } from 'node:crypto'
 import { once } from 'node:events'
@@ -28,8 +28,8 @@ export class KeyPair {
   readonly publicKey = this.#keys.publicKey.export({ format: 'jwk' }).x as string
 
   /**
-   * Returns the PSK for connections from `client` to `server`, or `undefined` if `peerKey` is not a valid key. The names
-   * are part of the PSK, so a member gains nothing by announcing the key of another.
+   * Returns the PSK for connections from `client` to `server`, or `undefined` if `peerKey` is not a valid
+   * key. The names are part of the PSK, so a member gains nothing by announcing the key of another.
    */
   derivePsk(peerKey: string, client: string, server: string): Buffer | undefined {
     let secret: Buffer
@@ -43,7 +43,9 @@ export class KeyPair {
   }
 }
 
-/** Connects as `identity`. The socket emits `secureConnect` when the server has proved that it has the PSK. */
+/**
+ * Connects as `identity`. The socket emits `secureConnect` when the server has proved that it has the PSK.
+ */
 export function dial(endpoint: Endpoint, identity: string, psk: Buffer): TLSSocket {
   return connect({
     ...tlsOptions,
@@ -86,7 +88,8 @@ export class Acceptor {
     })
     server.on('connection', (socket: Socket) => this.#admit(socket))
     await once(server.listen({ host, port, exclusive: true }), 'listening')
-    // An error of accept(2), such as a lack of file descriptors, costs one connection. Its client tries again.
+    // An error of accept(2), such as a lack of file descriptors, costs one connection. Its client tries
+    // again.
     server.on('error', () => {})
     this.#servers.push(server)
     return { host, port: (server.address() as AddressInfo).port }
@@ -112,7 +115,9 @@ export class Acceptor {
     })
   }
 
-  /** Closes the oldest handshake, if possible one of `host`. So a flood from one host displaces only itself. */
+  /**
+   * Closes the oldest handshake, if possible one of `host`. So a flood from one host displaces only itself.
+   */
   #evict(host: string | undefined): void {
     const all = [...this.#handshakes]
     const [key, socket] = all.find(([, each]) => each.remoteAddress === host) ?? (all[0] as [string, Socket])

@@ -1,6 +1,7 @@
-// The program of the guard process. It is written in Perl, because a Node.js process takes more than ten times as long
-// to start. Debian always has Perl (package `perl-base`), but few of its modules, so the program uses none.
-// It is a string, and no .pl file, so that a bundler includes it in a user's application without a special loader.
+// The program of the guard process. It is written in Perl, because a Node.js process takes more than ten
+// times as long to start. Debian always has Perl (package `perl-base`), but few of its modules, so the
+// program uses none. It is a string, and no .pl file, so that a bundler includes it in a user's application
+// without a special loader.
 //
 // The parent writes these lines to the guard's stdin:
 //
@@ -9,17 +10,19 @@
 //   - MARK                                 removes a lease
 //   N TARGET MARK                          sends signal N to all processes with this MARK, except for TARGET
 //
-// TARGET is a child's process id, or the negative number of its process group, as for kill(2). It is 0 while the child
-// is being started. TARGET gets signal N directly from the parent. The guard may repeat only a SIGKILL for it.
+// TARGET is a child's process id, or the negative number of its process group, as for kill(2). It is 0 while
+// the child is being started. TARGET gets signal N directly from the parent. The guard may repeat only a
+// SIGKILL for it.
 //
-// MARK is the value of QUORATE_LEASE in the environment of the child, and of everything that the child starts.
+// MARK is the value of QUORATE_LEASE in the environment of the child, and of everything that the child
+// starts.
 //
 // END is the time at which the guard kills all these processes, on the clock of process.hrtime.bigint().
 //
 // The guard responds to each input with a dot, which shows that it is alive.
 //
-// CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a PID
-// namespace:
+// CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a
+// PID namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- packages/lease/src/process
 
 import { readVariable, type SystemCalls } from './perl.ts'

@@ -1,5 +1,5 @@
-// The guard is a process that kills children before their leases expire, even if the process that started them hangs.
-// This module starts the guard, sends it the leases, and replaces it if it hangs or ends.
+// The guard is a process that kills children before their leases expire, even if the process that started
+// them hangs. This module starts the guard, sends it the leases, and replaces it if it hangs or ends.
 
 import type { ChildProcess } from 'node:child_process'
 import { guardProgram } from './guard-program.ts'
@@ -15,7 +15,9 @@ export interface Guarded {
   readonly killAtNs: bigint
 }
 
-/** Interval in milliseconds at which the guard receives all leases again, since they may have been extended. */
+/**
+ * Interval in milliseconds at which the guard receives all leases again, since they may have been extended.
+ */
 const intervalMs = 200
 /** A guard that does not respond for more than this many intervals is replaced. */
 const silentIntervalsMax = 10

@@ -1,7 +1,7 @@
 // A process that a test can pause or kill. It has a leased child, which prints the time every millisecond.
 //
-// The message `hang` blocks the event loop. If the message is a number, the lease ends after that many milliseconds.
-// The answer contains the process id of the child and the end of the lease.
+// The message `hang` blocks the event loop. If the message is a number, the lease ends after that many
+// milliseconds. The answer contains the process id of the child and the end of the lease.
 
 import { spawnLeased } from './index.ts'
 

@@ -1,5 +1,6 @@
-// Starts the Perl programs of this package and of `@quorate/privileged`, which need the numbers of some Linux system
-// calls. Debian's minimal Perl (`perl-base`) has no functions for these calls. This module is private to Quorate.
+// Starts the Perl programs of this package and of `@quorate/privileged`, which need the numbers of some Linux
+// system calls. Debian's minimal Perl (`perl-base`) has no functions for these calls. This module is private
+// to Quorate.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
@@ -26,8 +27,9 @@ export const systemCalls: SystemCalls | undefined =
   process.platform === 'linux' ? numbers[process.arch] : undefined
 
 /**
- * Defines the Perl function `read_variable(PID, NAME)`. It returns the value of an environment variable of a process,
- * or '' if there is none or it may not be read. It returns `undef` during execve(2), when Linux shows no environment.
+ * Defines the Perl function `read_variable(PID, NAME)`. It returns the value of an environment variable of a
+ * process, or '' if there is none or it may not be read. It returns `undef` during execve(2), when Linux
+ * shows no environment.
  */
 export const readVariable: string = String.raw`
 sub read_variable {
@@ -42,7 +44,10 @@ sub read_variable {
   return $vsize && (!$startcode || $env_start != $env_end) ? undef : '';
 }`
 
-/** Starts a program that does not keep this process alive. Throws some errors of fork(2), and emits the others. */
+/**
+ * Starts a program that does not keep this process alive. Throws some errors of fork(2), and emits the
+ * others.
+ */
 export function startPerl(program: string): ChildProcess {
   const started = spawn('perl', ['-e', program], {
     // In its own session, it does not receive signals to the process group of its parent, such as Ctrl-C.

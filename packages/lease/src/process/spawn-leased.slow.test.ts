@@ -84,8 +84,8 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
 }
 
 /**
- * Starts a guard, and sends `lines` to it, as a parent does. guard-program.ts describes the lines. Resolves when the
- * guard has answered.
+ * Starts a guard, and sends `lines` to it, as a parent does. guard-program.ts describes the lines. Resolves
+ * when the guard has answered.
  */
 async function startGuard(...lines: string[]): Promise<ChildProcessByStdio<Writable, Readable, null>> {
   const guard = spawn('perl', ['-e', guardProgram(process.pid, systemCalls as SystemCalls)], {
@@ -212,8 +212,8 @@ test('a zombie in the process group of an ended child does not hold the lease', 
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
   const hold = (ended: Promise<unknown>) => held.push(ended)
-  // The first fork leaves the group, and ignores SIGTERM. Its child returns to the group and ends there. The first fork
-  // never calls wait(2), so this child stays a zombie.
+  // The first fork leaves the group, and ignores SIGTERM. Its child returns to the group and ends there. The
+  // first fork never calls wait(2), so this child stays a zombie.
   const script = `my $group = $$; $| = 1;
     if (!fork) {
       $SIG{TERM} = 'IGNORE'; setpgrp;

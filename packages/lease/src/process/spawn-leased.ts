@@ -11,17 +11,23 @@ export interface Lease {
   /** Fires when the lease is lost, or will expire soon. */
   readonly signal: AbortSignal
   /**
-   * Time at which others may get the lease, on the clock of `process.hrtime.bigint()`. The lease may be extended until
-   * `signal` fires.
+   * Time at which others may get the lease, on the clock of `process.hrtime.bigint()`. The lease may be
+   * extended until `signal` fires.
    */
   expiresAtNs(): bigint
-  /** Receives a promise that is fulfilled when the child has exited. The lease must not be given up before that. */
+  /**
+   * Receives a promise that is fulfilled when the child has exited. The lease must not be given up before
+   * that.
+   */
   waitUntil?(ended: Promise<unknown>): void
 }
 
 export interface LeasedOptions extends SpawnOptions {
   readonly lease: Lease
-  /** Milliseconds between SIGTERM and SIGKILL. At the latest, SIGKILL is sent shortly before the lease expires. */
+  /**
+   * Milliseconds between SIGTERM and SIGKILL. At the latest, SIGKILL is sent shortly before the lease
+   * expires.
+   */
   readonly killAfterMs?: number
   /** `false` lets the child share the terminal of this process, and receive Ctrl-C. Default: true. */
   readonly detached?: boolean
@@ -45,17 +51,22 @@ export class LeasedProcessError extends Error {
 
 recognizeCopies(LeasedProcessError, 'LeasedProcessError')
 
-/** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends instantly. */
+/**
+ * SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends
+ * instantly.
+ */
 const leadNs = 100_000_000n
 /** The longest time that `setTimeout` accepts. */
 const timeoutMsMax = 2 ** 31 - 1
 
 /**
- * Starts a command like `spawn` of `node:child_process`. The command, and everything that it has started, is killed
- * before the lease expires, even if this process hangs. If this process exits, they are killed immediately.
+ * Starts a command like `spawn` of `node:child_process`. The command, and everything that it has started, is
+ * killed before the lease expires, even if this process hangs. If this process exits, they are killed
+ * immediately.
  *
- * When the lease's signal fires, all these processes receive SIGTERM, and later SIGKILL. `kill` of the returned child
- * also signals all of them. Processes of another user continue, and the child emits `error` with the code `EPERM`.
+ * When the lease's signal fires, all these processes receive SIGTERM, and later SIGKILL. `kill` of the
+ * returned child also signals all of them. Processes of another user continue, and the child emits `error`
+ * with the code `EPERM`.
  *
  * @throws {LeasedProcessError} the lease expires too soon, or there is no guard
  * @throws the reason of the lease's signal, if that has fired
@@ -92,8 +103,8 @@ function begin(command: string, lease: Lease, killAfterMs = Infinity): Leased {
     )
   }
   const leased = new Leased(lease, killAfterMs)
-  // The guard needs the lease before the child starts. If this process is paused before it can send the child's process
-  // id, the guard finds the child by its mark.
+  // The guard needs the lease before the child starts. If this process is paused before it can send the
+  // child's process id, the guard finds the child by its mark.
   guard.add(leased)
   return leased
 }
@@ -112,8 +123,8 @@ class Leased implements Guarded {
   }
 
   /**
-   * Resolves when the child has exited. If the lease was lost, or a signal has killed the child, this also waits until
-   * the descendants have exited, or were sent SIGKILL.
+   * Resolves when the child has exited. If the lease was lost, or a signal has killed the child, this also
+   * waits until the descendants have exited, or were sent SIGKILL.
    */
   follow(child: ChildProcess, target: number): Promise<void> {
     const { signal } = this.#lease
@@ -136,8 +147,8 @@ class Leased implements Guarded {
   }
 
   /**
-   * Waits while an ended child's process group still runs, until `killAtNs` at the latest. Then kills all remaining
-   * descendants.
+   * Waits while an ended child's process group still runs, until `killAtNs` at the latest. Then kills all
+   * remaining descendants.
    */
   async #endOthers(child: ChildProcess): Promise<void> {
     while (isGroup(this.target) && process.hrtime.bigint() < this.killAtNs) await sleep(50)
@@ -159,7 +170,10 @@ class Leased implements Guarded {
     this.#timer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timeoutMsMax)).unref()
   }
 
-  /** Signals the child and all that it has started. Returns whether the child or its group has received the signal. */
+  /**
+   * Signals the child and all that it has started. Returns whether the child or its group has received the
+   * signal.
+   */
   #kill(child: ChildProcess, signal: NodeJS.Signals | number): boolean {
     const { target } = this
     // 0, 1 and -1 would reach the process group of this process, init, or every process of the host.
@@ -173,8 +187,8 @@ class Leased implements Guarded {
       else if (code !== 'ESRCH') throw error
       return false
     } finally {
-      // The child receives the signal first. Otherwise, if the child is a shell, it could see its commands end, and
-      // exit with code 0.
+      // The child receives the signal first. Otherwise, if the child is a shell, it could see its commands
+      // end, and exit with code 0.
       guard.signalOthers(this, typeof signal === 'string' ? constants.signals[signal] : signal)
     }
   }
@@ -187,7 +201,8 @@ function isGroup(target: number): boolean {
   } catch {
     return false
   }
-  // kill(2) also succeeds for zombies. Their new parent may take long to read their exit codes, or never do it.
+  // kill(2) also succeeds for zombies. Their new parent may take long to read their exit codes, or never do
+  // it.
   return readdirSync('/proc').some((pid) => /^\d+$/.test(pid) && runsInGroup(pid, -target))
 }
 

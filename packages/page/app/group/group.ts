@@ -21,12 +21,18 @@ nodes.know(playgroundUrls)
 export const status = signal<Status | null>(null)
 /** Time of day by the clock of the node in use. */
 export const now = computed(() => status.value?.timeMs ?? Date.now())
-/** Converts cluster time to the time of day. Locks and leases use cluster time, which no change of a clock affects. */
+/**
+ * Converts cluster time to the time of day. Locks and leases use cluster time, which no change of a clock
+ * affects.
+ */
 export function timeOfDay(clusterMs: number): number {
   const { timeMs, clusterTimeMs } = status.value ?? { timeMs: 0, clusterTimeMs: 0 }
   return clusterMs + timeMs - clusterTimeMs
 }
-/** Grows every five seconds. Data with leases is then requested again, because no stream reports their renewals. */
+/**
+ * Grows every five seconds. Data with leases is then requested again, because no stream reports their
+ * renewals.
+ */
 export const leaseNews = computed(() => Math.floor(now.value / 5_000))
 /** True while no node responds. */
 export const isDisconnected = signal(false)
@@ -119,7 +125,9 @@ export function enterToken(token: string): void {
   tokenWanted.value = null
 }
 
-/** Takes the token from an address that ends with `#token=…`. `quorate serve --dev` prints such an address. */
+/**
+ * Takes the token from an address that ends with `#token=…`. `quorate serve --dev` prints such an address.
+ */
 function takeToken(): void {
   const [, token] = /^#token=(.+)$/.exec(location.hash) ?? []
   if (token === undefined) return
@@ -130,7 +138,9 @@ function takeToken(): void {
 addEventListener('hashchange', takeToken)
 takeToken()
 
-/** True if the nodes do not know who the user is. They then reject jobs that run a command or send a request. */
+/**
+ * True if the nodes do not know who the user is. They then reject jobs that run a command or send a request.
+ */
 export const isUserUnknown = computed(() => identity.value?.isProven === false)
 
 /** True once the page knows what to offer. Until then, its requests might be rejected. */
@@ -176,8 +186,8 @@ interface LastRequest {
 }
 
 /**
- * Returns the result of a query. Asks again if the input or `revision` changes, and after a temporary error. An error
- * does not remove older data.
+ * Returns the result of a query. Asks again if the input or `revision` changes, and after a temporary error.
+ * An error does not remove older data.
  *
  * @param query must select the same query in each render
  * @param input `null` sends no request
@@ -200,8 +210,8 @@ export function useLoaded<Input, T>(
   const [response, setResponse] = useState<Fetched<T> & { readonly key?: string }>({})
   const last = useRef<LastRequest>({ key, revision, isPending: true })
   const { isPending } = last.current
-  // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort each
-  // request.
+  // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort
+  // each request.
   if (last.current.key !== key || (!isPending && last.current.revision !== revision)) {
     last.current = { key, revision, isPending: true }
   }
@@ -243,7 +253,8 @@ export interface Command {
   readonly isRunning: boolean
   readonly error: ServiceError | undefined
   /**
-   * Submits a command. If it succeeds, returns true and shows the notice `done`, which can depend on the result.
+   * Submits a command. If it succeeds, returns true and shows the notice `done`, which can depend on the
+   * result.
    *
    * @param only URL of the only node that may receive the command
    */
@@ -281,8 +292,8 @@ export function useCommand(): Command {
 }
 
 /**
- * Passes each item of a feed to `receive` while the component and the page are shown, unless the input is `null`.
- * Returns the error if the nodes reject the watch.
+ * Passes each item of a feed to `receive` while the component and the page are shown, unless the input is
+ * `null`. Returns the error if the nodes reject the watch.
  *
  * @param receive `isFirst` is true for the first item of each stream
  */
@@ -306,8 +317,8 @@ export function useWatch<Input, Value>(
 }
 
 /**
- * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows immediately
- * after the user's own commands.
+ * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows
+ * immediately after the user's own commands.
  */
 export function useNews<Input>(watch: Watch<Input, unknown>, input: NoInfer<Input>, pauseMs = 500): number {
   const [news, setNews] = useState(0)

@@ -29,7 +29,9 @@ test.after.each(() => {
   for (const server of servers.splice(0)) server.close().closeAllConnections()
 })
 
-/** Starts two nodes, which give these answers in turn and then repeat the last. The page uses the first node. */
+/**
+ * Starts two nodes, which give these answers in turn and then repeat the last. The page uses the first node.
+ */
 async function stage(responses: { a: Responder[]; b: Responder[] }) {
   const asked: string[] = []
   const keys: unknown[] = []

@@ -1,5 +1,5 @@
-// The page's requests and streams. Each of them starts at the node in use, and `@quorate/client` continues it at the
-// other nodes if that one fails.
+// The page's requests and streams. Each of them starts at the node in use, and `@quorate/client` continues it
+// at the other nodes if that one fails.
 
 import { effect, signal, untracked } from '@preact/signals'
 import {
@@ -104,10 +104,11 @@ export class Requests {
   }
 
   /**
-   * Asks each node once at most. If none has a majority, returns the last state that the first responding node knew.
+   * Asks each node once at most. If none has a majority, returns the last state that the first responding
+   * node knew.
    *
-   * @throws {ServiceError} the query was rejected. `unavailable`: no node could serve it. If a node has said why, its
-   * rejection is the `cause`
+   * @throws {ServiceError} the query was rejected. `unavailable`: no node could serve it. If a node has said
+   * why, its rejection is the `cause`
    */
   async query<Input, Result>(
     query: Query<Input, Result>,
@@ -156,9 +157,11 @@ export class Requests {
   }
 
   /**
-   * Reports each snapshot of a live value, from whichever node responds. Returns a function that stops the watch.
+   * Reports each snapshot of a live value, from whichever node responds. Returns a function that stops the
+   * watch.
    *
-   * @param listener `isFirst` is true for the first item of each stream. Items can be lost between two streams
+   * @param listener `isFirst` is true for the first item of each stream. Items can be lost between two
+   * streams
    * @param silenceMs how long the stream may send nothing. Every node sends something at least every 5 s
    */
   follow<Input, Value>(

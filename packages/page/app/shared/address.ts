@@ -1,4 +1,5 @@
-// The part of the address after `#` names what the page shows, such as `#/keys/app/size`. Users can share the address.
+// The part of the address after `#` names what the page shows, such as `#/keys/app/size`. Users can share the
+// address.
 
 import { computed, signal } from '@preact/signals'
 
@@ -22,7 +23,9 @@ export const linkTo = (...names: readonly (string | number)[]): string =>
 /** Returns the address of a lock, session or key. Slashes in its name stay readable. */
 export const linkToSubject = (tab: string, name: string): string => linkTo(tab, ...name.split('/'))
 
-/** Returns an address in the page's present tab. `names` select what to show next to the list, such as a job. */
+/**
+ * Returns an address in the page's present tab. `names` select what to show next to the list, such as a job.
+ */
 export const linkBeside = (...names: readonly (string | number)[]): string =>
   linkTo(route.value[0] ?? '', ...names)
 

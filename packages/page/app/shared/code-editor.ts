@@ -48,8 +48,8 @@ const external = Annotation.define<boolean>()
 
 /** @param label name of the field, for screen readers */
 export function openEditor(host: HTMLElement, label: string, onInput: (text: string) => void): CodeEditor {
-  // In a document, CodeMirror adds a <style>, which the page's Content-Security-Policy forbids. In a shadow root, it
-  // constructs its style sheet instead.
+  // In a document, CodeMirror adds a <style>, which the page's Content-Security-Policy forbids. In a shadow
+  // root, it constructs its style sheet instead.
   const root = host.attachShadow({ mode: 'open' })
   const options = new Compartment()
   const view = new EditorView({

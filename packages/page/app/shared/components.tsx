@@ -350,8 +350,8 @@ function ChangeTitle({
 }
 
 /**
- * Returns who submitted a command, such as ` by ann at node 1`. Services store the client's name as `by` in the
- * input of the command.
+ * Returns who submitted a command, such as ` by ann at node 1`. Services store the client's name as `by` in
+ * the input of the command.
  */
 function authorOf(record: LogRecord | undefined): string {
   if (record?.node == null) return ''

@@ -1,5 +1,5 @@
-// What the user has typed survives the view that shows it: each form has a draft, and each search keeps its text. Both
-// are only in memory, because values can be secrets.
+// What the user has typed survives the view that shows it: each form has a draft, and each search keeps its
+// text. Both are only in memory, because values can be secrets.
 
 import { type Signal, signal } from '@preact/signals'
 import type { JSX } from 'preact'

@@ -38,8 +38,8 @@ export function interval(ms: number): string {
 }
 
 /**
- * Returns the milliseconds of a duration such as `1h 30m`; 0 if `text` is not a duration. As in the job service, the
- * result is at most 3,660 days.
+ * Returns the milliseconds of a duration such as `1h 30m`; 0 if `text` is not a duration. As in the job
+ * service, the result is at most 3,660 days.
  */
 export const millisecondsOf = (text: string): number =>
   durationForm.test(text) ? Math.min(parseDuration(text), 3_660 * 86_400_000) : 0

@@ -1,10 +1,12 @@
-// A <textarea> or CodeMirror turns every line end into a line feed. These functions keep the carriage returns.
+// A <textarea> or CodeMirror turns every line end into a line feed. These functions keep the carriage
+// returns.
 
 /** Returns a string as a <textarea> has it. */
 export const withLineFeeds = (text: string): string => text.replaceAll(/\r\n?/g, '\n')
 
 /**
- * Returns the text after an edit. Line ends outside of the edit stay as they are. New ones are CRLF if all old ones are.
+ * Returns the text after an edit. Line ends outside of the edit stay as they are. New ones are CRLF if all
+ * old ones are.
  *
  * @param shown what the <textarea> has after the edit
  */

@@ -24,7 +24,10 @@ const pageSize = 100
 /** Maximum `limit` that the nodes accept for a list. */
 const listedMax = 1_000
 
-/** Requests pages until there are `count` items. One page can have fewer, or none, because a node interrupts long searches. */
+/**
+ * Requests pages until there are `count` items. One page can have fewer, or none, because a node interrupts
+ * long searches.
+ */
 export async function readPages<Input, Item>(
   query: Query<Input, Page<Item>>,
   input: NoInfer<Input>,

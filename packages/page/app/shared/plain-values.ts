@@ -1,5 +1,5 @@
-// The nodes send a Date, a Map and other values that JSON lacks as objects such as `{ $date: … }`. People need neither
-// the tags nor the exact types.
+// The nodes send a Date, a Map and other values that JSON lacks as objects such as `{ $date: … }`. People
+// need neither the tags nor the exact types.
 
 type Tagged = (inner: never) => unknown
 
@@ -36,7 +36,10 @@ const tags = new Map<string, Tagged>([
   ['$object', fromFields],
 ])
 
-/** Returns a value of /log or /machine as ordinary JSON. Tables and Maps become objects, and Dates become text. */
+/**
+ * Returns a value of /log or /machine as ordinary JSON. Tables and Maps become objects, and Dates become
+ * text.
+ */
 export function untag(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(untag)

@@ -1,5 +1,5 @@
-// A list or tree of any length, which draws only the rows in sight. The arrow keys select a row, and open or close a
-// branch.
+// A list or tree of any length, which draws only the rows in sight. The arrow keys select a row, and open or
+// close a branch.
 
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -169,8 +169,8 @@ function useSteadySight<Item>(
 }
 
 /**
- * Returns the row that a key selects. Returns 'toggle' if the key opens or closes the current row, and `null` if the
- * key does nothing.
+ * Returns the row that a key selects. Returns 'toggle' if the key opens or closes the current row, and `null`
+ * if the key does nothing.
  */
 function destination<Item>(
   key: string,

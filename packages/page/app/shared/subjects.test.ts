@@ -1,4 +1,5 @@
-// Takes the problem codes and event kinds from the sources, so that a new one needs a decision about its link.
+// Takes the problem codes and event kinds from the sources, so that a new one needs a decision about its
+// link.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'uvu'

@@ -1,4 +1,5 @@
-// Gives each request an identity, or rejects it. Ends the responses whose credential is revoked or expires meanwhile.
+// Gives each request an identity, or rejects it. Ends the responses whose credential is revoked or expires
+// meanwhile.
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -40,7 +41,11 @@ export const isAdmitted = (connection: Socket): boolean => admittedConnections.h
 export const findAddress = (socket: Socket): string =>
   operatorConnections.has(socket) ? 'socket' : (socket.remoteAddress ?? 'unknown')
 
-/** @param action what the client asks for, such as `read a backup` @throws {RequestError} `identity-needed` */
+/**
+ * @param action what the client asks for, such as `read a backup`
+ *
+ * @throws {RequestError} `identity-needed`
+ */
 export function checkProven({ isProven }: Identity, action: string): void {
   if (isProven) return
   const advice =
@@ -64,7 +69,10 @@ export interface Admitted {
   readonly isDeliberate: boolean
   /** Returns the rejection if the credential has been revoked or has expired since. */
   checkAgain(): RequestError | undefined
-  /** Calls `end` if the credential is revoked or expires. Returns a function that stops this. Missing if there is no credential. */
+  /**
+   * Calls `end` if the credential is revoked or expires. Returns a function that stops this. Missing if there
+   * is no credential.
+   */
   watch?(end: (denial: RequestError) => void): () => void
 }
 
@@ -84,7 +92,10 @@ interface AdmissionHost {
 interface AdmissionOptions {
   /** True if requests without a valid credential count as those of an operator. */
   readonly insecure: boolean
-  /** True if a service has users. Their tokens then never count as an operator's, even if the node is insecure. */
+  /**
+   * True if a service has users. Their tokens then never count as an operator's, even if the node is
+   * insecure.
+   */
   readonly hasUsers: boolean
   readonly scheduler: FairScheduler
   /** Gets the errors of `authenticate` that reach no client. */
@@ -101,7 +112,10 @@ export class Admission {
   readonly close: () => void
   readonly #node: AdmissionHost
   readonly #options: AdmissionOptions
-  /** The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
+  /**
+   * The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch
+   * up.
+   */
   readonly #open = new TransientMap<(denial: RequestError) => void, OpenResponse>()
 
   constructor(node: AdmissionHost, options: AdmissionOptions) {
@@ -233,8 +247,9 @@ function identify({ identities }: AdmissionHost, { kind, sha256 }: Presented): I
 }
 
 /**
- * An unknown credential may have been created a moment ago, at another node. And a node that is about to rejoin may
- * have missed a revocation. It would keep the client's command, and submit it as soon as it has a majority.
+ * An unknown credential may have been created a moment ago, at another node. And a node that is about to
+ * rejoin may have missed a revocation. It would keep the client's command, and submit it as soon as it has a
+ * majority.
  */
 function needsCurrentState(node: AdmissionHost, mayChange: boolean, { kind, sha256 }: Presented): boolean {
   if (node.identities.find(kind, sha256) === undefined) return node.replica.hasQuorum

@@ -1,5 +1,6 @@
-// The identities of a group's clients, and the credentials that prove them. Each identity is a record in the replica's
-// metadata. So all nodes know the same identities, and a node without a majority goes by what it last knew.
+// The identities of a group's clients, and the credentials that prove them. Each identity is a record in the
+// replica's metadata. So all nodes know the same identities, and a node without a majority goes by what it
+// last knew.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { CredentialInfo, IdentityInfo, Permissions } from '@quorate/client'
@@ -20,9 +21,9 @@ interface IdentityRecord extends Permissions {
 }
 
 /**
- * Remembers a revoked credential. A client repeats the creation of a token if its node is silent. That node may only be
- * paused, and run its copy after the token was revoked. The tombstone is in the identity's own record, so it also stops a
- * copy that has read the record before the token existed.
+ * Remembers a revoked credential. A client repeats the creation of a token if its node is silent. That node
+ * may only be paused, and run its copy after the token was revoked. The tombstone is in the identity's own
+ * record, so it also stops a copy that has read the record before the token existed.
  */
 interface Tombstone {
   readonly id: string
@@ -52,7 +53,10 @@ const credentialsMax = 100
 
 const keyPrefix = 'identity/'
 
-/** Each delegation is a record with this prefix. It acts under root's name, so that it can continue root's sessions. */
+/**
+ * Each delegation is a record with this prefix. It acts under root's name, so that it can continue root's
+ * sessions.
+ */
 export const delegationPrefix = 'operator.'
 
 const nameDelegation = (sha256: string): string => delegationPrefix + shortId({ sha256 })
@@ -112,14 +116,16 @@ export class Identities {
       .map(([name, record]) => describe(name, record))
   }
 
-  /** Returns whether an identity with exactly this role has a valid credential, as far as this replica knows. */
+  /**
+   * Returns whether an identity with exactly this role has a valid credential, as far as this replica knows.
+   */
   hasRole(role: Permissions['role']): boolean {
     return [...this.#records()].some(([, each]) => each.role === role && !each.credentials.every(hasExpired))
   }
 
   /**
-   * Adds a credential to an identity, and drops its expired ones. Adding the same credential again has no effect.
-   * Returns the identity with only this credential.
+   * Adds a credential to an identity, and drops its expired ones. Adding the same credential again has no
+   * effect. Returns the identity with only this credential.
    *
    * @param permissions `null` if the identity exists, and keeps its permissions
    * @param by name of the identity that asks for this
@@ -166,7 +172,8 @@ export class Identities {
   }
 
   /**
-   * Creates or renews a delegation. Also deletes one that has expired, because a command that was killed leaves its own.
+   * Creates or renews a delegation. Also deletes one that has expired, because a command that was killed
+   * leaves its own.
    *
    * @param permissions `null` only renews it
    * @throws {RequestError} `not-found`
@@ -198,8 +205,8 @@ export class Identities {
   }
 
   /**
-   * Revokes one credential of an identity, or all. The identity ends with its last credential. Returns the identity
-   * with the revoked credentials.
+   * Revokes one credential of an identity, or all. The identity ends with its last credential. Returns the
+   * identity with the revoked credentials.
    *
    * @throws {RequestError} `not-found`
    */
@@ -240,7 +247,10 @@ export class Identities {
     for (const [name, record] of this.#stored()) if (record.credentials !== undefined) yield [name, record]
   }
 
-  /** Deletes one record that has only expired tombstones. Each new credential does this, so they cannot pile up. */
+  /**
+   * Deletes one record that has only expired tombstones. Each new credential does this, so they cannot pile
+   * up.
+   */
   async #dropOldRecord(): Promise<void> {
     for (const [name, record] of this.#stored()) {
       if (record.credentials === undefined && listTombstones(record).length === 0) {
@@ -268,7 +278,10 @@ export class Identities {
   }
 }
 
-/** Returns a changed record with a tombstone for each credential that it has lost. It keeps the newest hundred. */
+/**
+ * Returns a changed record with a tombstone for each credential that it has lost. It keeps the newest
+ * hundred.
+ */
 function addTombstones(before: StoredRecord, after: IdentityRecord | undefined): StoredRecord | undefined {
   const kept = new Set(after?.credentials.map(shortId))
   const tombstones = listTombstones(before)
@@ -290,7 +303,9 @@ export interface TokenOptions
   extends Pick<Permissions, 'role'>,
     Partial<Pick<Permissions, 'prefixes'> & Pick<Credential, 'expiresAtMs'>> {}
 
-/** Names a credential for people. It is a hash of the hash, so that lists and logs show no part of the hash. */
+/**
+ * Names a credential for people. It is a hash of the hash, so that lists and logs show no part of the hash.
+ */
 const shortId = ({ sha256 }: Pick<Credential, 'sha256'>): string => hashToken(sha256).slice(0, 12)
 
 const describe = (name: string, { role, prefixes, credentials }: IdentityRecord): IdentityInfo => ({

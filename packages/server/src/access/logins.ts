@@ -1,4 +1,5 @@
-// A user's stream or wait can last for days. So the node keeps asking the service whether its token still counts.
+// A user's stream or wait can last for days. So the node keeps asking the service whether its token still
+// counts.
 
 import { isDeepStrictEqual } from 'node:util'
 import { askService, callerOf, type UserIdentity } from './users.ts'
@@ -40,7 +41,10 @@ export class UserLogin {
 /** The logins that have the same token for the same service. One call of `authenticate` serves them all. */
 type Group = [UserLogin, ...UserLogin[]]
 
-/** Returns the groups in which a login is due, and starts their next interval. So a hanging `authenticate` is called again. */
+/**
+ * Returns the groups in which a login is due, and starts their next interval. So a hanging `authenticate` is
+ * called again.
+ */
 export function takeDue(logins: readonly UserLogin[]): Group[] {
   const nowMs = performance.now()
   const isDue = ({ dueMs }: UserLogin): boolean => dueMs <= nowMs
@@ -56,7 +60,10 @@ export function takeDue(logins: readonly UserLogin[]): Group[] {
   return [...byToken.values()].flat()
 }
 
-/** @throws {ServiceBug} `authenticate-failed`. The logins stay valid, because an outage of the login service is no ban */
+/**
+ * @throws {ServiceBug} `authenticate-failed`. The logins stay valid, because an outage of the login service
+ * is no ban
+ */
 export async function authenticateAgain(group: Group): Promise<void> {
   const [{ identity, token }] = group
   const found = await askService(identity.source, token)

@@ -1,5 +1,5 @@
-// Permissions by prefix. Each route says how it treats identities that have prefixes. A route that says nothing rejects
-// them all.
+// Permissions by prefix. Each route says how it treats identities that have prefixes. A route that says
+// nothing rejects them all.
 
 import type { Identity } from '@quorate/client'
 import type { TableRange } from '@quorate/core'
@@ -8,8 +8,10 @@ import { RequestError } from '../errors.ts'
 /**
  * How a route treats identities that have prefixes:
  *
- * - `{ KIND: PARAMETER }`: this parameter of the path is a name of this kind, and must start with one of the prefixes.
- * - `scoped`: the handler checks all names of the request, and leaves foreign ones out of its response: see `Scope`.
+ * - `{ KIND: PARAMETER }`: this parameter of the path is a name of this kind, and must start with one of the
+ *   prefixes.
+ * - `scoped`: the handler checks all names of the request, and leaves foreign ones out of its response: see
+ *   `Scope`.
  * - `nameless`: neither the request nor the response concerns a name.
  * - `unrestricted`: the route rejects them.
  */

@@ -1,4 +1,5 @@
-// The users of a service: clients that the service's own `authenticate` function admits, without a token of the group.
+// The users of a service: clients that the service's own `authenticate` function admits, without a token of
+// the group.
 
 import { inspect } from 'node:util'
 import type { Identity } from '@quorate/client'
@@ -12,15 +13,17 @@ export interface User {
   readonly name: string
   /** Facts that reducers and queries get as `caller.claims`. `Claims` says how to declare their type. */
   readonly claims?: Claims | undefined
-  /** When the user's token expires, in milliseconds since 1970. Open watches are closed then. Default: never. */
+  /**
+   * When the user's token expires, in milliseconds since 1970. Open watches are closed then. Default: never.
+   */
   readonly expiresAtMs?: number | undefined
 }
 
 /**
  * Checks a bearer token that is not one of the group's. Returns `null` if the token is not valid.
  *
- * While a token has open streams or waits, their node checks it again every 10 s. `null` closes them, and another name or other
- * claims restart them. If the function throws, they continue until `expiresAtMs`.
+ * While a token has open streams or waits, their node checks it again every 10 s. `null` closes them, and
+ * another name or other claims restart them. If the function throws, they continue until `expiresAtMs`.
  */
 export type Authenticate = (token: string) => User | null | Promise<User | null>
 
@@ -45,7 +48,8 @@ const result = z
   .nullable()
 
 /**
- * Returns the user of the first service that knows the token. A bug in one service does not lock out the users of another.
+ * Returns the user of the first service that knows the token. A bug in one service does not lock out the
+ * users of another.
  *
  * @throws {ServiceBug} `authenticate-failed`
  */

@@ -11,7 +11,10 @@ import { builtIn, failures, type Routes } from '../adapters/http/schemas.ts'
 import { RequestError } from '../errors.ts'
 import { Quota } from '../overload/limits.ts'
 
-/** Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it ends. */
+/**
+ * Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it
+ * ends.
+ */
 export const backupsMax = 4
 
 const tooMany = (name: string, most: number): RequestError =>

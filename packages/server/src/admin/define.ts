@@ -21,10 +21,16 @@ export interface AdminContext {
 
 export const define = operationsOf<Machine, AdminContext, never, BuiltInOptions>()
 
-/** For a command that needs no majority, or has several steps, and so gets no number. C4.7 lists each with its risk. */
+/**
+ * For a command that needs no majority, or has several steps, and so gets no number. C4.7 lists each with its
+ * risk.
+ */
 export const operatorCommand = { role: 'operator', idempotent: true } as const
 
-/** Returns the options with which an operation's one command is applied only once, however late a copy arrives (C4.7). */
+/**
+ * Returns the options with which an operation's one command is applied only once, however late a copy arrives
+ * (C4.7).
+ */
 export const once = (call: Call): OnceOptions => ({
   deadlineMs: call.node.deadlineMs,
   idempotency: (call as CommandCall).identify('admin'),

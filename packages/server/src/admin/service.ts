@@ -1,4 +1,5 @@
-// The built-in service of each node: status, tokens, TLS, members, settings, the log, and the machine's state.
+// The built-in service of each node: status, tokens, TLS, members, settings, the log, and the machine's
+// state.
 
 import type { Mount } from '../service/define-service.ts'
 import { adminNamespace, defineStatelessService } from '../service/define-service.ts'

@@ -29,8 +29,8 @@ async function loadPretty(): Promise<(line: string) => string> {
 const priorities: Readonly<Record<number, number>> = { 60: 2, 50: 3, 40: 4, 30: 6 }
 
 /**
- * Prefixes a line with its priority, as in sd-daemon(3). Text is always one line, so that no client can forge another.
- * It omits what the journal records itself, and the facts that the message of an event repeats.
+ * Prefixes a line with its priority, as in sd-daemon(3). Text is always one line, so that no client can forge
+ * another. It omits what the journal records itself, and the facts that the message of an event repeats.
  */
 function formatForJournal(line: string, isText: boolean): string {
   const {

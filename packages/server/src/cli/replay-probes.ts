@@ -1,4 +1,5 @@
-// A node opens its port only after it has replayed its log. If that takes long, a stand-in tells probes and clients why.
+// A node opens its port only after it has replayed its log. If that takes long, a stand-in tells probes and
+// clients why.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { createServer } from 'node:http'

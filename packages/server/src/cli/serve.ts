@@ -42,13 +42,15 @@ export interface ServiceCli<M extends Machine, Own = object> {
   /** Port to listen on, unless `--port` names another. */
   readonly port: number
   /**
-   * Port of the direct channel between the nodes, unless `--direct-port` names another. Default: `port` + 10,000 after
-   * `install`, so that a firewall can admit it, and otherwise any free port.
+   * Port of the direct channel between the nodes, unless `--direct-port` names another. Default: `port` +
+   * 10,000 after `install`, so that a firewall can admit it, and otherwise any free port.
    */
   readonly directPort?: number
   /** Group of replicas, unless `--group` names another. Default: the name of the binary. */
   readonly group?: string
-  /** Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.` */
+  /**
+   * Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.`
+   */
   readonly configPrefix?: string
   /** Adds options that only this service has. Each can also be set by an environment variable. */
   readonly addOptions?: (cli: Command) => Command<[], Own & Record<string, unknown>>
@@ -86,15 +88,15 @@ export interface Options extends DevOption {
 }
 
 /**
- * Runs the binary of a service with the arguments of this process: a node, or a verb such as `call`, `watch` or
- * `token`.
+ * Runs the binary of a service with the arguments of this process: a node, or a verb such as `call`, `watch`
+ * or `token`.
  *
  * ```ts
  * await serve(defineService({ machine, commands: { add: 'client' } }), { port: 8085 })
  * ```
  *
- * The promise resolves when the verb has finished, or the node has stopped. If something still keeps the process alive,
- * such as a database client, it exits after 0.5 s for a verb, and after 5 s for a node.
+ * The promise resolves when the verb has finished, or the node has stopped. If something still keeps the
+ * process alive, such as a database client, it exits after 0.5 s for a verb, and after 5 s for a node.
  *
  * @param program by default, the binary has the name of the machine, and listens on port 8080
  */
@@ -103,8 +105,8 @@ export function serve<M extends Machine>(
   program?: Partial<Omit<ServiceCli<M>, 'service' | 'addOptions'>>,
 ): Promise<void>
 /**
- * Runs the binary of a service that has its own options. `program.service` is first called with their defaults, to list
- * the operations for the verbs.
+ * Runs the binary of a service that has its own options. `program.service` is first called with their
+ * defaults, to list the operations for the verbs.
  */
 export function serve<M extends Machine, Own>(program: ServiceCli<M, Own>): Promise<void>
 export async function serve(
@@ -330,8 +332,9 @@ function reload({ tls }: Files, log: Logger): void {
 }
 
 /**
- * Returns an `AbortSignal` that fires at the first SIGTERM or SIGINT. Later signals have no effect: npm, timeout(1) and
- * a terminal may each send the same signal, and the second must not kill a process that is shutting down.
+ * Returns an `AbortSignal` that fires at the first SIGTERM or SIGINT. Later signals have no effect: npm,
+ * timeout(1) and a terminal may each send the same signal, and the second must not kill a process that is
+ * shutting down.
  *
  * @param afterMs signals within this time from now are ignored
  */

@@ -23,7 +23,10 @@ export interface AuditedRequest {
   readonly url: string
 }
 
-/** Maximum number of requests of one identity that are logged in a minute, if they are rejected before their action. */
+/**
+ * Maximum number of requests of one identity that are logged in a minute, if they are rejected before their
+ * action.
+ */
 export const rejectionsMax = 10
 
 /** Bytes that the actions of one identity may log in a minute. Operators without prefixes have no limit. */
@@ -131,7 +134,9 @@ export class Audit {
 export interface AuditRule {
   /** Fields of the input that the log may show. */
   readonly fields: readonly string[]
-  /** False if only operators are audited. Other roles may then call it all the time, and would fill the log. */
+  /**
+   * False if only operators are audited. Other roles may then call it all the time, and would fill the log.
+   */
   readonly isPrivileged: boolean
 }
 
@@ -148,7 +153,10 @@ export function findAuditRule(
 const isAudited = (rule: AuditRule | null, { role }: Identity): rule is AuditRule =>
   rule !== null && (rule.isPrivileged || role === 'operator')
 
-/** Returns the fields of an object that the audit shows, with long values shortened; `undefined` if there are none. */
+/**
+ * Returns the fields of an object that the audit shows, with long values shortened; `undefined` if there are
+ * none.
+ */
 export function pick(body: unknown, fields: readonly string[]): object | undefined {
   const shown = fields.flatMap((field) => {
     const value = field.split('.').reduce((part, name) => Reflect.get(Object(part), name), body)

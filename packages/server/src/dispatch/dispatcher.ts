@@ -1,5 +1,5 @@
-// The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send what comes
-// back. They decide nothing. docs/internals/calls.md has the rules.
+// The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send
+// what comes back. They decide nothing. docs/internals/calls.md has the rules.
 
 import type { Identity } from '@quorate/client'
 import { plainJson } from '@quorate/client/internal'
@@ -59,10 +59,11 @@ export class Dispatcher {
   }
 
   /**
-   * Checks a call (C1.1), and returns the function that runs it. Call both in the client's turn. The function of a query
-   * may be called again, if its first result had to be dropped.
+   * Checks a call (C1.1), and returns the function that runs it. Call both in the client's turn. The function
+   * of a query may be called again, if its first result had to be dropped.
    *
-   * @param decode reads the request. It runs only for a client whom some version admits, and its errors are audited
+   * @param decode reads the request. It runs only for a client whom some version admits, and its errors are
+   * audited
    * @throws {RequestError} from both, for every kind of failure
    */
   prepare(target: Target, peer: Peer, decode: () => CallRequest): () => Promise<CallResult> {

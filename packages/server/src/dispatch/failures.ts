@@ -1,4 +1,5 @@
-// Turns errors into what a client is told: a status, a code for applications, a message for people, and the outcome.
+// Turns errors into what a client is told: a status, a code for applications, a message for people, and the
+// outcome.
 
 import { reasonOf } from '@quorate/client/base'
 import type { Codec } from '@quorate/client/internal'
@@ -8,10 +9,11 @@ import { RequestError, ServiceBug } from '../errors.ts'
 import type { Log } from '../overload/log-limits.ts'
 
 /**
- * How far a call has got with its command. This alone decides the outcome of a failure, whatever the code of the
- * operation has made of the error (C4.1).
+ * How far a call has got with its command. This alone decides the outcome of a failure, whatever the code of
+ * the operation has made of the error (C4.1).
  *
- * - `untouched`: this copy of the call has done nothing. Only its client knows whether there was an earlier one.
+ * - `untouched`: this copy of the call has done nothing. Only its client knows whether there was an earlier
+ *   one.
  * - `rejected`: the group has rejected the command, and with it all copies that have the same key.
  * - `in-doubt`: the command may have been applied, or may be applied later.
  * - `applied`: it was applied, and the call has failed afterwards.
@@ -59,7 +61,8 @@ export class Failures {
   describe(error: unknown, facts: CallFacts = {}): RequestError {
     const { status, code, message, headers, details, isInDoubt } = this.#classify(error, facts)
     const { progress = 'untouched' } = facts
-    // 503 means that this request was not applied and never will be. 504 means that it may have been, or may be later.
+    // 503 means that this request was not applied and never will be. 504 means that it may have been, or may
+    // be later.
     const isUnsent = status === 503 && error instanceof QuorateError
     const outcome = isInDoubt ? 'unknown' : (outcomes[progress] ?? (isUnsent ? 'unapplied' : undefined))
     const isTimeout = status === 503 && outcome === 'unknown'
@@ -127,8 +130,8 @@ export function progressAfter(error: unknown): Progress {
 }
 
 /**
- * Throws the error of a step that follows a change. The call was then partly applied, even if this step was not. Clients
- * repeat such a call for longer, as after a stall.
+ * Throws the error of a step that follows a change. The call was then partly applied, even if this step was
+ * not. Clients repeat such a call for longer, as after a stall.
  */
 export function failAfterChange(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error

@@ -1,4 +1,5 @@
-// The guarantees of every call, for both forms of an operation and each adapter: alone, combined, and during an upgrade.
+// The guarantees of every call, for both forms of an operation and each adapter: alone, combined, and during
+// an upgrade.
 
 import { randomUUID } from 'node:crypto'
 import { connect } from '@quorate/client'

@@ -32,8 +32,8 @@ export type CallResult = string | Buffer | Readable
 /** The input of a request. */
 export interface Input {
   /**
-   * The input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date. The
-   * same holds for the other types that JSON lacks.
+   * The input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the
+   * Date. The same holds for the other types that JSON lacks.
    */
   readonly given: unknown
   /** The input as its schema has parsed it. */

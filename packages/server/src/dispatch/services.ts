@@ -1,5 +1,5 @@
-// The services of a node, and the paths of their operations. During an upgrade, a service has several versions. Each call
-// goes to the one that the group runs.
+// The services of a node, and the paths of their operations. During an upgrade, a service has several
+// versions. Each call goes to the one that the group runs.
 
 import type { Replica } from '@quorate/core'
 import { QuorateError } from '@quorate/core'
@@ -77,7 +77,11 @@ export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[
   })
 }
 
-/** Returns the instance whose version the group runs, or else the oldest one. @throws {QuorateError} `NoQuorum` */
+/**
+ * Returns the instance whose version the group runs, or else the oldest one.
+ *
+ * @throws {QuorateError} `NoQuorum`
+ */
 export function findRunning({ instances }: OpenService, whole: Pick<Replica, 'version'>): Instance {
   if (instances.length === 1) return instances[0] as Instance
   if (whole.version === 0) {

@@ -1,5 +1,5 @@
-// Three nodes of a service in this process, for development, demonstrations and tests. They need no Corosync. Their
-// disks are in memory, so the state survives any crashes of nodes, but not the end of the process.
+// Three nodes of a service in this process, for development, demonstrations and tests. They need no Corosync.
+// Their disks are in memory, so the state survives any crashes of nodes, but not the end of the process.
 
 import { type Machine, MemoryDisk, MemoryNetwork, type Transport } from '@quorate/core'
 import type { TokenOptions } from '../access/identities.ts'
@@ -9,7 +9,10 @@ import { type NodeOptions, type OpenNode, openNode } from './node.ts'
 
 export interface DevOptions<M extends Machine = Machine>
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
-  /** Returns the options that differ between the nodes, such as `map` or another `storage`. Called at each start of a node. */
+  /**
+   * Returns the options that differ between the nodes, such as `map` or another `storage`. Called at each
+   * start of a node.
+   */
   readonly optionsOf?: (
     nodeid: number,
     transport: Transport,
@@ -22,7 +25,10 @@ export interface DevOptions<M extends Machine = Machine>
   readonly insecure?: boolean | undefined
   /** Address to listen on. Default: 127.0.0.1. */
   readonly host?: string | undefined
-  /** Port of the first node. The other nodes use the next two ports. 0 gives each node any free port. Default: 0. */
+  /**
+   * Port of the first node. The other nodes use the next two ports. 0 gives each node any free port.
+   * Default: 0.
+   */
   readonly port?: number
 }
 
@@ -114,8 +120,10 @@ export class DevGroup<M extends Machine> {
   /**
    * Starts a node that has crashed. `open` also uses it for the first start.
    *
-   * @param service another version of the service, to play an upgrade. `node` keeps the types of the first version
-   * @throws {Error} `service` cannot run the version of the group, so its node could never join. Or the port is in use
+   * @param service another version of the service, to play an upgrade. `node` keeps the types of the first
+   * version
+   * @throws {Error} `service` cannot run the version of the group, so its node could never join. Or the port
+   * is in use
    */
   async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
     const {

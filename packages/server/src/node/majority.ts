@@ -1,8 +1,9 @@
 // Decides whether this node has a majority, as far as its clients are concerned.
 //
-// The replica learns from Corosync that it has lost its majority. If the daemon hangs, the others exclude this node and
-// continue, but the replica is never told. Its watches would stay quiet, and look like those of an idle group. So a node
-// that applies nothing confirms its majority with a read through the ring (R12.9), which writes nothing.
+// The replica learns from Corosync that it has lost its majority. If the daemon hangs, the others exclude
+// this node and continue, but the replica is never told. Its watches would stay quiet, and look like those of
+// an idle group. So a node that applies nothing confirms its majority with a read through the ring (R12.9),
+// which writes nothing.
 
 import type { Replica } from '@quorate/core'
 import { QuorateError } from '@quorate/core'
@@ -18,8 +19,8 @@ const probeAfterMs = 4_000
 const silenceMax = { failureDetections: 3, msMin: 15_000 }
 
 /**
- * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
- * moment. So requests are rejected only after `graceMs`.
+ * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing
+ * for a moment. So requests are rejected only after `graceMs`.
  */
 export class Majority {
   readonly #replica: Replica
@@ -65,9 +66,13 @@ export class Majority {
     return !this.#isDeaf && this.#replica.hasQuorum
   }
 
-  /** How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in milliseconds (C2.7). */
+  /**
+   * How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in
+   * milliseconds (C2.7).
+   */
   get latencyMs(): number {
-    // The newer measurement counts. In an idle group, one slow commit would otherwise extend the deadlines for ever.
+    // The newer measurement counts. In an idle group, one slow commit would otherwise extend the deadlines
+    // for ever.
     return this.#probeMs ?? this.#replica.internals.commitMs
   }
 
@@ -108,7 +113,8 @@ export class Majority {
     const startMs = performance.now()
     try {
       await this.#replica.admin.probe({ deadlineMs: silenceMax.msMin, signal: this.#probing.signal })
-      // A read waits for no disk, so it says nothing about a group that is silent because its disks are still writing.
+      // A read waits for no disk, so it says nothing about a group that is silent because its disks are still
+      // writing.
       const { stored, applied } = this.#replica.status
       const isIdle = stored === null || stored.last + stored.waiting.entries <= applied
       this.#hear(isIdle ? performance.now() - startMs : null)

@@ -1,4 +1,5 @@
-// Nodes with real sockets: lost clients, nodes and majorities, TLS, shutdown, configuration, combined machines.
+// Nodes with real sockets: lost clients, nodes and majorities, TLS, shutdown, configuration, combined
+// machines.
 
 import dns from 'node:dns'
 import { once } from 'node:events'

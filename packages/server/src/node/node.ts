@@ -61,11 +61,16 @@ interface Closable {
 export interface NodeOptions extends AccessOptions {
   readonly group: string
   readonly transport: Transport
-  /** Node ids of a new group's voters. Default: the voters follow the node list of corosync.conf, if there is a `map`. */
+  /**
+   * Node ids of a new group's voters. Default: the voters follow the node list of corosync.conf, if there is
+   * a `map`.
+   */
   readonly voters?: readonly number[]
   /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
   readonly policy?: ReplicaOptions['policy']
-  /** With the storage of `openStorage`, the metrics also show its syncs, and the status reports its archives. */
+  /**
+   * With the storage of `openStorage`, the metrics also show its syncs, and the status reports its archives.
+   */
   readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync' | 'archiveCount'>>) | undefined
   /** As in `openReplica`. */
   readonly acceptHistory?: ReplicaOptions['acceptHistory']
@@ -75,16 +80,19 @@ export interface NodeOptions extends AccessOptions {
   readonly clock?: ReplicaOptions['clock']
   /** Name of the node in the status. Default: the host name. */
   readonly name?: string | undefined
-  /** Limits of the entries and past states from which streams continue, and which the page shows. Default: `defaultHistoryLimits`. */
+  /**
+   * Limits of the entries and past states from which streams continue, and which the page shows. Default:
+   * `defaultHistoryLimits`.
+   */
   readonly history?: ReplicaOptions['history']
   /**
-   * Configuration of this node, usually Corosync's map. It stays open when the node closes. Default: an empty map in
-   * memory.
+   * Configuration of this node, usually Corosync's map. It stays open when the node closes. Default: an empty
+   * map in memory.
    */
   readonly map?: WritableMap
   /**
-   * Corosync's statistics: `Cmap.open({ map: 'stats' })`. They stay open when the node closes. Without them, the status
-   * and the metrics do not show Corosync's links.
+   * Corosync's statistics: `Cmap.open({ map: 'stats' })`. They stay open when the node closes. Without them,
+   * the status and the metrics do not show Corosync's links.
    */
   readonly stats?: Pick<Cmap, 'get'>
   /** Prefix of the service's keys in the map. Default: `quorate.GROUP.` */
@@ -92,8 +100,9 @@ export interface NodeOptions extends AccessOptions {
   /** First values of the settings `http.*`. Ignored if there is a `map`, which then sets them. */
   readonly limits?: Partial<HttpLimits>
   /**
-   * Memory that the node keeps for its clients' calls, in bytes: waits, streams, inputs, calls on WebSockets and unread
-   * responses. Default: an eighth of the heap. Lower it if a process has several nodes, or needs its heap for other work.
+   * Memory that the node keeps for its clients' calls, in bytes: waits, streams, inputs, calls on WebSockets
+   * and unread responses. Default: an eighth of the heap. Lower it if a process has several nodes, or needs
+   * its heap for other work.
    */
   readonly callMemoryBytesMax?: number
   /**
@@ -104,11 +113,14 @@ export interface NodeOptions extends AccessOptions {
   /** True: of the events, only warnings are logged. Default: false. */
   readonly isQuiet?: boolean | undefined
   /**
-   * True: the node tells the other services of the cluster its voters, and learns theirs. No host can then be removed
-   * while it votes here. Only one node of a process may do this. `startNode` sets it. Default: false.
+   * True: the node tells the other services of the cluster its voters, and learns theirs. No host can then be
+   * removed while it votes here. Only one node of a process may do this. `startNode` sets it. Default: false.
    */
   readonly meetsOtherGroups?: boolean | undefined
-  /** Cancels the opening of the replica, which otherwise waits as long as another process holds this node's vote. */
+  /**
+   * Cancels the opening of the replica, which otherwise waits as long as another process holds this node's
+   * vote.
+   */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -124,13 +136,14 @@ export interface OpenNode<M extends Machine> {
   /**
    * Starts to serve clients. Returns the URL.
    *
-   * @param host address to listen on. Default: 127.0.0.1, and all addresses while the group has TLS enabled, unless the
-   *   node is `insecure`
+   * @param host address to listen on. Default: 127.0.0.1, and all addresses while the group has TLS enabled,
+   *   unless the node is `insecure`
    * @throws {Error} the port is in use, or `host` is not a local address
    */
   listen(port: number, host?: string): Promise<string>
   /**
-   * Starts to serve a socket file. Only root and this user can open it, and they act as an operator without a token.
+   * Starts to serve a socket file. Only root and this user can open it, and they act as an operator without a
+   * token.
    *
    * @throws {Error} its folder is missing or not writable, or another process listens there
    */
@@ -140,10 +153,11 @@ export interface OpenNode<M extends Machine> {
 }
 
 /**
- * Opens a node on your own transport, map and storage. Call `listen` to let it serve clients. Most applications want
- * `startNode`, which provides all these.
+ * Opens a node on your own transport, map and storage. Call `listen` to let it serve clients. Most
+ * applications want `startNode`, which provides all these.
  *
- * @throws {QuorateError} `Aborted`: the signal fired before the replica was open; or another error of `openReplica`
+ * @throws {QuorateError} `Aborted`: the signal fired before the replica was open; or another error of
+ * `openReplica`
  */
 export async function openNode<M extends Machine>(
   service: Service<M>,
@@ -173,7 +187,10 @@ export async function openNode<M extends Machine>(
   }
 }
 
-/** @param opened receives everything that the caller must close, in the order of opening. Close the last one first */
+/**
+ * @param opened receives everything that the caller must close, in the order of opening. Close the last one
+ * first
+ */
 async function open<M extends Machine>(
   definition: Service<M>,
   options: NodeOptions,
@@ -331,7 +348,8 @@ async function open<M extends Machine>(
     listPrefixKinds(definition),
   )
   await services.open([admin, ...mounts])
-  // Two metrics with the same name must fail the start, and not each scrape after the switch to the newest versions.
+  // Two metrics with the same name must fail the start, and not each scrape after the switch to the newest
+  // versions.
   Registry.merge([
     metrics,
     service.metrics,
@@ -342,7 +360,8 @@ async function open<M extends Machine>(
   watchMemory(service)
   service.addProblems(createTimerCheck(service.replica))
   settings.start()
-  // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
+  // End the reports before anything else closes. Otherwise, nodes that shut down together would report
+  // missing nodes.
   keep({ close: endReport })
   return {
     replica,
@@ -366,8 +385,8 @@ function openMap({ map, group, prefix = `quorate.${group}.`, limits = {} }: Node
 }
 
 /**
- * While commits are slow, a call may wait for this many (C2.7). Its entry first travels around the ring, may find the disks
- * busy with an earlier write, and may follow a read.
+ * While commits are slow, a call may wait for this many (C2.7). Its entry first travels around the ring, may
+ * find the disks busy with an earlier write, and may follow a read.
  */
 const commitsPerDeadline = 3
 
@@ -377,7 +396,9 @@ function readVotersMax(map: LocalMap): number {
   return voterSettings.shape.max.parse(value)
 }
 
-/** Returns a function for `ServiceNode.isBlank`. A replica's version is 0 as long as it has applied nothing. */
+/**
+ * Returns a function for `ServiceNode.isBlank`. A replica's version is 0 as long as it has applied nothing.
+ */
 function trackBlank(replica: Replica): () => boolean {
   let hasCaughtUp = replica.version !== 0
   replica.on('quorum', () => {

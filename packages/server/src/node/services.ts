@@ -1,4 +1,5 @@
-// Sets up the services of a node: each version of each part. A version is closed once the group has left it behind.
+// Sets up the services of a node: each version of each part. A version is closed once the group has left it
+// behind.
 
 import { QuorateError, type Replica } from '@quorate/core'
 import type { Registry } from 'prom-client'
@@ -22,8 +23,8 @@ export class Services {
   }
 
   /**
-   * Runs the `setup` of each version that the group may still run. A bug in a new version thus stops only the first
-   * upgraded node, and not all nodes at the switch.
+   * Runs the `setup` of each version that the group may still run. A bug in a new version thus stops only the
+   * first upgraded node, and not all nodes at the switch.
    */
   async open(mounts: readonly Mount[]): Promise<void> {
     for (const mount of mounts) this.all.push({ ...mount, instances: await this.#setUp(mount) })

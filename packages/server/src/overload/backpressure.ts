@@ -1,7 +1,8 @@
-// Delays the long responses of a client that is still reading earlier ones, so that the node need not disconnect it (C6.5).
+// Delays the long responses of a client that is still reading earlier ones, so that the node need not
+// disconnect it (C6.5).
 //
-// The length of a response is known only once it is encoded. If it does not fit then, the node drops it, and builds it
-// again when there is room. So a call that waits keeps only its request.
+// The length of a response is known only once it is encoded. If it does not fit then, the node drops it, and
+// builds it again when there is room. So a call that waits keeps only its request.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CallMemory, Holder } from './call-memory.ts'
@@ -22,7 +23,10 @@ const decodedFactor = 16
 export interface Responder extends Pick<Holder, 'client'> {
   /** False once the client has gone. */
   readonly isOpen: boolean
-  /** A response that has made no progress for this long does not delay this call. The node ends it if it needs the room. */
+  /**
+   * A response that has made no progress for this long does not delay this call. The node ends it if it needs
+   * the room.
+   */
   readonly stalledMs: number
   /** Shorter responses never wait. Default: 64 KiB. */
   readonly longBytes?: number
@@ -35,7 +39,8 @@ export interface RepeatableResponse<Message> {
   /**
    * Returns the encoded response. It is called up to twice, so it must change nothing.
    *
-   * @param mustWait if this is true for a lower bound of the length, `build` may return that bound and skip the encoding
+   * @param mustWait if this is true for a lower bound of the length, `build` may return that bound and skip
+   * the encoding
    */
   build(mustWait: (length: number) => boolean): Message | Promise<Message | number>
   /** Must count the message in the memory for calls before it returns. */
@@ -110,7 +115,10 @@ export class Backpressure {
     this.#queues.delete(client)
   }
 
-  /** A client without a response in flight always has room. Otherwise, others could starve it by reading slowly. */
+  /**
+   * A client without a response in flight always has room. Otherwise, others could starve it by reading
+   * slowly.
+   */
   #hasRoom({ client, stalledMs, longBytes = defaultLongBytes }: Responder, bytes: number): boolean {
     const all = this.#memory.heldBytes + bytes
     if (all <= Math.min(windowBytes, this.#memory.heldBytesMax)) return true

@@ -1,10 +1,11 @@
 // The one limit for the memory that a node keeps for its clients' calls, whatever their protocol is.
 //
-// - A node knows beforehand what a wait or a large input takes. It reserves these bytes, or rejects the call (C6.3).
+// - A node knows beforehand what a wait or a large input takes. It reserves these bytes, or rejects the call
+//   (C6.3).
 // - Short calls on a WebSocket are never rejected. Without room, they wait unread (C6.4).
-// - It cannot reject an incomplete request, an unread response, or the old state that a backup reads. If there are too
-//   many such bytes, the client with the most loses connections. A client that is reading gets backpressure before that:
-//   see backpressure.ts (C6.5).
+// - It cannot reject an incomplete request, an unread response, or the old state that a backup reads. If
+//   there are too many such bytes, the client with the most loses connections. A client that is reading gets
+//   backpressure before that: see backpressure.ts (C6.5).
 
 import { getHeapStatistics } from 'node:v8'
 import { TransientMap } from '@quorate/client/internal'
@@ -18,7 +19,10 @@ const defaultBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 8)
 /** The part of the limit that calls can reserve. */
 const reservableShare = 3 / 4
 
-/** The part of the limit for the running calls of all identities. All users get as much. Reservations cannot take it. */
+/**
+ * The part of the limit for the running calls of all identities. All users get as much. Reservations cannot
+ * take it.
+ */
 const runningShare = 1 / 16
 
 /** Fewer bytes than this take less memory than the connection itself, so they do not count. */
@@ -93,8 +97,9 @@ export class CallMemory {
   }
 
   /**
-   * Counts bytes until the returned function is called. A client may reserve as much as is still free, so it always
-   * leaves room for others. This also holds for all users together. All strangers get only a small part.
+   * Counts bytes until the returned function is called. A client may reserve as much as is still free, so it
+   * always leaves room for others. This also holds for all users together. All strangers get only a small
+   * part.
    *
    * @throws {QuorateError} `Overloaded`
    */
@@ -127,7 +132,8 @@ export class CallMemory {
   }
 
   /**
-   * Records what the node keeps for a connection from now on. This can disconnect any connection, also this one.
+   * Records what the node keeps for a connection from now on. This can disconnect any connection, also this
+   * one.
    *
    * @param response a response that other connections may share. `bytes` does not include it
    */
@@ -150,7 +156,10 @@ export class CallMemory {
     this.#count(held, -1)
   }
 
-  /** Returns the bytes of a client's holders that keep at least `bytesMin`, and have made progress after `sinceMs`. */
+  /**
+   * Returns the bytes of a client's holders that keep at least `bytesMin`, and have made progress after
+   * `sinceMs`.
+   */
   countActive(client: string, bytesMin: number, sinceMs: number): number {
     let sum = 0
     for (const [holder, { bytes, response, atMs }] of this.#held) {
@@ -160,7 +169,10 @@ export class CallMemory {
     return sum
   }
 
-  /** Returns about the bytes that strangers keep beyond their share. They lose these first, so nobody must wait for them. */
+  /**
+   * Returns about the bytes that strangers keep beyond their share. They lose these first, so nobody must
+   * wait for them.
+   */
   countBorrowed(): number {
     let sum = 0
     for (const [{ client }, held] of this.#held) {
@@ -206,8 +218,8 @@ export class CallMemory {
   }
 
   /**
-   * Beyond the limit, frees an eighth of it immediately, because this looks at all holders. All users count as one, and so
-   * do all strangers. But strangers first lose what they have borrowed.
+   * Beyond the limit, frees an eighth of it immediately, because this looks at all holders. All users count
+   * as one, and so do all strangers. But strangers first lose what they have borrowed.
    */
   #makeRoom(): void {
     if (this.#heldBytes <= this.heldBytesMax) return
@@ -219,7 +231,8 @@ export class CallMemory {
     }
     const queues: Record<ClientKind, Share[][]> = { identities: [], users: [], strangers: [] }
     for (const [client, queue] of byClient) {
-      // Small holders free almost nothing. One may also be another client at this address that is not authenticated yet.
+      // Small holders free almost nothing. One may also be another client at this address that is not
+      // authenticated yet.
       queue.sort((a, b) => Number(a.bytes < smallBytes) - Number(b.bytes < smallBytes))
       queues[findKind(client)].push(queue)
     }

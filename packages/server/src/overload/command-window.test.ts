@@ -1,4 +1,5 @@
-// services/quorate/simulation shows that leases and other clients survive a burst. These tests check the window's own rules.
+// services/quorate/simulation shows that leases and other clients survive a burst. These tests check the
+// window's own rules.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { QuorateError } from '@quorate/core'
@@ -33,7 +34,10 @@ class Group {
     }
   }
 
-  /** Applies commands until none is left, or `isOver`. Returns the highest cost of the open ones, after the first 8. */
+  /**
+   * Applies commands until none is left, or `isOver`. Returns the highest cost of the open ones, after the
+   * first 8.
+   */
   async apply(isOver = (): boolean => false): Promise<number> {
     let workMsMax = 0
     for (let count = 0; !isOver(); count++) {

@@ -1,9 +1,11 @@
-// Limits the work that clients have in the log ahead of a renewal. The replicas apply all commands in one order. So if a
-// node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further commands wait here instead. Their
-// clients get equal shares of the applying time, by deficit round robin (C6.6).
+// Limits the work that clients have in the log ahead of a renewal. The replicas apply all commands in one
+// order. So if a node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further
+// commands wait here instead. Their clients get equal shares of the applying time, by deficit round robin
+// (C6.6).
 //
-// A command's cost is known only afterwards, so it is estimated from the client's last commands of the same name. The
-// estimate may be wrong, because the cost also depends on the input. So the number of open commands is limited, too.
+// A command's cost is known only afterwards, so it is estimated from the client's last commands of the same
+// name. The estimate may be wrong, because the cost also depends on the input. So the number of open commands
+// is limited, too.
 
 import { QuorateError } from '@quorate/core'
 
@@ -16,15 +18,21 @@ const turnMs = 25
 /** No command counts for less than this, so that each turn ends. In milliseconds. */
 const costMsMin = 0.01
 
-/** An estimate is the mean of about this many commands. It rises faster than it falls, because leases depend on it. */
+/**
+ * An estimate is the mean of about this many commands. It rises faster than it falls, because leases depend
+ * on it.
+ */
 const samplesMax = { rising: 4, falling: 16 }
 
-/** Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do so concurrently. */
+/**
+ * Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do
+ * so concurrently.
+ */
 const firstSize = 4
 
 /**
- * Maximum numbers of open commands, however cheap they seem. If a client's command suddenly costs 25 ms, a renewal waits
- * for 3.2 s, which the shortest default lease survives. Lower limits would cost throughput.
+ * Maximum numbers of open commands, however cheap they seem. If a client's command suddenly costs 25 ms, a
+ * renewal waits for 3.2 s, which the shortest default lease survives. Lower limits would cost throughput.
  */
 const sizeMax = { client: 128, node: 512 }
 
@@ -138,8 +146,8 @@ export class CommandWindow {
   /**
    * Takes a place for a command. Call `leave` when it has its outcome.
    *
-   * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` if the group stalls, or if
-   * the sender closes. The command then has no place
+   * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` if the group
+   * stalls, or if the sender closes. The command then has no place
    */
   enter(sender: Sender, command: string): Promise<void> | null {
     this.#shrinkIfUnused()

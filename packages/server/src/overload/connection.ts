@@ -1,6 +1,6 @@
-// Decides when the bytes of a connection reach the HTTP parser: one request at a time, and only in the client's turn.
-// Node.js by default parses all that has arrived, which can be thousands of requests, and makes all their responses
-// together. Here, further requests stay bytes, most of them in the kernel.
+// Decides when the bytes of a connection reach the HTTP parser: one request at a time, and only in the
+// client's turn. Node.js by default parses all that has arrived, which can be thousands of requests, and
+// makes all their responses together. Here, further requests stay bytes, most of them in the kernel.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -9,11 +9,14 @@ import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
- * Fields that Node.js adds to the socket of an HTTP connection, and does not document. No public interface tells these
- * things. bound-clients.test.ts fails if Node.js changes them, or the way in which its parser listens to the socket.
+ * Fields that Node.js adds to the socket of an HTTP connection, and does not document. No public interface
+ * tells these things. bound-clients.test.ts fails if Node.js changes them, or the way in which its parser
+ * listens to the socket.
  */
 interface HttpSocket extends Socket {
-  /** True while Node.js waits for the client to read. It then accepts no bytes, and later resumes the socket. */
+  /**
+   * True while Node.js waits for the client to read. It then accepts no bytes, and later resumes the socket.
+   */
   readonly _paused?: boolean
   /** `null` once the connection no longer speaks HTTP. */
   readonly parser?: object | null
@@ -22,12 +25,15 @@ interface HttpSocket extends Socket {
 const endOfHead = Buffer.from('\r\n\r\n')
 
 /**
- * On a busy node, a connection gives way to the next one after this many bytes. Otherwise, a few costly connections
- * would delay all new ones from the same address.
+ * On a busy node, a connection gives way to the next one after this many bytes. Otherwise, a few costly
+ * connections would delay all new ones from the same address.
  */
 const shareBytes = 1024
 
-/** Memory of one chunk of a body, apart from its content. Each chunk becomes a `Buffer`, even if it has one byte. */
+/**
+ * Memory of one chunk of a body, apart from its content. Each chunk becomes a `Buffer`, even if it has one
+ * byte.
+ */
 const chunkBytes = 400
 
 const awaitsChunks = (request: IncomingMessage | null): boolean =>
@@ -41,7 +47,10 @@ function estimateBytes(piece: Buffer, request: IncomingMessage | null): number {
   return piece.length + (1 + lines / 2) * chunkBytes
 }
 
-/** Returns the bytes from `start` to the end of the next head. A chunked body is cut shorter, because it is slow to parse. */
+/**
+ * Returns the bytes from `start` to the end of the next head. A chunked body is cut shorter, because it is
+ * slow to parse.
+ */
 function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null): Buffer {
   const within = awaitsChunks(request) ? bytes.subarray(0, start + shareBytes) : bytes
   const found = within.indexOf(endOfHead, start)
@@ -64,7 +73,9 @@ export class Connection implements Holder {
   #pending = 0
   #awaitsTurn = false
   #isReleased = false
-  /** Bytes that the parser may receive even though other work waits. Positive only in this connection's turn. */
+  /**
+   * Bytes that the parser may receive even though other work waits. Positive only in this connection's turn.
+   */
   #creditBytes = 0
   /** Bytes that the parser has received of a request that is not complete yet. */
   #partialBytes = 0

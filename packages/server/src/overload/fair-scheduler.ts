@@ -1,21 +1,24 @@
-// Shares the CPU among clients. In each turn of the event loop, a node works for its clients for `turnMs`. The
-// remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take turns. While the
-// node is not busy, nothing waits for a later turn (C6.1).
+// Shares the CPU among clients. In each turn of the event loop, a node works for its clients for `turnMs`.
+// The remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take
+// turns. While the node is not busy, nothing waits for a later turn (C6.1).
 //
-// A task continues in promises, whose time must count, too. Suppose that one read confirms 200 queries, each of which
-// works for 50 ms after an `await`. If they all started now, each would find the turn unused, and together they would
-// block the node for 10 s. So the task of another call starts only after the promises of the last one have run.
+// A task continues in promises, whose time must count, too. Suppose that one read confirms 200 queries, each
+// of which works for 50 ms after an `await`. If they all started now, each would find the turn unused, and
+// together they would block the node for 10 s. So the task of another call starts only after the promises of
+// the last one have run.
 
 import { RequestError } from '../errors.ts'
 import { type ClientKind, findKind } from './clients.ts'
 
-/** A node starts no further work for clients once a turn of the event loop has taken this many milliseconds. */
+/**
+ * A node starts no further work for clients once a turn of the event loop has taken this many milliseconds.
+ */
 export const turnMs = 10
 
 /**
- * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it starts new
- * ones. Otherwise, half-made responses would fill its memory. For this reason, the work that has paused last resumes
- * first.
+ * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it
+ * starts new ones. Otherwise, half-made responses would fill its memory. For this reason, the work that has
+ * paused last resumes first.
  */
 const stages = ['send', 'encode', 'resume', 'handle', 'begin'] as const
 export type Stage = (typeof stages)[number]
@@ -26,7 +29,9 @@ type Queues = Readonly<Record<Stage, Task[]>>
 /** The client of all work for which no client is known. */
 export const nobody = ''
 
-/** The connection or the call for which a task runs. A client's name alone stands for one that never closes. */
+/**
+ * The connection or the call for which a task runs. A client's name alone stands for one that never closes.
+ */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
 
 export const clientName = (requester: Requester): string =>
@@ -46,12 +51,17 @@ export class FairScheduler {
     users: new Map(),
     strangers: new Map(),
   }
-  /** The kinds of clients go first in turn. Otherwise, each further user or address would delay the group's own identities. */
+  /**
+   * The kinds of clients go first in turn. Otherwise, each further user or address would delay the group's
+   * own identities.
+   */
   readonly #order = new Set(Object.values(this.#lines))
   /** End of this turn; `null` until work is done in it. */
   #endMs: number | null = null
   #client: Requester = nobody
-  /** The requester of the last task, until the promises of that task have run. Waiting work continues then. */
+  /**
+   * The requester of the last task, until the promises of that task have run. Waiting work continues then.
+   */
   #active: Requester | null = null
   /** True if the node has accepted a connection in this turn of the event loop. */
   #hasAccepted = false
@@ -70,13 +80,18 @@ export class FairScheduler {
     return true
   }
 
-  /** Runs a task immediately if the node is not busy, and otherwise in the client's turn. It must not throw. */
+  /**
+   * Runs a task immediately if the node is not busy, and otherwise in the client's turn. It must not throw.
+   */
   run(client: Requester, stage: Stage, task: Task): void {
     if (this.isFree()) this.runFor(client, task)
     else this.#enqueue(client, stage, task)
   }
 
-  /** Like `run`, for a task that returns or throws something. The code that awaits it counts as a part of the task. */
+  /**
+   * Like `run`, for a task that returns or throws something. The code that awaits it counts as a part of the
+   * task.
+   */
   call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
     // A name alone may stand for many calls.
     if (typeof client !== 'string' && client === this.#active && this.hasTime()) {
@@ -98,7 +113,10 @@ export class FairScheduler {
     )
   }
 
-  /** Like `waiting.then(next)`, but the code that awaits it resumes in the client's turn, also after a failure. */
+  /**
+   * Like `waiting.then(next)`, but the code that awaits it resumes in the client's turn, also after a
+   * failure.
+   */
   after<Value, T>(
     client: Requester,
     stage: Stage,
@@ -115,8 +133,9 @@ export class FairScheduler {
   }
 
   /**
-   * Call this for each new connection. Node.js accepts only one in each turn of the event loop. So while they keep
-   * coming, waiting work pauses for up to `turnMs`. Otherwise, a busy node would accept only a hundred in a second.
+   * Call this for each new connection. Node.js accepts only one in each turn of the event loop. So while they
+   * keep coming, waiting work pauses for up to `turnMs`. Otherwise, a busy node would accept only a hundred
+   * in a second.
    */
   noteConnection(): void {
     this.#hasAccepted = true
@@ -168,7 +187,10 @@ export class FairScheduler {
     line.set(client, queues)
   }
 
-  /** Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not equal tasks. */
+  /**
+   * Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not
+   * equal tasks.
+   */
   readonly #nextTurn = (): void => {
     if (this.#givesWayToConnections()) return void setImmediate(this.#nextTurn)
     this.#endMs = null
@@ -194,7 +216,8 @@ export class FairScheduler {
         task()
         await drainMicrotasks()
         if (this.hasTime()) continue
-        // A long read lets one task pass in each turn. Otherwise, its client could neither cancel it nor renew a lease.
+        // A long read lets one task pass in each turn. Otherwise, its client could neither cancel it nor
+        // renew a lease.
         if (isAlone && queues.resume.length > 0) {
           const passing = queues.handle.shift() ?? queues.begin.shift()
           passing?.()

@@ -1,10 +1,12 @@
-// Limits what a JSON text becomes once it is parsed. Its length says little about that: the two characters `[]` take 50
-// bytes of heap, and a schema's error for them takes hundreds.
+// Limits what a JSON text becomes once it is parsed. Its length says little about that: the two characters
+// `[]` take 50 bytes of heap, and a schema's error for them takes hundreds.
 
 /** Maximum number of values in one request, counting each item of an array and each field of an object. */
 export const jsonValuesMax = 65_536
 
-/** Estimated memory of one value of an input, which exists as JSON, decoded, and as its schema has parsed it. */
+/**
+ * Estimated memory of one value of an input, which exists as JSON, decoded, and as its schema has parsed it.
+ */
 export const jsonValueBytes = 160
 
 export interface JsonSize {
@@ -24,7 +26,9 @@ const bracket = 0x5b
 const backslash = 0x5c
 const brace = 0x7b
 
-/** Allocates nothing, and stops above `jsonValuesMax`. An empty array or object counts as having one value. */
+/**
+ * Allocates nothing, and stops above `jsonValuesMax`. An empty array or object counts as having one value.
+ */
 function countValues(json: string): number {
   let values = 0
   for (let at = 0; at < json.length && values <= jsonValuesMax; at++) {

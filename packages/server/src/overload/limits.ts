@@ -8,7 +8,10 @@ import { RequestError } from '../errors.ts'
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
 
-/** After this many milliseconds, a search returns what it has found. The client can continue it with another request. */
+/**
+ * After this many milliseconds, a search returns what it has found. The client can continue it with another
+ * request.
+ */
 export const searchMs = 1_000
 
 const advanced = { advanced: true }
@@ -38,8 +41,9 @@ export type HttpLimits = Readonly<z.infer<typeof httpLimits>>
 export const defaultHttpLimits: HttpLimits = httpLimits.parse({})
 
 /**
- * Limits how many requests of one kind, such as event streams, each client has open at the same time. All users together
- * may have 10 times as many, and all other clients 50 times. So users cannot lock out the group's own identities (C6.7).
+ * Limits how many requests of one kind, such as event streams, each client has open at the same time. All
+ * users together may have 10 times as many, and all other clients 50 times. So users cannot lock out the
+ * group's own identities (C6.7).
  */
 export class Quota {
   readonly #most: () => number
@@ -58,7 +62,11 @@ export class Quota {
     return this.#users.used + this.#others.used
   }
 
-  /** Counts a request as open, until the returned function is called. @throws {RequestError} the client has too many */
+  /**
+   * Counts a request as open, until the returned function is called.
+   *
+   * @throws {RequestError} the client has too many
+   */
   take(client: string): () => void {
     const used = this.#used.get(client) ?? 0
     const most = this.#most()
@@ -88,7 +96,7 @@ export class Quota {
 }
 
 /**
- * Returns whether an identity may use only a share of what all clients use together, such as the room for keys. This
- * holds for all but operators without restrictions, who could delete the data of others anyway.
+ * Returns whether an identity may use only a share of what all clients use together, such as the room for
+ * keys. This holds for all but operators without restrictions, who could delete the data of others anyway.
  */
 export const hasShare = ({ role, prefixes }: Identity): boolean => role !== 'operator' || prefixes !== null

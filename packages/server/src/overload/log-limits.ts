@@ -34,7 +34,10 @@ export class MinuteSums {
 /** Maximum number of errors, and of warnings, that requests add to the log in a minute. */
 export const errorsMax = 30
 
-/** Returns the logger for requests. Once a client has found a bug in a route, it can trigger it again and again. */
+/**
+ * Returns the logger for requests. Once a client has found a bug in a route, it can trigger it again and
+ * again.
+ */
 export function limitErrors(log: Log): Log {
   const counts = new MinuteSums()
   const limit =
@@ -63,8 +66,8 @@ const cut = (text: string): string =>
   text.length <= 3_000 ? text : `${text.slice(0, 1_000)}…${text.slice(-2_000)}`
 
 /**
- * Returns the standard output for a logger. pino's default would leave a listener for the process's exit, and has no file
- * descriptor in a worker thread.
+ * Returns the standard output for a logger. pino's default would leave a listener for the process's exit, and
+ * has no file descriptor in a worker thread.
  */
 export const openOutput = (): DestinationStream => destination({ dest: 1, sync: true })
 

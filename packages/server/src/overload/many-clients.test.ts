@@ -1,4 +1,5 @@
-// A service can have any number of users, and a stranger any number of addresses. So a limit for each client is not enough.
+// A service can have any number of users, and a stranger any number of addresses. So a limit for each client
+// is not enough.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'

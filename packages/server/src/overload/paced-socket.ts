@@ -1,5 +1,6 @@
-// Decides when the bytes of a connection reach the parser of HTTP/2 or WebSocket: a few frames at a time, and only in
-// the client's turn. By default, these parse all that has arrived on all connections, which can be millions of frames.
+// Decides when the bytes of a connection reach the parser of HTTP/2 or WebSocket: a few frames at a time, and
+// only in the client's turn. By default, these parse all that has arrived on all connections, which can be
+// millions of frames.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -81,7 +82,10 @@ export class PacedSocket extends Duplex implements Holder {
 /** Frames of HTTP/2 that the parser receives in one step. */
 const framesMax = 16
 
-/** A connection starts with a preface. The head of each frame has its length in three bytes, and then six more. */
+/**
+ * A connection starts with a preface. The head of each frame has its length in three bytes, and then six
+ * more.
+ */
 const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
 
 /** Returns the `Cut` for a new connection of HTTP/2. */

@@ -5,12 +5,15 @@ import type { Connection } from './connection.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
- * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has read a
- * whole part. With longer parts, slow clients would be disconnected as if they read nothing.
+ * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has
+ * read a whole part. With longer parts, slow clients would be disconnected as if they read nothing.
  */
 export const partLength = 64 * 1024
 
-/** A string is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
+/**
+ * A string is encoded part by part. A copy of all its bytes would stay in memory long after its client has
+ * gone.
+ */
 type Piece = Buffer | string
 
 /** Returns the memory that a piece takes. One character beyond ASCII can make V8 store two bytes for each. */

@@ -1,5 +1,5 @@
-// The part of the memory for calls that short calls on WebSockets use while they run (C6.4). Each kind of client has a
-// separate total.
+// The part of the memory for calls that short calls on WebSockets use while they run (C6.4). Each kind of
+// client has a separate total.
 
 import { type ClientKind, findKind, strangersShare } from './clients.ts'
 
@@ -24,8 +24,8 @@ export class RunningCalls {
   }
 
   /**
-   * The bytes of all calls, up to the total of each kind. Each connection may run one call without room. If these counted,
-   * strangers with many connections could take the memory of everybody else.
+   * The bytes of all calls, up to the total of each kind. Each connection may run one call without room. If
+   * these counted, strangers with many connections could take the memory of everybody else.
    */
   get bytes(): number {
     return this.#bytes

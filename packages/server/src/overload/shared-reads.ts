@@ -1,5 +1,6 @@
-// Limits the reads that only wait for the group, and select nothing. Clients without a token cause them, too: with
-// `/healthz`, or with an unknown token. They would otherwise take all the open reads that a replica allows.
+// Limits the reads that only wait for the group, and select nothing. Clients without a token cause them, too:
+// with `/healthz`, or with an unknown token. They would otherwise take all the open reads that a replica
+// allows.
 
 /** Beyond this number of open reads, further callers share one. */
 const openMax = 16
@@ -14,7 +15,10 @@ export class SharedReads {
     this.#start = start
   }
 
-  /** Resolves after a read that has started after this call. If it has to wait for an earlier one, it shares its failure. */
+  /**
+   * Resolves after a read that has started after this call. If it has to wait for an earlier one, it shares
+   * its failure.
+   */
   read(): Promise<void> {
     if (this.#next !== null) return this.#next
     const [oldest] = this.#open

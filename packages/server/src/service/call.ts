@@ -19,8 +19,8 @@ export type ParsedCommands<M> = {
 }
 
 /**
- * The call of a query. Code that awaits one of its methods resumes in the client's turn. If the client has gone, the
- * methods throw instead, unless the call has already submitted a command.
+ * The call of a query. Code that awaits one of its methods resumes in the client's turn. If the client has
+ * gone, the methods throw instead, unless the call has already submitted a command.
  */
 export interface QueryCall<M extends Machine = Machine, Context = unknown, Scopes extends string = never> {
   readonly node: ServiceNode<M>
@@ -39,7 +39,9 @@ export interface QueryCall<M extends Machine = Machine, Context = unknown, Scope
   /** True if the client accepts this node's own state, which may be out of date. */
   readonly isStale: boolean
 
-  /** Returns the names of a kind, such as `locks`, that the caller may use. Name the kind in `operationsOf`. */
+  /**
+   * Returns the names of a kind, such as `locks`, that the caller may use. Name the kind in `operationsOf`.
+   */
   scope(kind: Scopes): Scope
 
   /** Reads as `ServiceNode.read` does, or from this node's own state if `isStale`. */
@@ -48,8 +50,8 @@ export interface QueryCall<M extends Machine = Machine, Context = unknown, Scope
   /**
    * Reads one page of a list. The node serves other clients meanwhile.
    *
-   * @param list returns a table, or the result of its `range`, `prefix` or `where`. Any other list must itself start
-   *   after `input.cursor`, as that of `Scope.list` does
+   * @param list returns a table, or the result of its `range`, `prefix` or `where`. Any other list must
+   *   itself start after `input.cursor`, as that of `Scope.list` does
    * @param show turns a row into an item, or skips it with `undefined`. Default: the row itself
    */
   page<Row, Item = Row>(
@@ -59,12 +61,12 @@ export interface QueryCall<M extends Machine = Machine, Context = unknown, Scope
   ): Promise<Page<NoInfer<Item>>>
 
   /**
-   * Waits until `isDone` accepts the selected value, or until the client's `holdMs` is over. Returns the value at that
-   * moment. It starts with this node's state, so `submit` or `read` first. To submit a command when the state allows it,
-   * use the option `retry` instead.
+   * Waits until `isDone` accepts the selected value, or until the client's `holdMs` is over. Returns the
+   * value at that moment. It starts with this node's state, so `submit` or `read` first. To submit a command
+   * when the state allows it, use the option `retry` instead.
    *
-   * `select` runs again only if something has changed that it has read of its argument. So it must depend on nothing else
-   * that changes. The determinism guard checks this for both functions.
+   * `select` runs again only if something has changed that it has read of its argument. So it must depend on
+   * nothing else that changes. The determinism guard checks this for both functions.
    *
    * @throws {TypeError} the operation does not have `waits: true`
    */
@@ -77,13 +79,14 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
   /** The key that all copies of this call share; `undefined` if the client has sent none. */
   readonly idempotencyKey: string | undefined
   /**
-   * Submits a command for the caller. The reducer gets the input as it is: the operation's schema replaces that of the
-   * machine. If the client retries, the code runs again, and its command gets the first outcome. So take the result of the
-   * operation from that of the command, and not from a read: the state may have changed since the first run.
+   * Submits a command for the caller. The reducer gets the input as it is: the operation's schema replaces
+   * that of the machine. If the client retries, the code runs again, and its command gets the first outcome.
+   * So take the result of the operation from that of the command, and not from a read: the state may have
+   * changed since the first run.
    *
-   * A call can submit only one command, and a second throws. Commands that bypass this, such as those of `node.submit`,
-   * can be applied twice. Once the operation has failed, `submit` throws, too. The response waits for the
-   * command, even if the code does not.
+   * A call can submit only one command, and a second throws. Commands that bypass this, such as those of
+   * `node.submit`, can be applied twice. Once the operation has failed, `submit` throws, too. The response
+   * waits for the command, even if the code does not.
    */
   readonly submit: ParsedCommands<M>
 }
@@ -92,15 +95,16 @@ export interface Call<M extends Machine = Machine, Context = unknown, Scopes ext
 export interface WatchCall<M extends Machine = Machine, Context = unknown, Scopes extends string = never>
   extends QueryCall<M, Context, Scopes> {
   /**
-   * Return this from `open` to report a function of the state, as the short form does. The stream resumes at any node. If
-   * `select` returns a table or a part of one, the schema `result` describes its rows.
+   * Return this from `open` to report a function of the state, as the short form does. The stream resumes at
+   * any node. If `select` returns a table or a part of one, the schema `result` describes its rows.
    */
   follow<Value>(select: (state: StateOf<M>) => Value): Followed<Value>
   /**
    * Follows rows, and filters or reshapes them as `page` does. The schema `result` describes the items.
    *
-   * @param show turns a row into an item, or hides it with `undefined`. It may depend on the input and the caller. The
-   *   client gets an item again only if its row changes. So whatever `show` reads of `state` must change together with the row
+   * @param show turns a row into an item, or hides it with `undefined`. It may depend on the input and the
+   *   caller. The client gets an item again only if its row changes. So whatever `show` reads of `state` must
+   *   change together with the row
    */
   follow<Row, Item>(
     select: (state: StateOf<M>) => Rows<Row>,

@@ -14,7 +14,9 @@ export interface ServiceCombination<Parts extends ServiceParts> {
   readonly name: string
   /** A positive integer. Raise it by one if there is a new part, or if parts have their next versions. */
   readonly version: number
-  /** The combination with the version before this one. The group runs it until all voters have this version. */
+  /**
+   * The combination with the version before this one. The group runs it until all voters have this version.
+   */
   readonly previous?: Service
   /** The name of each part is its namespace, and starts the names of its settings. */
   readonly parts: Parts

@@ -1,5 +1,5 @@
-// `defineService`: says which parts of a machine remote callers may use. Routes, the OpenAPI document, the types of
-// `connect` and the verbs of the shell all follow from this one definition.
+// `defineService`: says which parts of a machine remote callers may use. Routes, the OpenAPI document, the
+// types of `connect` and the verbs of the shell all follow from this one definition.
 
 import { inspect } from 'node:util'
 import type { TypedService } from '@quorate/client'
@@ -30,16 +30,16 @@ export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
   /** HTTP statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
   /**
-   * Comes before each name in the paths, as in `/commands/locks/acquire`. Default: none, or the name of its part in
-   * `combineServices`.
+   * Comes before each name in the paths, as in `/commands/locks/acquire`. Default: none, or the name of its
+   * part in `combineServices`.
    */
   readonly namespace?: string
   /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
   readonly prefixKinds?: readonly Kinds[]
   /**
-   * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for the operations
-   * of this definition, and reaches nothing else. Open streams and waits are authenticated again every 10 s.
-   * Default: there are no such users.
+   * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for
+   * the operations of this definition, and reaches nothing else. Open streams and waits are authenticated
+   * again every 10 s. Default: there are no such users.
    */
   readonly authenticate?: Authenticate
   /** Handlers of the machine's effects, as for `replica.perform`. */
@@ -62,8 +62,8 @@ export interface ServiceDefinition<
     AdapterOptions<NoInfer<M>, NoInfer<Context>> {
   readonly machine: M
   /**
-   * The short form submits the machine's command of this name, which must have a schema in `inputs`. It is the role that
-   * the command needs, or `{ role, … }` with further options.
+   * The short form submits the machine's command of this name, which must have a schema in `inputs`. It is
+   * the role that the command needs, or `{ role, … }` with further options.
    */
   readonly commands?: Checked<
     'commands',
@@ -72,8 +72,8 @@ export interface ServiceDefinition<
     CommandMistakes<M, Commands, Kinds>
   >
   /**
-   * The short form is a function of the state, which every role may call. To give it an input or options, use `query`.
-   * Its third argument is the caller. To deny that, throw a `Rejection`.
+   * The short form is a function of the state, which every role may call. To give it an input or options, use
+   * `query`. Its third argument is the caller. To deny that, throw a `Rejection`.
    */
   readonly queries?: Checked<
     'queries',
@@ -82,8 +82,9 @@ export interface ServiceDefinition<
     ReadMistakes<'queries', Queries, Kinds>
   >
   /**
-   * The short form is that of a query. If it returns a table, or its `prefix`, `range` or `where`, the client gets these rows
-   * and then only their changes. A node calls it again if something has changed that it has read of the state.
+   * The short form is that of a query. If it returns a table, or its `prefix`, `range` or `where`, the client
+   * gets these rows and then only their changes. A node calls it again if something has changed that it has
+   * read of the state.
    */
   readonly watches?: Checked<
     'watches',
@@ -92,19 +93,21 @@ export interface ServiceDefinition<
     ReadMistakes<'watches', Watches, Kinds>
   >
   /**
-   * Returns whether a user gets an event, as in `(event, caller) => event.owner === caller.name`. Identities of the group
-   * get all events. A later version may emit other events, so it does not inherit this. Default: users may not follow events.
+   * Returns whether a user gets an event, as in `(event, caller) => event.owner === caller.name`. Identities
+   * of the group get all events. A later version may emit other events, so it does not inherit this. Default:
+   * users may not follow events.
    */
   readonly userEvents?: (event: EventOf<NoInfer<M>>, caller: Caller) => boolean
   /**
-   * Runs once on each node, before it listens, to declare settings, metrics and problems. Operations get its result as
-   * `call.context`. During an upgrade, it runs for each version: stop what it starts with `node.defer`. It may run
-   * while `node.state` throws, so follow the state with `node.replica.subscribe`, or check `node.isReadable`.
+   * Runs once on each node, before it listens, to declare settings, metrics and problems. Operations get its
+   * result as `call.context`. During an upgrade, it runs for each version: stop what it starts with
+   * `node.defer`. It may run while `node.state` throws, so follow the state with `node.replica.subscribe`, or
+   * check `node.isReadable`.
    */
   readonly setup?: (node: ServiceNode<NoInfer<M>>) => Context | Promise<Context>
   /**
-   * The service of the machine's `previous` version, unchanged. It serves requests until the group switches. Without
-   * it, an upgraded node returns 503 until then, unless the new version has no `migrate`.
+   * The service of the machine's `previous` version, unchanged. It serves requests until the group switches.
+   * Without it, an upgraded node returns 503 until then, unless the new version has no `migrate`.
    */
   readonly previous?: ServicePart
   /** Version of the build, for the status. */
@@ -132,7 +135,10 @@ export interface Mount extends ServicePart {
   readonly part: string | null
 }
 
-/** A result of `defineService` or `combineServices`. `serve` runs it, and `connect<typeof service>` has its types. */
+/**
+ * A result of `defineService` or `combineServices`. `serve` runs it, and `connect<typeof service>` has its
+ * types.
+ */
 export interface Service<M extends Machine = Machine> {
   readonly machine: M
   readonly mounts: readonly Mount[]
@@ -169,8 +175,8 @@ export interface DefinedService<
       readonly rejectionCode: RejectionCodeOf<M>
     }> {
   /**
-   * The options without `machine`, `previous`, `build`, `routes` and `userEvents`, so that the next version names only
-   * what differs: `defineService({ ...v1.definition, machine, previous: v1 })`.
+   * The options without `machine`, `previous`, `build`, `routes` and `userEvents`, so that the next version
+   * names only what differs: `defineService({ ...v1.definition, machine, previous: v1 })`.
    */
   readonly definition: PlainOptions<M, Events, Kinds> & {
     readonly commands: OrEmpty<Commands>
@@ -226,8 +232,8 @@ export function defineService<
 }
 
 /**
- * Defines a part without a machine. Its operations get the node of the whole machine, and run whichever version the
- * group has. They can keep small records in `replica.metadata`.
+ * Defines a part without a machine. Its operations get the node of the whole machine, and run whichever
+ * version the group has. They can keep small records in `replica.metadata`.
  */
 export const defineStatelessService = <Commands, Queries, Watches, Context>(
   definition: Pick<

@@ -5,8 +5,8 @@ import { Gauge } from 'prom-client'
 export type Gauges = Readonly<Record<string, readonly [help: string, read: () => number]>>
 
 /**
- * Adds metrics whose values are read when a monitor asks. During an upgrade, the state may not have the version that the
- * service expects. A metric that reads the state then has no value.
+ * Adds metrics whose values are read when a monitor asks. During an upgrade, the state may not have the
+ * version that the service expects. A metric that reads the state then has no value.
  */
 export function addGauges(registry: Registry, prefix: string, gauges: Gauges): void {
   for (const [name, [help, read]] of Object.entries(gauges)) {

@@ -1,5 +1,6 @@
-// An operation is one thing that a client can call: a command, a query or a watch. This is its long form, with schemas,
-// rule and code. shorthand.ts expands the short forms into it, so the dispatcher knows no other.
+// An operation is one thing that a client can call: a command, a query or a watch. This is its long form,
+// with schemas, rule and code. shorthand.ts expands the short forms into it, so the dispatcher knows no
+// other.
 
 import type { Change } from '@quorate/client'
 import type {
@@ -19,7 +20,10 @@ export type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['o
 /** The kinds of operations. Each is the first segment of their paths. */
 export type Kind = 'commands' | 'queries' | 'watches'
 
-/** Names by their kind. `undefined` stands for all names of its kind, and no name at all for those of all kinds. */
+/**
+ * Names by their kind. `undefined` stands for all names of its kind, and no name at all for those of all
+ * kinds.
+ */
 type Names<Kinds extends string = string> = Readonly<Record<Kinds, string | readonly string[] | undefined>>
 
 /** The options of all operations, in both forms. */
@@ -28,23 +32,30 @@ export interface OperationOptions<Input, Kinds extends string = string> {
   readonly summary?: string
   /**
    * Admits identities with prefixes. A function returns the names that the parsed input concerns, as in
-   * `({ pool }) => ({ pools: pool })`, and the caller needs a prefix for each. With `scoped`, the operation concerns no
-   * name, or checks and filters them itself: see `Call.scope`. Default: only identities without restrictions may call it.
+   * `({ pool }) => ({ pools: pool })`, and the caller needs a prefix for each. With `scoped`, the operation
+   * concerns no name, or checks and filters them itself: see `Call.scope`. Default: only identities without
+   * restrictions may call it.
    */
   readonly names?: ((input: Input) => Names<Kinds>) | 'scoped'
 }
 
 /** The options of commands, in both forms. */
 export interface CommandOptions<M, Input> {
-  /** True if a repeated request does no harm, so that the group need not remember its idempotency key. Default: false. */
+  /**
+   * True if a repeated request does no harm, so that the group need not remember its idempotency key.
+   * Default: false.
+   */
   readonly idempotent?: boolean
-  /** Fields of the input that the audit shows. With this option, the calls of operators are audited whatever `role` is. */
+  /**
+   * Fields of the input that the audit shows. With this option, the calls of operators are audited whatever
+   * `role` is.
+   */
   readonly audit?: readonly string[]
   /** Maximum size of the input as JSON, in bytes. Default: 65,536. */
   readonly inputBytesMax?: number
   /**
-   * Makes a blocking command. After the rejection `on`, the node waits until `when` holds, and submits the command again.
-   * The client gets this rejection only when its `holdMs` is over, or the node shuts down.
+   * Makes a blocking command. After the rejection `on`, the node waits until `when` holds, and submits the
+   * command again. The client gets this rejection only when its `holdMs` is over, or the node shuts down.
    */
   readonly retry?: {
     readonly on: RejectionCodeOf<M>
@@ -79,7 +90,9 @@ interface LongForm<Input extends Schema, Result extends Schema, Kinds extends st
   readonly role: Role | null
   /** If there is no input, use `z.void()`. */
   readonly input: Input
-  /** The client gets the result as this schema parses it. So it gets no fields that the schema does not list. */
+  /**
+   * The client gets the result as this schema parses it. So it gets no fields that the schema does not list.
+   */
   readonly result: Result
 }
 
@@ -100,9 +113,10 @@ interface Opener<TheCall, Input, Opened> {
 /**
  * Returns the values that are new since its last call. `null` closes the stream, and the client reconnects.
  *
- * The node calls a feed at the start, after `call.wake()`, and after a change of something that it has read of `state`. It
- * does so only when the client can receive more, so a feed needs no buffer. It must not keep `state` or a table.
- * If the feeds of several clients return the same frozen object, the node encodes it only once.
+ * The node calls a feed at the start, after `call.wake()`, and after a change of something that it has read
+ * of `state`. It does so only when the client can receive more, so a feed needs no buffer. It must not keep
+ * `state` or a table. If the feeds of several clients return the same frozen object, the node encodes it only
+ * once.
  *
  * @param since `null` at the start, and if the client was too slow for the node's history
  */
@@ -115,7 +129,10 @@ export type Feed<Value, State = unknown> = (
 export interface Since<State = unknown> {
   /** Iterates over the changes of some rows of `state`. A row that has left them counts as deleted. */
   changes<Row>(rows: Rows<Row>): Iterable<{ key: string; before: Row | undefined; after: Row | undefined }>
-  /** Iterates over the entries of the log. It may skip those before the first that changed what the feed has read. */
+  /**
+   * Iterates over the entries of the log. It may skip those before the first that changed what the feed has
+   * read.
+   */
   entries(): Iterable<HistoryEntry<State>>
 }
 
@@ -219,8 +236,8 @@ export interface OperationBuilder<
 type Source<Value, State> = Feed<Value, State> | Followed<Value | Rows<Value>>
 
 /**
- * Returns the functions that define the long form of operations. `Context` is the result of the service's `setup`, and
- * `Scopes` are the kinds of names for which they use `call.scope`.
+ * Returns the functions that define the long form of operations. `Context` is the result of the service's
+ * `setup`, and `Scopes` are the kinds of names for which they use `call.scope`.
  *
  * ```ts
  * const define = operationsOf<typeof ipam>()

@@ -32,18 +32,23 @@ export const pageOf = <Item extends z.ZodType>(
   })
 
 /**
- * An item with the cursor that selects what comes after it. A search yields `undefined` for an item that it skips. An
- * entry that is `undefined` itself is a step without a cursor: the node may pause there, but the page cannot end there.
+ * An item with the cursor that selects what comes after it. A search yields `undefined` for an item that it
+ * skips. An entry that is `undefined` itself is a step without a cursor: the node may pause there, but the
+ * page cannot end there.
  */
 export type PageEntry<Item> = readonly [cursor: string, item: Item | undefined] | undefined
 
 /**
- * Maximum total length of a page's items as JSON, in characters. A page with a single item may be longer. A node does
- * nothing else while it encodes a page, and the group may have to wait for the node.
+ * Maximum total length of a page's items as JSON, in characters. A page with a single item may be longer. A
+ * node does nothing else while it encodes a page, and the group may have to wait for the node.
  */
 export const pageLengthMax = 1_000_000
 
-/** Yields the entries of a list after a cursor: see `Call.page`. @throws {TypeError} the list ignores the cursor */
+/**
+ * Yields the entries of a list after a cursor: see `Call.page`.
+ *
+ * @throws {TypeError} the list ignores the cursor
+ */
 export function* listAfter<Row, Item>(
   list: Iterable<PageEntry<Row>>,
   cursor: string | undefined,
@@ -91,7 +96,10 @@ export async function fillPage<Item>(
   return { items, cursor: null }
 }
 
-/** Returns the values of a feed that names what has changed. If there are too many names, `null` stands for all. */
+/**
+ * Returns the values of a feed that names what has changed. If there are too many names, `null` stands for
+ * all.
+ */
 export function reportNames(names: Iterable<string>): readonly (string[] | null)[] {
   const distinct = new Set<string>()
   for (const name of names) if (distinct.add(name).size > namesMax) return [null]

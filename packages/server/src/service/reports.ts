@@ -13,8 +13,8 @@ export interface NewEvent extends Pick<GroupEvent, 'kind' | 'level' | 'message'>
 /** A problem as a service reports it. */
 export interface FoundProblem extends Pick<Problem, 'code' | 'message' | 'hint'> {
   /**
-   * The thing concerned, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code apart. An
-   * identity with prefixes sees a problem of the group only if it may use this name.
+   * The thing concerned, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code
+   * apart. An identity with prefixes sees a problem of the group only if it may use this name.
    */
   readonly subject?: { readonly kind: string; readonly name: string }
   /** True if the node or the group does not work. `quorate status` then fails. Default: false. */
@@ -26,8 +26,8 @@ export type FindProblems = () => Iterable<FoundProblem>
 
 export interface ProblemOptions {
   /**
-   * `group` (the default): the problems follow from the replicated state, so each node finds the same ones. `node`: they
-   * concern this node, which reports them to the others.
+   * `group` (the default): the problems follow from the replicated state, so each node finds the same ones.
+   * `node`: they concern this node, which reports them to the others.
    */
   readonly scope?: 'group' | 'node'
 }

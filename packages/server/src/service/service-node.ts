@@ -104,7 +104,10 @@ export class ServiceNode<M extends Machine = Machine> {
     this.#isRunning = isRunning
   }
 
-  /** True while this version of the service gets the calls. Only then are its settings, metrics and problems shown. */
+  /**
+   * True while this version of the service gets the calls. Only then are its settings, metrics and problems
+   * shown.
+   */
   get isRunning(): boolean {
     return this.#isRunning()
   }
@@ -114,17 +117,26 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#machine !== undefined && this.replica.version > this.#machine.version
   }
 
-  /** True while this node is part of a majority. Unlike `replica.status.primary`, it also turns false if Corosync hangs. */
+  /**
+   * True while this node is part of a majority. Unlike `replica.status.primary`, it also turns false if
+   * Corosync hangs.
+   */
   get hasMajority(): boolean {
     return this.#host.majority.isPresent
   }
 
-  /** True if this node started without data, and has not caught up with the group yet. It serves no stale reads (C1.3). */
+  /**
+   * True if this node started without data, and has not caught up with the group yet. It serves no stale
+   * reads (C1.3).
+   */
   get isBlank(): boolean {
     return this.#host.isBlank()
   }
 
-  /** False while `state` throws, unless this node stands for no particular machine. Its metrics and problems are then hidden. */
+  /**
+   * False while `state` throws, unless this node stands for no particular machine. Its metrics and problems
+   * are then hidden.
+   */
   get isReadable(): boolean {
     return this.#machine === undefined || this.replica.hasState
   }
@@ -139,14 +151,17 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#host.status()
   }
 
-  /** The nodes in this host's corosync.conf, as of the last reload. Empty if the node does not follow a node list. */
+  /**
+   * The nodes in this host's corosync.conf, as of the last reload. Empty if the node does not follow a node
+   * list.
+   */
   get nodeList(): readonly ConfiguredNode[] {
     return this.#host.listNodes()
   }
 
   /**
-   * One item for each running node of the cluster's other services; `null` until all have reported. Empty unless this
-   * node was opened with `meetsOtherGroups`.
+   * One item for each running node of the cluster's other services; `null` until all have reported. Empty
+   * unless this node was opened with `meetsOtherGroups`.
    */
   get otherGroups(): readonly OtherGroup[] | null {
     return this.#host.listOtherGroups()
@@ -162,14 +177,17 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#host.limits()
   }
 
-  /** How long a read or a command may wait for the group now: `limits.deadlineMs`, or longer while commits are slow (C2.7). */
+  /**
+   * How long a read or a command may wait for the group now: `limits.deadlineMs`, or longer while commits are
+   * slow (C2.7).
+   */
   get deadlineMs(): number {
     return this.#host.deadlineMs()
   }
 
   /**
-   * URL of the web page, for links that people receive: the URL that this node advertises, or else that of another
-   * node. If no node advertises one, the address at which this node listens. `null` until it does.
+   * URL of the web page, for links that people receive: the URL that this node advertises, or else that of
+   * another node. If no node advertises one, the address at which this node listens. `null` until it does.
    */
   get pageUrl(): string | null {
     return this.#host.pageUrl()
@@ -213,9 +231,9 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Linearizable read: `select` sees every command that was confirmed before this call. If the node is busy, `select`
-   * and the code that awaits it wait for the client's turn. The node knows the client only before the handler's first
-   * `await`. `call.read` always knows it.
+   * Linearizable read: `select` sees every command that was confirmed before this call. If the node is busy,
+   * `select` and the code that awaits it wait for the client's turn. The node knows the client only before
+   * the handler's first `await`. `call.read` always knows it.
    *
    * @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked
    */
@@ -225,7 +243,10 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#afterRead(read, select)
   }
 
-  /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
+  /**
+   * Like `read`, for routes that need no state. It also works while the group runs an older version of the
+   * machine.
+   */
   barrier(): Promise<void> {
     this.#host.majority.check()
     return this.#afterRead(this.#barriers.read(), () => {})
@@ -245,14 +266,17 @@ export class ServiceNode<M extends Machine = Machine> {
     })
   }
 
-  /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group, unless it is blank. */
+  /**
+   * Like `read`. If `isStale` is true, returns this replica's own state without asking the group, unless it
+   * is blank.
+   */
   readMaybeStale<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
     return isStale && !this.isBlank ? select(this.state) : this.read(select)
   }
 
   /**
-   * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first `await`.
-   * End a search after `searchMs`.
+   * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first
+   * `await`. End a search after `searchMs`.
    *
    * @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked
    */
@@ -268,23 +292,26 @@ export class ServiceNode<M extends Machine = Machine> {
     }
   }
 
-  /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first `await`. */
+  /**
+   * Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first
+   * `await`.
+   */
   after<Value, T>(waiting: Promise<Value>, next: (value: Value) => T | Promise<T>): Promise<T> {
     const { scheduler } = this.#host
     return scheduler.after(scheduler.client, 'handle', waiting, next)
   }
 
   /**
-   * Adds an event to this node's timeline, which `quorate events` and the page show, and writes it to the log. To let
-   * all nodes show it, call this on each, for example from `replica.changes`.
+   * Adds an event to this node's timeline, which `quorate events` and the page show, and writes it to the
+   * log. To let all nodes show it, call this on each, for example from `replica.changes`.
    */
   record(event: NewEvent): void {
     this.#host.timeline.record(event)
   }
 
   /**
-   * Adds items to the list of problems in `quorate status`, the page and the metrics. `find` is called each second, so it
-   * must be fast. The start and the end of each problem are events.
+   * Adds items to the list of problems in `quorate status`, the page and the metrics. `find` is called each
+   * second, so it must be fast. The start and the end of each problem are events.
    *
    * ```ts
    * node.addProblems(function* () {
@@ -297,8 +324,8 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Returns the replica of another part of `combineServices`. Its commands bypass that part's permissions, and
-   * the idempotency key of a call.
+   * Returns the replica of another part of `combineServices`. Its commands bypass that part's permissions,
+   * and the idempotency key of a call.
    *
    * @throws {TypeError} no part has this machine
    */
@@ -315,8 +342,8 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Runs a function when the node closes, or when the group has switched to a later version. Returns a function that
-   * cancels this.
+   * Runs a function when the node closes, or when the group has switched to a later version. Returns a
+   * function that cancels this.
    */
   defer(end: () => unknown): () => void {
     this.#deferred.add(end)
@@ -329,9 +356,9 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Declares settings of this node alone, and returns their values, which follow the node's map. Reducers must not read
-   * them: they have the machine's `settings`. A setting is called `NAME`, or `PART.NAME` in a part. By default, its key in
-   * Corosync's map starts with `quorate.GROUP.`
+   * Declares settings of this node alone, and returns their values, which follow the node's map. Reducers
+   * must not read them: they have the machine's `settings`. A setting is called `NAME`, or `PART.NAME` in a
+   * part. By default, its key in Corosync's map starts with `quorate.GROUP.`
    *
    * @param schema each setting is a number, a boolean, a string, or a record of these, and has a default
    * @throws {TypeError} the schema cannot describe settings, or a name is in use

@@ -105,9 +105,9 @@ type PrefixKindsOf<Entry> =
   | KeysOf<ResultOfCall<Field<RuleOf<Entry>, 'names'>>>
 
 /**
- * The type of an option such as `commands`. The type of a wrong entry is its message, so that the compiler's error is one
- * line that quotes it. The compiler first checks a definition without its functions. `Given` is then still unknown, and
- * any entry must pass.
+ * The type of an option such as `commands`. The type of a wrong entry is its message, so that the compiler's
+ * error is one line that quotes it. The compiler first checks a definition without its functions. `Given` is
+ * then still unknown, and any entry must pass.
  */
 export type Checked<K extends Kind, Given, Entries, Mistakes> = unknown extends Given
   ? Entries | Readonly<Record<string, object | string>>

@@ -196,7 +196,8 @@ function checkOperation(machine: Machine | undefined, path: string, operation: A
       rejectDefinition(`${path}.${field} must be a Standard Schema. If there is none, use z.void()`)
     }
   }
-  // `call.submit` trusts the operation's schema. An inherited operation would bypass the new schema of its command.
+  // `call.submit` trusts the operation's schema. An inherited operation would bypass the new schema of its
+  // command.
   const isSchemaOf = (some: Machine | undefined): boolean =>
     [...(some?.inputs.values() ?? [])].some((each) => each === input)
   if (kind === 'commands' && isSchemaOf(machine?.previous) && !isSchemaOf(machine)) {

@@ -1,5 +1,6 @@
-// Wakes the calls that wait for a change of the state. Thousands may wait, so an entry wakes only those that have read
-// something that it changes. A wait keeps what was read, and an index of the log, but never a state.
+// Wakes the calls that wait for a change of the state. Thousands may wait, so an entry wakes only those that
+// have read something that it changes. A wait keeps what was read, and an index of the log, but never a
+// state.
 
 import { getHeapStatistics } from 'node:v8'
 import type { Replica } from '@quorate/core'
@@ -9,7 +10,10 @@ import { Readers, recordReads } from '@quorate/core/internal'
 export interface Wait {
   /** True once something that was read may have changed, and after `cancel`. */
   readonly isOver: boolean
-  /** Index of the last entry after which all that was read is known to be unchanged; -1 after a gap in the history. */
+  /**
+   * Index of the last entry after which all that was read is known to be unchanged; -1 after a gap in the
+   * history.
+   */
   readonly index: number
   cancel(): void
 }
@@ -49,7 +53,10 @@ export class Waits<State = unknown> {
     return `${this.#replica.history.id}.${this.#replica.version}`
   }
 
-  /** This node's state. If the function of `track` reads it instead of its argument, each change wakes that wait. */
+  /**
+   * This node's state. If the function of `track` reads it instead of its argument, each change wakes that
+   * wait.
+   */
   get state(): State {
     this.#hasReadState = true
     return this.#replica.state as State

@@ -1,7 +1,8 @@
-// The format of a backup. The file starts with the magic bytes and the number of the format, and then contains frames.
-// A frame has a kind, a length and its content. The frames contain the header, the `StorageRecord`, the chunks of the
-// snapshot, the payloads of the entries, and at the end the SHA-256 of everything before it. The snapshot is written
-// and read chunk by chunk, but all entries are in memory at the same time.
+// The format of a backup. The file starts with the magic bytes and the number of the format, and then
+// contains frames. A frame has a kind, a length and its content. The frames contain the header, the
+// `StorageRecord`, the chunks of the snapshot, the payloads of the entries, and at the end the SHA-256 of
+// everything before it. The snapshot is written and read chunk by chunk, but all entries are in memory at the
+// same time.
 
 import type { Position, StorageOwner } from '@quorate/core/ports'
 

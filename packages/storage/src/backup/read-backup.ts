@@ -1,5 +1,5 @@
-// Reads a backup. All bytes are checked against the digest, and all entries against their chain, before anything is
-// returned.
+// Reads a backup. All bytes are checked against the digest, and all entries against their chain, before
+// anything is returned.
 
 import { createHash, randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -152,7 +152,10 @@ async function checkDigest(
   return digest.toString('hex')
 }
 
-/** Reports why the file does not end as a backup does: it was truncated or changed, or something follows its end. */
+/**
+ * Reports why the file does not end as a backup does: it was truncated or changed, or something follows its
+ * end.
+ */
 async function rejectEnd(handle: FileHandle, size: number): Promise<never> {
   const cursor = new FileCursor(handle, prefix.length, size)
   for (let head = await cursor.head(); head.kind !== kinds.end; head = await cursor.head()) {

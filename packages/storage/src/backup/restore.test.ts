@@ -33,7 +33,9 @@ await folder.runGroup('', {}, async (replicas) => {
 })
 await folder.runGroup('-small', { limits: smallLog }, (replicas) => note(replicas, 'a', 20))
 
-/** Reads node 1's storage of the group `suffix`, and restores it as a new storage for the group `newSuffix`. */
+/**
+ * Reads node 1's storage of the group `suffix`, and restores it as a new storage for the group `newSuffix`.
+ */
 async function restored(
   suffix: string,
   newSuffix: string,
@@ -265,7 +267,8 @@ test('a directory in use is also refused on XFS, where the rename fails with EEX
     fs.renameSync = rename
     syncBuiltinESMExports()
   }
-  // Replace the rename only when the first chunk is written. Before that, `restore` must rename another folder.
+  // Replace the rename only when the first chunk is written. Before that, `restore` must rename another
+  // folder.
   const outcome = await meanwhile(folder.file('on-xfs'), () => replaceRename(renameOnXfs))
   replaceRename(renameSync)
   match(outcome, /is not empty\. Choose another directory/)

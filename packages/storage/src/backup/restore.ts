@@ -1,6 +1,6 @@
-// Restores a backup as the storage of a new group. The storage is built in a folder inside the target directory, and
-// moved into place when it is complete. So a replica cannot start with half of it. Files that another process creates
-// in the directory meanwhile stay unchanged.
+// Restores a backup as the storage of a new group. The storage is built in a folder inside the target
+// directory, and moved into place when it is complete. So a replica cannot start with half of it. Files that
+// another process creates in the directory meanwhile stay unchanged.
 
 import { randomUUID } from 'node:crypto'
 import {
@@ -24,11 +24,12 @@ import { openStorage } from '../open-storage.ts'
 import type { LongWork } from './write-backup.ts'
 
 /**
- * Creates a data directory from a backup that was already checked. If it fails, it deletes the unfinished storage.
+ * Creates a data directory from a backup that was already checked. If it fails, it deletes the unfinished
+ * storage.
  *
  * @param path absolute path of the directory, which must be empty or missing
- * @throws {QuorateError} `BadOption`: an option is wrong, the directory is not empty, or root would write in a folder of
- * another user; and the errors of `openStorage`
+ * @throws {QuorateError} `BadOption`: an option is wrong, the directory is not empty, or root would write in
+ * a folder of another user; and the errors of `openStorage`
  * @throws the signal's reason, if the signal fires
  */
 export async function restore(
@@ -55,7 +56,10 @@ export async function restore(
   }
 }
 
-/** Keeps root out of the folders of other users. They could replace a name with a link, and lead root to any file. */
+/**
+ * Keeps root out of the folders of other users. They could replace a name with a link, and lead root to any
+ * file.
+ */
 function checkOwners(path: string): void {
   if (process.geteuid?.() !== 0) return
   for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
@@ -86,8 +90,9 @@ function namesIn(path: string): string[] | null {
 }
 
 /**
- * Moves the finished storage into place, starting with the folder `lock`. This first rename fails if a process already
- * uses the directory: the `lock` folder there then contains a socket, and a rename replaces only an empty folder.
+ * Moves the finished storage into place, starting with the folder `lock`. This first rename fails if a
+ * process already uses the directory: the `lock` folder there then contains a socket, and a rename replaces
+ * only an empty folder.
  */
 async function moveUp(unfinished: string, path: string): Promise<void> {
   const moved: string[] = []
@@ -100,8 +105,9 @@ async function moveUp(unfinished: string, path: string): Promise<void> {
     rmdirSync(unfinished)
     await syncFile(path)
   } catch (error) {
-    // XFS reports `EEXIST`, and most other file systems `ENOTEMPTY`. If another restore has finished first, our `lock`
-    // folder may have replaced the one from that restore. Do not move `lock` back: a replica may already use it.
+    // XFS reports `EEXIST`, and most other file systems `ENOTEMPTY`. If another restore has finished first,
+    // our `lock` folder may have replaced the one from that restore. Do not move `lock` back: a replica may
+    // already use it.
     if (['EEXIST', 'ENOTEMPTY'].includes(`${(error as NodeJS.ErrnoException).code}`)) {
       fail(`${path} is not empty`)
     }

@@ -1,5 +1,5 @@
-// Writes backups. `encodeBackup` yields the bytes of a backup, and `writeBackup` saves them in a file. A network can be
-// between the two. `backUp` does both for a replica in this process.
+// Writes backups. `encodeBackup` yields the bytes of a backup, and `writeBackup` saves them in a file. A
+// network can be between the two. `backUp` does both for a replica in this process.
 
 import { createHash, randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -14,8 +14,8 @@ import { digestBytes, endHead, frameHead, frameHeadBytes, type Header, kinds, pr
 import { checkBackup, Damage } from './read-backup.ts'
 
 /**
- * Writes a backup of an open replica. It contains everything that was confirmed before this call. The replica accepts
- * commands meanwhile, because the state is encoded in chunks.
+ * Writes a backup of an open replica. It contains everything that was confirmed before this call. The replica
+ * accepts commands meanwhile, because the state is encoded in chunks.
  *
  * ```ts
  * await backUp(replica, `/var/backups/service-${Date.now()}.backup`)
@@ -24,8 +24,9 @@ import { checkBackup, Damage } from './read-backup.ts'
  * If the backup fails, no file is left, unless only the sync of its directory has failed.
  *
  * @param file path of the new file
- * @throws {QuorateError} as `Replica.read`, for example `NoQuorum`; `BadOption`: the file exists, or its folder belongs
- * to a data directory; `StorageFailed`: the file cannot be written; `Unserializable`: the state cannot be encoded
+ * @throws {QuorateError} as `Replica.read`, for example `NoQuorum`; `BadOption`: the file exists, or its
+ * folder belongs to a data directory; `StorageFailed`: the file cannot be written; `Unserializable`: the
+ * state cannot be encoded
  * @throws the signal's reason, if the signal interrupts the writing
  */
 export async function backUp(replica: Replica, file: string, work: LongWork = {}): Promise<BackupSummary> {
@@ -56,9 +57,10 @@ export interface BackupSummary {
  * `openBackup`. If anything fails before that, no file is left.
  *
  * @param file absolute path of the new file
- * @param blocks the bytes from {@link encodeBackup} or `GET /backup`. They are read only if the file can be created
- * @throws {QuorateError} `BadOption` and `StorageFailed` as {@link backUp}; `Malformed`: the bytes are not a complete
- * backup; `VersionTooNew`: they have a newer format
+ * @param blocks the bytes from {@link encodeBackup} or `GET /backup`. They are read only if the file can be
+ * created
+ * @throws {QuorateError} `BadOption` and `StorageFailed` as {@link backUp}; `Malformed`: the bytes are not a
+ * complete backup; `VersionTooNew`: they have a newer format
  * @throws the signal's reason, or the error of reading `blocks`
  */
 export async function writeBackup(
@@ -70,8 +72,8 @@ export async function writeBackup(
   const { progress, signal } = work
   checkFolder(dirname(file))
   checkAbsent(file)
-  // The file gets its name only when it is complete and on disk. Until then, its name is random. A name with the
-  // process id would not be unique: the next process in a container can have the same id.
+  // The file gets its name only when it is complete and on disk. Until then, its name is random. A name with
+  // the process id would not be unique: the next process in a container can have the same id.
   const unfinished = join(dirname(file), `.${basename(file)}.${randomUUID()}.unfinished`)
   // Only the owner may read the file, since a backup contains all data of the group.
   const handle = await attempt(file, () => open(unfinished, 'wx+', 0o600))
@@ -135,7 +137,9 @@ function checkFolder(folder: string): void {
   )
 }
 
-/** Yields the bytes of a backup. Each block is encoded only when it is read, so a slow reader costs no memory. */
+/**
+ * Yields the bytes of a backup. Each block is encoded only when it is read, so a slow reader costs no memory.
+ */
 export async function* encodeBackup(stored: Stored): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256')
   for await (const block of blocksOf(stored)) {
@@ -147,7 +151,10 @@ export async function* encodeBackup(stored: Stored): AsyncGenerator<Uint8Array> 
 
 const blockBytes = 2 ** 20
 
-/** Yields everything before the digest, in blocks of at least `blockBytes`. Only the last block may be smaller. */
+/**
+ * Yields everything before the digest, in blocks of at least `blockBytes`. Only the last block may be
+ * smaller.
+ */
 async function* blocksOf(stored: Stored): AsyncGenerator<Buffer> {
   let [frames, bytes]: [Uint8Array[], number] = [[prefix], prefix.length]
   for await (const [kind, content] of framesOf(stored)) {
@@ -192,8 +199,8 @@ function notWritten(file: string, cause: Error): QuorateError {
 }
 
 /**
- * Gives the complete file its name by a link. Unlike a rename, a link never replaces another file, even if two writers
- * finish at the same time.
+ * Gives the complete file its name by a link. Unlike a rename, a link never replaces another file, even if
+ * two writers finish at the same time.
  */
 async function nameFile(unfinished: string, file: string): Promise<void> {
   try {

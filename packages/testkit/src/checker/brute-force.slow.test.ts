@@ -1,5 +1,5 @@
-// Compares `checkLinearizable` with a search through all orders, on thousands of small histories. Many of them
-// are linearizable, and many are not.
+// Compares `checkLinearizable` with a search through all orders, on thousands of small histories. Many of
+// them are linearizable, and many are not.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -29,7 +29,10 @@ interface Subject<State, Input, Output> {
 
 const histories = 4000
 
-/** Fails if the two checkers disagree. Returns how many histories were linearizable (`good`), and how many were not. */
+/**
+ * Fails if the two checkers disagree. Returns how many histories were linearizable (`good`), and how many
+ * were not.
+ */
 function compare<State, Input, Output>({
   model,
   input,

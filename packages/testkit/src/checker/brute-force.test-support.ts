@@ -1,5 +1,5 @@
-// A checker that is too simple to be wrong. It tries all orders of the operations, with and without those whose
-// outcome is unknown.
+// A checker that is too simple to be wrong. It tries all orders of the operations, with and without those
+// whose outcome is unknown.
 
 import type { Model } from './history.ts'
 import { isCompleted, latestEffectAt, type RecordedOperation } from './history.ts'

@@ -184,8 +184,8 @@ test('an operation that returns before it is invoked is an error', () => {
 })
 
 /**
- * 40 concurrent additions of whole numbers with unknown outcomes, and a read of 0.5. No additions lead to 0.5, but the
- * checker would have to try all 2^40 subsets to find that out.
+ * 40 concurrent additions of whole numbers with unknown outcomes, and a read of 0.5. No additions lead to
+ * 0.5, but the checker would have to try all 2^40 subsets to find that out.
  */
 const hopeless: RecordedOperation<CounterInput, number>[] = [
   ...Array.from({ length: 40 }, (_, i) => lost<CounterInput>(i, { type: 'add', by: 2 ** i }, 0)),

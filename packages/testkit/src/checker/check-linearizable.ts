@@ -1,5 +1,5 @@
-// Checks whether a history is linearizable. It is enough to check the operations on each key separately (Herlihy and
-// Wing 1990, theorem 1). The problem is NP-complete, so the search has a limit.
+// Checks whether a history is linearizable. It is enough to check the operations on each key separately
+// (Herlihy and Wing 1990, theorem 1). The problem is NP-complete, so the search has a limit.
 
 import { explainViolation, nameOfPart } from './explain.ts'
 import { assertInstants, type Model, type RecordedOperation } from './history.ts'
@@ -11,10 +11,13 @@ export type Linearizability =
   | {
       /**
        * - `violation`: no order of the operations on one key respects both real time and the model.
-       * - `too-large`: the search reached its limit before it had decided about all keys. It has found no violation.
+       * - `too-large`: the search reached its limit before it had decided about all keys. It has found no
+       *   violation.
        */
       readonly verdict: 'violation' | 'too-large'
-      /** The key of the violation, or the first key without a decision. `undefined` if the model has no keys. */
+      /**
+       * The key of the violation, or the first key without a decision. `undefined` if the model has no keys.
+       */
       readonly key: string | number | undefined
       /** Describes the result in a few lines. For a violation, these include a timeline. */
       readonly explanation: string
@@ -22,8 +25,8 @@ export type Linearizability =
     }
 
 /**
- * Checks whether some order of the operations explains their results. In this order, each operation takes effect
- * between its invocation and its return. Returns `ok` only if every key has such an order.
+ * Checks whether some order of the operations explains their results. In this order, each operation takes
+ * effect between its invocation and its return. Returns `ok` only if every key has such an order.
  *
  * ```ts
  * import { checkLinearizable, registerModel } from '@quorate/testkit'
@@ -73,8 +76,8 @@ export function checkLinearizable<State, Input, Output>(
 
 export interface Limits {
   /**
-   * Maximum number of calls of the model's `step`, for all keys together. Beyond it, the check returns `too-large`. By
-   * default a million, which take some seconds and 200 MB.
+   * Maximum number of calls of the model's `step`, for all keys together. Beyond it, the check returns
+   * `too-large`. By default a million, which take some seconds and 200 MB.
    */
   readonly stepsMax?: number
 }

@@ -1,5 +1,6 @@
-// Explains why a history is not linearizable. A small timeline shows the end of the longest valid order of operations.
-// Below are the operations whose times allow them to come next. None of them makes a complete order possible.
+// Explains why a history is not linearizable. A small timeline shows the end of the longest valid order of
+// operations. Below are the operations whose times allow them to come next. None of them makes a complete
+// order possible.
 
 import { inspect } from 'node:util'
 import { isCompleted, latestEffectAt, type Model, type RecordedOperation, unknownOutput } from './history.ts'
@@ -31,7 +32,9 @@ export function explainViolation<State, Input, Output>(
   ].join('\n')
 }
 
-/** Explains why an operation is impossible at its place in a known order. `tail` has the operations before it. */
+/**
+ * Explains why an operation is impossible at its place in a known order. `tail` has the operations before it.
+ */
 export function explainOrder<State, Input, Output>(
   name: string,
   { tail, state }: Pick<LongestOrder<State, Input, Output>, 'tail' | 'state'>,
@@ -47,7 +50,10 @@ export function explainOrder<State, Input, Output>(
   ].join('\n')
 }
 
-/** Explains that `earlier` was applied before `later`, although `later` had returned before `earlier` was invoked. */
+/**
+ * Explains that `earlier` was applied before `later`, although `later` had returned before `earlier` was
+ * invoked.
+ */
 export function explainTimes<State, Input, Output>(
   name: string,
   earlier: RecordedOperation<Input, Output>,
@@ -76,8 +82,9 @@ function show(value: unknown): string {
 const columnsPerInstant = 3
 
 /**
- * Draws one line per operation: a mark, the operation, and `├──┤`, or `├──?` if the outcome is unknown. The mark is ✓
- * for the operations in the order, and ✗ for the others. Columns show the order of instants, not durations.
+ * Draws one line per operation: a mark, the operation, and `├──┤`, or `├──?` if the outcome is unknown. The
+ * mark is ✓ for the operations in the order, and ✗ for the others. Columns show the order of instants, not
+ * durations.
  */
 function drawTimeline<State, Input, Output>(
   inOrder: readonly RecordedOperation<Input, Output>[],

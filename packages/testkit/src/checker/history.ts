@@ -53,23 +53,27 @@ export interface StepResult<State> {
 
 /** Sequential specification of an object: how it behaves if operations come one after the other. */
 export interface Model<State, Input, Output> {
-  /** The state before the first operation. If `key` divides the object into parts, each part starts in this state. */
+  /**
+   * The state before the first operation. If `key` divides the object into parts, each part starts in this
+   * state.
+   */
   readonly initial: State
   /**
-   * Returns whether `input` can lead to `output` in `state`, and the state afterwards. For `unknownOutput`, returns the
-   * state after the operation has taken effect. If several states are possible, returns the most permissive one,
-   * which allows all later outputs that the others allow. For example, `lockModel` assumes the lowest possible token,
-   * because later tokens must be higher. The function must be pure and must not change `state`.
+   * Returns whether `input` can lead to `output` in `state`, and the state afterwards. For `unknownOutput`,
+   * returns the state after the operation has taken effect. If several states are possible, returns the most
+   * permissive one, which allows all later outputs that the others allow. For example, `lockModel` assumes
+   * the lowest possible token, because later tokens must be higher. The function must be pure and must not
+   * change `state`.
    */
   step(state: State, input: Input, output: Output | UnknownOutput): StepResult<State>
   /**
-   * Returns the part of the object that the operation concerns. Each part is checked separately, which makes long
-   * histories feasible. So parts must be independent. Without this function, everything is one part.
+   * Returns the part of the object that the operation concerns. Each part is checked separately, which makes
+   * long histories feasible. So parts must be independent. Without this function, everything is one part.
    */
   key?(input: Input): string | number
   /**
-   * Returns whether the operation never changes the state. Without this function, the search needs far more steps if
-   * many clients use one key.
+   * Returns whether the operation never changes the state. Without this function, the search needs far more
+   * steps if many clients use one key.
    */
   readOnly?(input: Input): boolean
   /** Compares two states; `isDeepStrictEqual` by default. */

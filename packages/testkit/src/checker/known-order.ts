@@ -1,15 +1,17 @@
-// Checks a history in the order in which the tested system applied the operations. This order is known, so no other
-// order has to be tried.
+// Checks a history in the order in which the tested system applied the operations. This order is known, so no
+// other order has to be tried.
 
 import { explainOrder, explainTimes, nameOfPart, tailLength } from './explain.ts'
 import { latestEffectAt, type Model, type RecordedOperation } from './history.ts'
 
 /**
- * Applies operations to a model in the given order. Returns an explanation of the first violation, or `undefined`.
+ * Applies operations to a model in the given order. Returns an explanation of the first violation, or
+ * `undefined`.
  *
  * There are two kinds of violations:
  * - the model does not allow an operation;
- * - two operations on the same key are in the wrong order: B had returned before A was invoked, but A comes first.
+ * - two operations on the same key are in the wrong order: B had returned before A was invoked, but A comes
+ *   first.
  */
 export function violationInOrder<State, Input, Output>(
   order: readonly RecordedOperation<Input, Output>[],

@@ -1,4 +1,5 @@
-// Models of common objects: registers, counters and locks. An input's `key` names one of several objects in a history.
+// Models of common objects: registers, counters and locks. An input's `key` names one of several objects in a
+// history.
 
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { type Model, unknownOutput } from './history.ts'
@@ -11,7 +12,10 @@ export type RegisterInput<Value> = Keyed &
     | { readonly type: 'compare-and-set'; readonly expected: Value; readonly value: Value }
   )
 
-/** `read` returns the value, `write` returns `undefined`, and `compare-and-set` returns whether it set the value. */
+/**
+ * `read` returns the value, `write` returns `undefined`, and `compare-and-set` returns whether it set the
+ * value.
+ */
 export type RegisterOutput<Value> = Value | boolean | undefined
 
 /**
@@ -72,8 +76,8 @@ export type LockInput = Keyed & {
 }
 
 /**
- * For `acquire`, the token, or `null` if the lock is taken, even by `owner` itself. For `release`, whether `owner` had
- * the lock.
+ * For `acquire`, the token, or `null` if the lock is taken, even by `owner` itself. For `release`, whether
+ * `owner` had the lock.
  */
 export type LockOutput = number | null | boolean
 
@@ -84,8 +88,8 @@ export interface LockState {
 }
 
 /**
- * A lock with fencing tokens. Each holder gets a higher token than all before it, so that the protected resource can
- * reject a former holder.
+ * A lock with fencing tokens. Each holder gets a higher token than all before it, so that the protected
+ * resource can reject a former holder.
  */
 export function lockModel(): Model<LockState, LockInput, LockOutput> {
   return {

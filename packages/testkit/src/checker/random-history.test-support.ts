@@ -1,5 +1,5 @@
-// Random histories for tests. They come from an object that applies one operation after the other, so they are
-// linearizable. `spoil` changes one output, after which many histories are no longer linearizable.
+// Random histories for tests. They come from an object that applies one operation after the other, so they
+// are linearizable. `spoil` changes one output, after which many histories are no longer linearizable.
 
 import type { Random } from '../simulate/world/random.ts'
 import { isCompleted, type RecordedOperation, unknownOutput } from './history.ts'
@@ -13,7 +13,10 @@ export interface RandomHistory<Input, Output> {
   readonly perform: Perform<Input, Output>
   /** One in this many operations has an unknown outcome. With 0, none has. */
   readonly unknownOneIn: number
-  /** Exclusive upper limit for the time from an operation's call to its effect, and from its effect to its return. */
+  /**
+   * Exclusive upper limit for the time from an operation's call to its effect, and from its effect to its
+   * return.
+   */
   readonly reach: number
 }
 

@@ -1,6 +1,6 @@
-// Searches for an order of the operations that respects real time and the model. The algorithm is that of Wing and Gong
-// (1993), with the optimisation of Lowe (2017). The search is depth-first: it takes an operation that may come next,
-// and puts it back if no other operation can follow.
+// Searches for an order of the operations that respects real time and the model. The algorithm is that of
+// Wing and Gong (1993), with the optimisation of Lowe (2017). The search is depth-first: it takes an
+// operation that may come next, and puts it back if no other operation can follow.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Linearizability } from './check-linearizable.ts'
@@ -38,8 +38,8 @@ export class Search<State, Input, Output> {
   readonly #unknown: Pending<RecordedOperation<Input, Output>>
   readonly #equal: (a: State, b: State) => boolean
   /**
-   * States that the search has reached, by the set of operations taken. This set and the state determine which
-   * operations can follow, so the search visits each combination at most once.
+   * States that the search has reached, by the set of operations taken. This set and the state determine
+   * which operations can follow, so the search visits each combination at most once.
    */
   readonly #visited = new Map<string, State[]>()
   readonly #path: Node<State, Input, Output>[]
@@ -71,9 +71,9 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Returns the operations that may come next: those that were invoked before any remaining operation returned.
-   * Read-only operations come first, then those that return soonest. Operations with unknown outcomes come last,
-   * because most of them had no effect.
+   * Returns the operations that may come next: those that were invoked before any remaining operation
+   * returned. Read-only operations come first, then those that return soonest. Operations with unknown
+   * outcomes come last, because most of them had no effect.
    */
   #candidates(): Entry<RecordedOperation<Input, Output>>[] {
     const candidates: Entry<RecordedOperation<Input, Output>>[] = []
@@ -143,8 +143,8 @@ interface Entry<Item> {
 }
 
 /**
- * The remaining operations in the order of their invocation. It is a doubly linked list, as in Lowe's "Testing for
- * linearizability", so taking an operation out and putting it back is cheap.
+ * The remaining operations in the order of their invocation. It is a doubly linked list, as in Lowe's
+ * "Testing for linearizability", so taking an operation out and putting it back is cheap.
  */
 class Pending<Item> {
   first: Entry<Item> | null = null
@@ -182,7 +182,10 @@ class Pending<Item> {
     this.taken--
   }
 
-  /** Returns a name for the set of items taken out: their positions, usually in a few ranges, such as `0-41,43-43`. */
+  /**
+   * Returns a name for the set of items taken out: their positions, usually in a few ranges, such as
+   * `0-41,43-43`.
+   */
   nameOfTaken(): string {
     const ranges: string[] = []
     let unnamed = this.taken

@@ -21,7 +21,10 @@ const packages = {
   unshare: 'util-linux',
 }
 
-/** Settings of the kernel with which distributions forbid user namespaces. Ubuntu 24.04 uses the first by default. */
+/**
+ * Settings of the kernel with which distributions forbid user namespaces. Ubuntu 24.04 uses the first by
+ * default.
+ */
 const restrictions = [
   { name: 'kernel.apparmor_restrict_unprivileged_userns', forbids: '1', allows: '0' },
   { name: 'kernel.unprivileged_userns_clone', forbids: '0', allows: '1' },
@@ -37,7 +40,9 @@ export function clusterUnavailable(): string | null {
   return explainMissingBinaries() ?? explainForbiddenNamespaces()
 }
 
-/** Returns whether this process lacks the capabilities to create network namespaces, as all users but root do. */
+/**
+ * Returns whether this process lacks the capabilities to create network namespaces, as all users but root do.
+ */
 export function needsUserNamespace(): boolean {
   const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0'
   const bits = BigInt(`0x${effective}`)

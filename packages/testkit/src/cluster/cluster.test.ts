@@ -40,7 +40,10 @@ test('with two_node and without wait_for_all, one of two nodes is quorate', () =
   assert.not(isQuorum([1], [1, 2], { twoNode: true }))
 })
 
-/** Builds a packet as the relay receives it, by default for node 2. `transport` is the inner UDP or TCP packet. */
+/**
+ * Builds a packet as the relay receives it, by default for node 2. `transport` is the inner UDP or TCP
+ * packet.
+ */
 function packet(
   protocol: number,
   transport: Buffer,

@@ -33,8 +33,8 @@ export interface ImpairOptions extends Impairment {
   /** Only packets to these nodes are impaired; all by default. */
   readonly to?: readonly number[]
   /**
-   * `'direct'` impairs only the direct channel of replicas, and leaves the ring alone. It is recognized as TCP between
-   * ephemeral ports or port 5405. Its impairment adds to that of `'all'`, the default.
+   * `'direct'` impairs only the direct channel of replicas, and leaves the ring alone. It is recognized as
+   * TCP between ephemeral ports or port 5405. Its impairment adds to that of `'all'`, the default.
    */
   readonly traffic?: Traffic
 }
@@ -48,8 +48,8 @@ export interface WaitOptions {
  * A cluster of corosync daemons, each in its own network namespace on this host. It needs no root where the
  * system allows user namespaces.
  *
- * Several clusters can run concurrently. When this process exits, even by SIGKILL, the kernel kills the cluster's
- * processes and removes its networks and files.
+ * Several clusters can run concurrently. When this process exits, even by SIGKILL, the kernel kills the
+ * cluster's processes and removes its networks and files.
  */
 export class CorosyncCluster {
   /** All nodes, in order of nodeid. */
@@ -75,8 +75,8 @@ export class CorosyncCluster {
   /**
    * Starts a cluster. Resolves when all started daemons are in one ring and, if their votes suffice, quorate.
    *
-   * @throws {Error} this host cannot run a cluster (see `clusterUnavailable`), or a daemon does not start. No process
-   *   is left running
+   * @throws {Error} this host cannot run a cluster (see `clusterUnavailable`), or a daemon does not start. No
+   *   process is left running
    */
   static async start(options: ClusterOptions): Promise<CorosyncCluster> {
     const reason = clusterUnavailable()
@@ -107,8 +107,8 @@ export class CorosyncCluster {
   }
 
   /**
-   * Splits the network. Nodes of one group reach only each other, and a node in no group is alone. Replaces all earlier
-   * partitions and blocks.
+   * Splits the network. Nodes of one group reach only each other, and a node in no group is alone. Replaces
+   * all earlier partitions and blocks.
    *
    * @param brokenPairs pairs of nodes that do not reach each other, even within a group
    */
@@ -141,8 +141,8 @@ export class CorosyncCluster {
   }
 
   /**
-   * Delays or drops packets that nodes send to their peers. Replaces earlier impairments of the same nodes and
-   * `traffic`. If all nodes are impaired, a round trip takes `2 * delayMs` longer.
+   * Delays or drops packets that nodes send to their peers. Replaces earlier impairments of the same nodes
+   * and `traffic`. If all nodes are impaired, a round trip takes `2 * delayMs` longer.
    *
    * @throws {RangeError} a time is not from 0 to 60,000 ms, or the ratio is not from 0 to 1
    */
@@ -158,7 +158,10 @@ export class CorosyncCluster {
     return this.impair({ from, to: [], traffic })
   }
 
-  /** Sets the MTU of a node's network device, which is 1500 at first. Larger packets to this node are silently lost. */
+  /**
+   * Sets the MTU of a node's network device, which is 1500 at first. Larger packets to this node are silently
+   * lost.
+   */
   async setMtu(id: number, bytes: number): Promise<void> {
     await this.#network.namespaceOf(this.node(id).id).ip([`link set eth0 mtu ${bytes}`])
   }

@@ -43,7 +43,10 @@ export class CorosyncConf {
     this.entries = entries
   }
 
-  /** Returns the value at `path`, or `undefined`. If the key has several lines, the last one counts, as in Corosync. */
+  /**
+   * Returns the value at `path`, or `undefined`. If the key has several lines, the last one counts, as in
+   * Corosync.
+   */
   get(path: string): string | undefined {
     return this.#find(path)?.value
   }
@@ -51,7 +54,8 @@ export class CorosyncConf {
   /**
    * Sets the value at `path`. A new key is added at the end of its section, and missing sections are created.
    *
-   * @throws {RangeError} the file format cannot hold a name or the value, or a node's position would leave a gap
+   * @throws {RangeError} the file format cannot hold a name or the value, or a node's position would leave a
+   * gap
    */
   set(path: string, value: string | number): this {
     const [section, key] = splitPath(path)
@@ -88,8 +92,8 @@ export class CorosyncConf {
   }
 
   /**
-   * Returns all sections at a path. CMAP joins sections with the same path. `nodelist.node.` selects all nodes, and
-   * `nodelist.node.0.` the first.
+   * Returns all sections at a path. CMAP joins sections with the same path. `nodelist.node.` selects all
+   * nodes, and `nodelist.node.0.` the first.
    */
   #levels(path: string): Level[] {
     return levelsIn(this.entries).filter(({ names, prefix }) => path === prefix || path === names)
@@ -119,7 +123,10 @@ function lastKey(entries: readonly ConfEntry[], key: string): ConfKey | undefine
   return entries.filter((entry) => entry.type === 'key').findLast((entry) => entry.key === key)
 }
 
-/** Sections that can repeat. CMAP adds their position, or the value of a key, to their paths (exec/coroparse.c). */
+/**
+ * Sections that can repeat. CMAP adds their position, or the value of a key, to their paths
+ * (exec/coroparse.c).
+ */
 const repeated: Readonly<Record<string, 'position' | { readonly key: string; readonly default: string }>> = {
   'nodelist.node.': 'position',
   'totem.interface.': { key: 'linknumber', default: '0' },
@@ -180,8 +187,8 @@ function appendSection(above: Level, name: string, selector?: string): Level {
   return levelOf(section, above)
 }
 
-// The parser works like Corosync's (parse_section in exec/coroparse.c), and rejects the same lines. In each line, it
-// looks first for `{`, then for `:` and then for `}`, at any position.
+// The parser works like Corosync's (parse_section in exec/coroparse.c), and rejects the same lines. In each
+// line, it looks first for `{`, then for `:` and then for `}`, at any position.
 
 /**
  * Parses the text of a corosync.conf.
@@ -264,7 +271,10 @@ export function formatCorosyncConf(conf: CorosyncConf): string {
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** Returns whether a blank line separates two entries. A comment stays together with the entry that follows it. */
+/**
+ * Returns whether a blank line separates two entries. A comment stays together with the entry that follows
+ * it.
+ */
 function needsGap(before: ConfEntry | undefined, entry: ConfEntry): boolean {
   return before?.type === 'section' || (before?.type === 'key' && entry.type === 'section')
 }

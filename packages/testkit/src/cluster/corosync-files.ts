@@ -17,7 +17,9 @@ export const logFile = '/var/log/corosync/corosync.log'
 
 /** Options of votequorum(5). */
 export interface QuorumOptions {
-  /** One of two nodes stays quorate without the other. Corosync then enables `waitForAll` unless it is given. */
+  /**
+   * One of two nodes stays quorate without the other. Corosync then enables `waitForAll` unless it is given.
+   */
   readonly twoNode?: boolean
   /** After a cold start, the cluster becomes quorate only when all nodes are present. */
   readonly waitForAll?: boolean
@@ -40,9 +42,9 @@ export interface ConfOptions {
   /** Whether nodes encrypt and authenticate their messages. */
   readonly crypto?: boolean
   /**
-   * Whether the daemons have real-time priority; true by default (system.sched_rr in corosync.conf(5)). Corosync is
-   * made for one daemon per host. On a small host, several daemons with this priority can leave each other no
-   * CPU time while they form a ring. Without root, the daemons have the normal priority.
+   * Whether the daemons have real-time priority; true by default (system.sched_rr in corosync.conf(5)).
+   * Corosync is made for one daemon per host. On a small host, several daemons with this priority can leave
+   * each other no CPU time while they form a ring. Without root, the daemons have the normal priority.
    */
   readonly realtime?: boolean
 }
@@ -90,7 +92,9 @@ export function corosyncConf(
   return conf
 }
 
-/** Returns whether a stopped cluster of the nodes `ids` becomes quorate if only the nodes in `present` start. */
+/**
+ * Returns whether a stopped cluster of the nodes `ids` becomes quorate if only the nodes in `present` start.
+ */
 export function isQuorum(
   present: readonly number[],
   ids: readonly number[],

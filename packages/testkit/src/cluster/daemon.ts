@@ -1,4 +1,5 @@
-// The Corosync daemon of one node. It runs in the foreground as a child process, so signals reach it directly.
+// The Corosync daemon of one node. It runs in the foreground as a child process, so signals reach it
+// directly.
 
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readdirSync, rmSync } from 'node:fs'
@@ -35,7 +36,8 @@ export class Daemon {
   /**
    * Starts Corosync. Resolves when Corosync serves its clients, even if it has not found the other nodes yet.
    *
-   * @throws {Error} the daemon is already running, or does not become ready, for example because of its configuration
+   * @throws {Error} the daemon is already running, or does not become ready, for example because of its
+   * configuration
    */
   async start(): Promise<void> {
     if (this.running) throw new Error(`The ${this.#name} is running already.`)
@@ -50,8 +52,8 @@ export class Daemon {
   }
 
   /**
-   * Stops Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one leaves. Does
-   * nothing if the daemon is not running.
+   * Stops Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one
+   * leaves. Does nothing if the daemon is not running.
    *
    * @throws {Error} the daemon does not exit, for example after SIGSTOP
    */
@@ -65,8 +67,8 @@ export class Daemon {
   }
 
   /**
-   * Sends a signal. SIGKILL simulates a crash, SIGSTOP a hang, and SIGCONT ends the hang. After SIGKILL, waits until
-   * the process has exited.
+   * Sends a signal. SIGKILL simulates a crash, SIGSTOP a hang, and SIGCONT ends the hang. After SIGKILL,
+   * waits until the process has exited.
    *
    * @throws {Error} the daemon is not running
    */
@@ -76,7 +78,10 @@ export class Daemon {
     else this.#process?.kill(signal)
   }
 
-  /** Deletes the shared memory that killed daemons have left: 8 MiB of each, and 3 MiB of each client that died, too. */
+  /**
+   * Deletes the shared memory that killed daemons have left: 8 MiB of each, and 3 MiB of each client that
+   * died, too.
+   */
   removeLeftovers(): void {
     const folder = this.#node.path('/dev/shm')
     for (const name of readdirSync(folder)) {

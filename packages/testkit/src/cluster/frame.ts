@@ -5,7 +5,10 @@ const ipAt = 22
 const tcp = { protocol: 6, checksumAt: 16 } as const
 const udp = { protocol: 17, checksumAt: 6 } as const
 
-/** Returns the id of the node to which a packet is sent. Returns `undefined` for multicast and unknown addresses. */
+/**
+ * Returns the id of the node to which a packet is sent. Returns `undefined` for multicast and unknown
+ * addresses.
+ */
 export function targetOf(packet: Buffer): number | undefined {
   if (
     packet.length < ipAt ||
@@ -19,7 +22,8 @@ export function targetOf(packet: Buffer): number | undefined {
 }
 
 /**
- * The direct channel is recognized by its ports. Both ends use that of `quorate serve`, or an ephemeral port of Linux.
+ * The direct channel is recognized by its ports. Both ends use that of `quorate serve`, or an ephemeral port
+ * of Linux.
  */
 export const directPorts = [
   { min: 5405, max: 5405 },
@@ -33,8 +37,8 @@ export function isDirect(packet: Buffer): boolean {
 }
 
 /**
- * Computes the checksum of the inner TCP or UDP packet. The kernel leaves this to the network card, but virtual devices
- * do not do it. Receivers drop packets with a wrong checksum.
+ * Computes the checksum of the inner TCP or UDP packet. The kernel leaves this to the network card, but
+ * virtual devices do not do it. Receivers drop packets with a wrong checksum.
  */
 export function completeChecksum(packet: Buffer): void {
   if (!isWholeIpv4(packet)) return

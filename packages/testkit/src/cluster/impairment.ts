@@ -1,5 +1,5 @@
-// Delays and drops packets that a node sends. The node routes them into a VXLAN tunnel, at whose other end relay.ts
-// receives them. Linux has netem for the same purpose, but not in every kernel.
+// Delays and drops packets that a node sends. The node routes them into a VXLAN tunnel, at whose other end
+// relay.ts receives them. Linux has netem for the same purpose, but not in every kernel.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -98,7 +98,8 @@ export class Impairer {
     const ports = directPorts.map(({ min, max }) => `${min}-${max}`)
     await this.#network.namespaceOf(id).ip([
       `link add ${device} address ${hardwareAddressOf(id)} mtu 1500 type vxlan ${tunnel}`,
-      // Without gso_max_segs 1, the relay would receive many TCP packets as one, and delay or drop them together.
+      // Without gso_max_segs 1, the relay would receive many TCP packets as one, and delay or drop them
+      // together.
       `link set ${device} up gso_max_segs 1`,
       ...ports.flatMap((sport) =>
         ports.map((dport) => `rule add ipproto tcp sport ${sport} dport ${dport} table ${tables.direct}`),

@@ -1,16 +1,18 @@
 // Adds directories to a mount namespace without changing the host.
 //
-// A node mounts its own /etc/corosync. A host on which Corosync is not installed lacks this mount point, and an ordinary
-// user cannot create it. So the namespace gets another /etc: a directory in a tmpfs, into which each entry of the real
-// /etc is bound, and which also has the new directory. An overlay would be shorter, but a user namespace may not lay one
-// over a directory with mounts below it, such as a container's /etc/hosts.
+// A node mounts its own /etc/corosync. A host on which Corosync is not installed lacks this mount point, and
+// an ordinary user cannot create it. So the namespace gets another /etc: a directory in a tmpfs, into which
+// each entry of the real /etc is bound, and which also has the new directory. An overlay would be shorter,
+// but a user namespace may not lay one over a directory with mounts below it, such as a container's
+// /etc/hosts.
 
 import { existsSync, mkdirSync, readdirSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Namespace } from './namespace.ts'
 
 /**
- * Creates those of `directories` that the host lacks. Namespaces that are later derived from `namespace` have them, too.
+ * Creates those of `directories` that the host lacks. Namespaces that are later derived from `namespace` have
+ * them, too.
  *
  * @param scratch a tmpfs that only `namespace` has
  */

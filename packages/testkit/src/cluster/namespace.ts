@@ -1,10 +1,11 @@
-// Namespaces for the network, mounts and host name of a node. One process, the holder, keeps them alive. When the test
-// process ends, the holder's stdin closes. The holder then kills all other processes in the namespaces, and exits.
-// After that, the kernel removes the namespaces with their devices and file systems.
+// Namespaces for the network, mounts and host name of a node. One process, the holder, keeps them alive. When
+// the test process ends, the holder's stdin closes. The holder then kills all other processes in the
+// namespaces, and exits. After that, the kernel removes the namespaces with their devices and file systems.
 //
-// Without root, the first holder of a cluster also creates a user namespace, in which the caller's user is root. All other
-// processes of the cluster join it, so that the switch may put a device into a node. The caller stays outside, and keeps
-// the host's network. Root gets no user namespace, because that would leave it with one user and no real-time priority.
+// Without root, the first holder of a cluster also creates a user namespace, in which the caller's user is
+// root. All other processes of the cluster join it, so that the switch may put a device into a node. The
+// caller stays outside, and keeps the host's network. Root gets no user namespace, because that would leave
+// it with one user and no real-time priority.
 
 import {
   type ChildProcess,
@@ -17,8 +18,8 @@ import { extname } from 'node:path'
 import { needsUserNamespace, newUserNamespace, searchPath } from './availability.ts'
 import { detach, ended, isAlive, output, within } from './wait.ts'
 
-// With rp_filter, the kernel would drop packets that arrive on one device if their response leaves through another.
-// IPv6 is off, because its neighbour discovery would cause traffic that no test asked for.
+// With rp_filter, the kernel would drop packets that arrive on one device if their response leaves through
+// another. IPv6 is off, because its neighbour discovery would cause traffic that no test asked for.
 const holderScript = `
   hostname "$1"; shift
   for directory do mount --no-mtab -t tmpfs tmpfs "$directory"; done
@@ -38,7 +39,10 @@ const holderScript = `
     sleep 0.1
   done`
 
-/** Options of `child_process.spawn`. Processes run as the user of this process, who is root within the cluster. */
+/**
+ * Options of `child_process.spawn`. Processes run as the user of this process, who is root within the
+ * cluster.
+ */
 export interface ProcessOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gid' | 'argv0'> {
   /** Working directory; by default that of this process. */
   readonly cwd?: string
@@ -59,7 +63,8 @@ export class Namespace {
   /**
    * Creates the first namespaces of a cluster. Each of `directories` is an empty tmpfs in them.
    *
-   * @throws {Error} the kernel or a security policy denies it; the message contains the output of the processes
+   * @throws {Error} the kernel or a security policy denies it; the message contains the output of the
+   * processes
    */
   static async create(hostname: string, directories: readonly string[]): Promise<Namespace> {
     const hasUserNamespace = needsUserNamespace()
@@ -67,7 +72,10 @@ export class Namespace {
     return new Namespace(await startHolder(unshare, hostname, directories), hasUserNamespace)
   }
 
-  /** Creates further namespaces, as `create` does. They share this user namespace, and start with a copy of these mounts. */
+  /**
+   * Creates further namespaces, as `create` does. They share this user namespace, and start with a copy of
+   * these mounts.
+   */
   async derive(hostname: string, directories: readonly string[]): Promise<Namespace> {
     const unshare = this.command(['unshare'], '/')
     return new Namespace(await startHolder(unshare, hostname, directories), this.#hasUserNamespace)
@@ -130,7 +138,10 @@ export class Namespace {
   }
 }
 
-/** Returns the arguments of Node.js for a script. A script in TypeScript needs the same loader as this process. */
+/**
+ * Returns the arguments of Node.js for a script. A script in TypeScript needs the same loader as this
+ * process.
+ */
 export function nodeArguments(program: string): string[] {
   return [...(extname(program) === '.ts' ? process.execArgv : []), program]
 }

@@ -1,6 +1,6 @@
-// The network of a cluster. Each node is a network namespace with the device eth0. A bridge in another namespace, the
-// switch, connects them. For each peer, a node has a fixed neighbour entry with the peer's hardware address. To block
-// packets, the sender's entry for the receiver gets an address that nobody has.
+// The network of a cluster. Each node is a network namespace with the device eth0. A bridge in another
+// namespace, the switch, connects them. For each peer, a node has a fixed neighbour entry with the peer's
+// hardware address. To block packets, the sender's entry for the receiver gets an address that nobody has.
 
 import {
   addressOf,
@@ -19,7 +19,9 @@ export class Network {
   /** By nodeid, in ascending order. */
   readonly nodes: ReadonlyMap<number, Namespace>
   readonly #blocked = new Set<string>()
-  /** By nodeid: devices through which the node sends to its peers. Each device has its own neighbour entries. */
+  /**
+   * By nodeid: devices through which the node sends to its peers. Each device has its own neighbour entries.
+   */
   readonly #devices: ReadonlyMap<number, string[]>
 
   private constructor(hub: Namespace, nodes: ReadonlyMap<number, Namespace>) {

@@ -1,5 +1,5 @@
-// A node of the cluster. It has its own network, host name, shared memory and Corosync, and shares everything else with
-// this host.
+// A node of the cluster. It has its own network, host name, shared memory and Corosync, and shares everything
+// else with this host.
 
 import type { ChildProcess, ChildProcessWithoutNullStreams, StdioOptions } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -41,9 +41,9 @@ export class ClusterNode {
   }
 
   /**
-   * Starts a process in the node, as a normal child process: `pid` is the process's, and signals reach it. The
-   * cluster's `close` kills the process, and so does the end of this process. If the command does not exist, the exit
-   * code is 127.
+   * Starts a process in the node, as a normal child process: `pid` is the process's, and signals reach it.
+   * The cluster's `close` kills the process, and so does the end of this process. If the command does not
+   * exist, the exit code is 127.
    */
   spawn(
     command: string,
@@ -59,7 +59,9 @@ export class ClusterNode {
     return this.#namespace.spawn(command, args, options)
   }
 
-  /** Runs a process in the node, and waits for its end or its timeout. Never rejects because of an exit code. */
+  /**
+   * Runs a process in the node, and waits for its end or its timeout. Never rejects because of an exit code.
+   */
   async exec(command: string, args: readonly string[] = [], options: ExecOptions = {}): Promise<ExecOutput> {
     const { input = '', timeoutMs = hangLimitMs, ...rest } = options
     const child = this.spawn(command, args, rest)
@@ -82,7 +84,10 @@ export class ClusterNode {
     return this.#namespace.command(['sh'], '/').join(' ')
   }
 
-  /** Returns the path under which this process finds a file of the node, such as `/etc/corosync/corosync.conf`. */
+  /**
+   * Returns the path under which this process finds a file of the node, such as
+   * `/etc/corosync/corosync.conf`.
+   */
   path(file: string): string {
     return this.#namespace.path(file)
   }
@@ -93,8 +98,8 @@ export class ClusterNode {
   }
 
   /**
-   * Waits for a match of `pattern` in the log, and returns it. To ignore what was already logged, give the length of an
-   * earlier `log()` as `from`.
+   * Waits for a match of `pattern` in the log, and returns it. To ignore what was already logged, give the
+   * length of an earlier `log()` as `from`.
    *
    * @throws {Error} there is no match within `timeoutMs` (300,000 by default)
    */
@@ -117,7 +122,10 @@ export class ClusterNode {
     return this.log().trimEnd().split('\n').slice(-8).join('\n')
   }
 
-  /** Edits corosync.conf, without raising `totem.config_version`. The daemon reads it at its next start or `reload`. */
+  /**
+   * Edits corosync.conf, without raising `totem.config_version`. The daemon reads it at its next start or
+   * `reload`.
+   */
   configure(edit: (conf: CorosyncConf) => void): void {
     const conf = parseCorosyncConf(readFileSync(this.path(confFile), 'utf8'))
     edit(conf)
@@ -146,7 +154,10 @@ export class ClusterNode {
 }
 
 export interface RingStatus {
-  /** Identifies the membership, such as `1.2c`: nodeid of the representative, and a sequence number in hexadecimal. */
+  /**
+   * Identifies the membership, such as `1.2c`: nodeid of the representative, and a sequence number in
+   * hexadecimal.
+   */
   readonly ringId: string
   /** Nodeids in ascending order. */
   readonly members: readonly number[]

@@ -1,6 +1,6 @@
-// The relay process. It runs in the namespace of the switch that connects the nodes (network.ts). It receives the
-// packets of impaired nodes through VXLAN tunnels, drops some, and forwards the others to their targets after a delay.
-// It ends with its parent process.
+// The relay process. It runs in the namespace of the switch that connects the nodes (network.ts). It receives
+// the packets of impaired nodes through VXLAN tunnels, drops some, and forwards the others to their targets
+// after a delay. It ends with its parent process.
 
 import { createSocket } from 'node:dgram'
 import { addressOf, idOf } from './corosync-files.ts'
@@ -17,7 +17,10 @@ export interface RelayOrder {
 
 /** Port of VXLAN (RFC 7348). */
 const port = 4789
-/** Large enough for bursts, so only the impairment loses packets. The kernel may allow less (net.core.rmem_max). */
+/**
+ * Large enough for bursts, so only the impairment loses packets. The kernel may allow less
+ * (net.core.rmem_max).
+ */
 const receiveBufferBytes = 8 * 1024 * 1024
 
 const orders = { all: new Map<number, RelayOrder>(), direct: new Map<number, RelayOrder>() }

@@ -6,8 +6,8 @@ import { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /**
- * Timeout in ms of waits that should succeed. It is this long because Corosync on a busy host can take a minute for
- * something that normally takes a second.
+ * Timeout in ms of waits that should succeed. It is this long because Corosync on a busy host can take a
+ * minute for something that normally takes a second.
  */
 export const hangLimitMs = 300_000
 

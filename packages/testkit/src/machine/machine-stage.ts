@@ -55,8 +55,8 @@ export interface MachineStageOptions {
 const ticksAtOnceMax = 10_000
 
 /**
- * Runs a machine without a group, for fast tests of its rules. The determinism guard, timers, membership and the undoing
- * of failed commands work as in a replica.
+ * Runs a machine without a group, for fast tests of its rules. The determinism guard, timers, membership and
+ * the undoing of failed commands work as in a replica.
  *
  * ```ts
  * import { defineMachine } from '@quorate/core'
@@ -81,8 +81,8 @@ const ticksAtOnceMax = 10_000
  */
 export class MachineStage<M extends AnyMachine> {
   /**
-   * Applies a command that the first of the initial members submits, and returns the command's result. Throws the
-   * command's `Rejection`, or a `QuorateError` with the code `InvalidInput` or `CommandFailed`.
+   * Applies a command that the first of the initial members submits, and returns the command's result. Throws
+   * the command's `Rejection`, or a `QuorateError` with the code `InvalidInput` or `CommandFailed`.
    */
   readonly submit: StagedCommands<M>
   readonly #view: MachineView
@@ -113,7 +113,9 @@ export class MachineStage<M extends AnyMachine> {
     return this.#view.select(this.#replicated.state, this.#version) as StateOf<M>
   }
 
-  /** The machine's `previous` version. Use it to fill a stage that has the option `version`, before `upgrade`. */
+  /**
+   * The machine's `previous` version. Use it to fill a stage that has the option `version`, before `upgrade`.
+   */
   get previous(): StagedPrevious<M['previous']> {
     return this.#stagePrevious(this.#view) as StagedPrevious<M['previous']>
   }
@@ -162,8 +164,8 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * Lets the first member perform an effect. The member also performs all other effects with the same name that wait
-   * now, except those that need other labels.
+   * Lets the first member perform an effect. The member also performs all other effects with the same name
+   * that wait now, except those that need other labels.
    *
    * @returns the fencing token of the attempt
    * @throws {Error} `effects` does not contain this key
@@ -261,7 +263,8 @@ export class MachineStage<M extends AnyMachine> {
   /**
    * Raises the version of the machine step by step, with a call of `migrate` for each step.
    *
-   * @throws {QuorateError} `migrate` failed, or the new version lacks the function of a pending timer or effect
+   * @throws {QuorateError} `migrate` failed, or the new version lacks the function of a pending timer or
+   * effect
    */
   upgrade(version: number = this.#view.machine.version): void {
     this.#version = version
@@ -288,14 +291,18 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * Advances the time while the group has no quorum. Timers that are due meanwhile fire with the next entry, but leases
-   * (`ttlMs`) are postponed. End the outage with `setMembers`, or else it counts as a slow commit (R11.12).
+   * Advances the time while the group has no quorum. Timers that are due meanwhile fire with the next entry,
+   * but leases (`ttlMs`) are postponed. End the outage with `setMembers`, or else it counts as a slow commit
+   * (R11.12).
    */
   loseQuorum(ms: number): void {
     this.#nowMs += ms
   }
 
-  /** Advances the time to the next timer or pulse of a lease, and applies one entry. More may be due afterwards. */
+  /**
+   * Advances the time to the next timer or pulse of a lease, and applies one entry. More may be due
+   * afterwards.
+   */
   tick(): void {
     this.#nowMs = Math.max(this.#nowMs, this.#replicated.nextTimerMs ?? 0)
     this.#apply({ type: 'tick', timeMs: this.#nowMs })

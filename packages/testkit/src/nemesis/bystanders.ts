@@ -1,4 +1,5 @@
-// The rule for bystanders: a single fault must not end work on a host that it does not touch. See docs/internals/nemesis.md.
+// The rule for bystanders: a single fault must not end work on a host that it does not touch. See
+// docs/internals/nemesis.md.
 
 import { describeFault, type Fault } from './faults.ts'
 import type { Journal } from './journal.ts'

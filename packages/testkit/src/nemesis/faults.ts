@@ -4,14 +4,17 @@ import { Random } from '../simulate/world/random.ts'
 
 export interface ProcessFault {
   /**
-   * `kill-…` kills a process, and starts it again when the fault ends. `pause-…` pauses it (SIGSTOP), and lets it
-   * continue when the fault ends. `…-node` affects both the daemon and the replica.
+   * `kill-…` kills a process, and starts it again when the fault ends. `pause-…` pauses it (SIGSTOP), and
+   * lets it continue when the fault ends. `…-node` affects both the daemon and the replica.
    */
   readonly kind: `${'kill' | 'pause'}-${'daemon' | 'replica' | 'node'}`
   readonly node: number
 }
 
-/** Kills the daemons and replicas of all nodes together, as a power failure does. Only for replicas with storage. */
+/**
+ * Kills the daemons and replicas of all nodes together, as a power failure does. Only for replicas with
+ * storage.
+ */
 export interface PowerFault {
   readonly kind: 'kill-all'
 }
@@ -28,7 +31,10 @@ export interface PairFault {
   readonly pair: readonly [number, number]
 }
 
-/** Delays or loses packets that these nodes send. `…-direct` affects only the direct channel, and not the ring. */
+/**
+ * Delays or loses packets that these nodes send. `…-direct` affects only the direct channel, and not the
+ * ring.
+ */
 export interface LinkFault {
   readonly kind: 'slow' | 'lossy' | 'slow-direct' | 'cut-direct'
   readonly nodes: readonly number[]
@@ -84,7 +90,10 @@ export interface NodeCondition {
   readonly mtuBytes: number
 }
 
-/** Returns the condition that all current faults together cause. `faults` is in the order in which they started. */
+/**
+ * Returns the condition that all current faults together cause. `faults` is in the order in which they
+ * started.
+ */
 export function nodeCondition(node: number, faults: readonly Fault[]): NodeCondition {
   const links = faults.filter(isLinkFault).filter(({ nodes }) => nodes.includes(node))
   const mtuFaults = faults.filter(isMtuFault).filter((fault) => fault.node === node)
@@ -133,7 +142,10 @@ const isPartition = (fault: Fault): fault is PartitionFault => 'groups' in fault
 export interface Episode {
   /** Time in ms without faults before the episode. */
   readonly quietMs: number
-  /** Periods in which only some clients work. Before the first one, all are idle. If the list is empty, all work. */
+  /**
+   * Periods in which only some clients work. Before the first one, all are idle. If the list is empty, all
+   * work.
+   */
   readonly shifts: readonly Shift[]
   readonly faults: readonly Scheduled[]
 }
@@ -177,29 +189,38 @@ const kinds: { readonly [Kind in FaultKind]: { readonly weight: number; readonly
 const lastsMsMin = 50
 const quietMsMax = 1500
 const faultsMax = 4
-/** One in this many episodes is special: a single long fault if `longMs` is given, and `#deliversAlone` otherwise. */
+/**
+ * One in this many episodes is special: a single long fault if `longMs` is given, and `#deliversAlone`
+ * otherwise.
+ */
 const aloneEvery = 3
 /** Maximum time in ms between the beginnings of two faults. Corosync takes about as long to form a ring. */
 const gapMsMax = 1500
 /** Time in ms in which each lease is renewed at least once, with the timeouts of the nemesis. */
 const renewalMs = 5000
 // Durations of `#deliversAlone`, which pauses the daemon of one node:
-/** Time in ms for a new ring: a token timeout of 500 ms, the consensus after it, and some time for a busy host. */
+/**
+ * Time in ms for a new ring: a token timeout of 500 ms, the consensus after it, and some time for a busy
+ * host.
+ */
 const ringMs = 1400
 /** Time in ms in which the clients of the other nodes commit commands. */
 const othersMs = 300
 /**
- * The clients of the paused node wait for its daemon for at most `lastsMsMin + askedMsMax` ms. The deadline of their
- * commands must be longer.
+ * The clients of the paused node wait for its daemon for at most `lastsMsMin + askedMsMax` ms. The deadline
+ * of their commands must be longer.
  */
 const askedMsMax = 600
 
 export interface ScheduleOptions {
-  /** True if services keep their state when they are killed. Then all of them are sometimes killed at the same time. */
+  /**
+   * True if services keep their state when they are killed. Then all of them are sometimes killed at the same
+   * time.
+   */
   readonly durable: boolean
   /**
-   * If given, about every third episode is a single fault of this duration in ms, for example longer than leases.
-   * With this option, clients are never idle.
+   * If given, about every third episode is a single fault of this duration in ms, for example longer than
+   * leases. With this option, clients are never idle.
    */
   readonly longMs?: number
 }
@@ -233,7 +254,8 @@ export class Schedule {
   /**
    * Returns a fault that touches only `node`. `beginMs` lets it hit leases at any point between two renewals.
    *
-   * @param longMs duration of two in three faults. The others end while the group may still be reacting to them
+   * @param longMs duration of two in three faults. The others end while the group may still be reacting to
+   * them
    */
   single(longMs: number): Scheduled & { readonly node: number } {
     const random = this.#random
@@ -265,10 +287,10 @@ export class Schedule {
   }
 
   /**
-   * Pauses a daemon while all clients are idle. When the other nodes have a ring without it, their clients commit a few
-   * commands. Then the clients of the paused daemon's node send commands, and the daemon continues. The daemon often
-   * still delivers these commands in the old ring, to its own replica alone. A replica that trusted such a delivery
-   * would lose commands and return stale reads.
+   * Pauses a daemon while all clients are idle. When the other nodes have a ring without it, their clients
+   * commit a few commands. Then the clients of the paused daemon's node send commands, and the daemon
+   * continues. The daemon often still delivers these commands in the old ring, to its own replica alone. A
+   * replica that trusted such a delivery would lose commands and return stale reads.
    */
   #deliversAlone(quietMs: number): Episode {
     const node = this.#random.pick(this.#nodes)
@@ -332,9 +354,9 @@ function shuffle(random: Random, items: readonly number[]): number[] {
 }
 
 /**
- * Prevents that a majority of the replicas is blank at the same time. A replica without storage is blank after it was
- * killed: it has forgotten what it has acked, and its vote counts only after it has caught up (docs/protocol, R2.2).
- * If a majority forgets, the group may lose confirmed commands.
+ * Prevents that a majority of the replicas is blank at the same time. A replica without storage is blank
+ * after it was killed: it has forgotten what it has acked, and its vote counts only after it has caught up
+ * (docs/protocol, R2.2). If a majority forgets, the group may lose confirmed commands.
  */
 export class KillBudget {
   readonly #blankMax: number

@@ -5,7 +5,10 @@ import { NotJudged } from './wait-budget.ts'
 /** `undecided` if there is no violation, but a check was impossible. */
 export type Verdict = 'ok' | 'violation' | 'undecided'
 
-/** If the log has more lines, its older half is dropped. So a run of hours needs no more memory than a short one. */
+/**
+ * If the log has more lines, its older half is dropped. So a run of hours needs no more memory than a short
+ * one.
+ */
 const linesMax = 200_000
 
 export class Journal {
@@ -73,7 +76,10 @@ export class Journal {
   }
 }
 
-/** Returns the host's monotonic clock in ms. On Linux, all processes share this clock, except in time namespaces. */
+/**
+ * Returns the host's monotonic clock in ms. On Linux, all processes share this clock, except in time
+ * namespaces.
+ */
 export function instantMs(): number {
   return Number(process.hrtime.bigint()) / 1e6
 }

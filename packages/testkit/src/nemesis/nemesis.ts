@@ -41,8 +41,8 @@ const endTimeoutMs = 30_000
 const serviceTimeoutMs = 60_000
 
 /**
- * Kills and pauses daemons and services, splits the network, and delays and loses packets. A `Workload` creates it,
- * and `runNemesis` calls `play`, `calm` and `close`.
+ * Kills and pauses daemons and services, splits the network, and delays and loses packets. A `Workload`
+ * creates it, and `runNemesis` calls `play`, `calm` and `close`.
  */
 export class Nemesis<Service extends ControlledProcess> {
   /** Services in the order of their nodes. */
@@ -134,8 +134,8 @@ export class Nemesis<Service extends ControlledProcess> {
   }
 
   /**
-   * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover. Work that
-   * has ended on another node is a violation. Call this before `play`, or between two episodes.
+   * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover.
+   * Work that has ended on another node is a violation. Call this before `play`, or between two episodes.
    *
    * @param longMs duration of a fault that lasts longer than the leases of the work
    * @param isReady returns whether a service is up to date, and part of a majority
@@ -169,8 +169,8 @@ export class Nemesis<Service extends ControlledProcess> {
   }
 
   /**
-   * Waits for something that the services must achieve while there are no faults. Time without a working cluster does
-   * not count.
+   * Waits for something that the services must achieve while there are no faults. Time without a working
+   * cluster does not count.
    *
    * @throws {NotJudged} the host was too busy for a verdict
    * @throws {Error} it takes too long

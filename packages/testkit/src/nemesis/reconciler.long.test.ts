@@ -1,11 +1,14 @@
-// Tests `Reconciler`. When faults begin or end, it moves a part of the cluster, such as a daemon, into another condition.
+// Tests `Reconciler`. When faults begin or end, it moves a part of the cluster, such as a daemon, into
+// another condition.
 
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import type { Fault } from './faults.ts'
 import { Reconciler } from './reconciler.ts'
 
-/** A fake part. Each move lasts until the test calls `end`. Conditions are letters, and `a` means no fault. */
+/**
+ * A fake part. Each move lasts until the test calls `end`. Conditions are letters, and `a` means no fault.
+ */
 class Part {
   readonly moves: string[] = []
   readonly errors: string[] = []

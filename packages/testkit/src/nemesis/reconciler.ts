@@ -1,8 +1,8 @@
 import type { Fault, ProcessCondition } from './faults.ts'
 
 /**
- * Moves one part of the cluster, such as a daemon, into the condition that the current faults cause. If the faults
- * change during a move, the next move leads directly to the latest condition.
+ * Moves one part of the cluster, such as a daemon, into the condition that the current faults cause. If the
+ * faults change during a move, the next move leads directly to the latest condition.
  */
 export class Reconciler<Condition> {
   readonly #conditionUnder: (faults: readonly Fault[]) => Condition
@@ -35,7 +35,9 @@ export class Reconciler<Condition> {
     if (this.#moving === undefined && !this.#isThere()) this.#moving = this.#run()
   }
 
-  /** Ends all faults. Moves even a part without faults: a daemon, for example, may have crashed on its own. */
+  /**
+   * Ends all faults. Moves even a part without faults: a daemon, for example, may have crashed on its own.
+   */
   renew(): void {
     this.#reached = undefined
     this.want([])

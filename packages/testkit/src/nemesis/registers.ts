@@ -1,7 +1,7 @@
 // The machine of the nemesis, and the messages between the nemesis and the processes of its replicas.
 //
-// The machine is a map of registers. Each register remembers the commands that were applied to it, in order. So the
-// state shows if a command was applied twice, or if a confirmed command is missing.
+// The machine is a map of registers. Each register remembers the commands that were applied to it, in order.
+// So the state shows if a command was applied twice, or if a confirmed command is missing.
 
 import { createHash } from 'node:crypto'
 import {
@@ -13,7 +13,10 @@ import {
 } from '@quorate/core'
 import type { LeaveReason } from '@quorate/core/ports'
 
-/** Key of a register: `slice/name`. Clients use each slice only for a while, so no register grows without limit. */
+/**
+ * Key of a register: `slice/name`. Clients use each slice only for a while, so no register grows without
+ * limit.
+ */
 export type RegisterKey = string
 
 export interface Register {
@@ -24,8 +27,8 @@ export interface Register {
 }
 
 /**
- * Registers by slice and by name. A command copies only the slice that it changes. This is no `Table`, because some
- * tests use longer keys than a `Table` allows.
+ * Registers by slice and by name. A command copies only the slice that it changes. This is no `Table`,
+ * because some tests use longer keys than a `Table` allows.
  */
 export interface Registers {
   readonly slices: Readonly<Record<string, Readonly<Record<string, Register>>>>
@@ -124,7 +127,9 @@ export interface Orders {
   client(asked: { input: ClientInput; deadlineMs: number }): RegisterResult
   /** Returns `null` if the replica is not open yet. */
   status(asked: null): StatusSummary | null
-  /** Returns the digest of a state that contains everything committed before the process received the order. */
+  /**
+   * Returns the digest of a state that contains everything committed before the process received the order.
+   */
   digest(asked: { deadlineMs: number }): string
   contents(asked: { deadlineMs: number }): Readonly<Record<RegisterKey, Register>>
   changeVoters(asked: { add: number[]; remove: number[]; deadlineMs: number }): VoterPlan

@@ -1,4 +1,5 @@
-// One run of the nemesis: a workload under faults, a calm phase, and the verdict. Design: docs/internals/nemesis.md.
+// One run of the nemesis: a workload under faults, a calm phase, and the verdict. Design:
+// docs/internals/nemesis.md.
 
 import { type ClusterOptions, CorosyncCluster } from '../cluster/cluster.ts'
 import type { BystanderCounts } from './bystanders.ts'
@@ -7,8 +8,9 @@ import type { Nemesis } from './nemesis.ts'
 import type { ControlledProcess } from './reconciler.ts'
 
 /**
- * A service on each node, its clients, and the rules for their history. The runner calls the methods in this order.
- * Workloads write violations into the journal. An error of a method counts as one, too, unless the host was busy.
+ * A service on each node, its clients, and the rules for their history. The runner calls the methods in this
+ * order. Workloads write violations into the journal. An error of a method counts as one, too, unless the
+ * host was busy.
  */
 export interface Workload<Stats = object> {
   /** Controls the services. The workload creates it, and the runner plays and closes it. */
@@ -44,7 +46,9 @@ export interface RunOptions<Stats> {
   /** Duration of the random faults. They come in episodes, and the last episode is played to its end. */
   readonly durationMs: number
   readonly createWorkload: (cluster: CorosyncCluster, journal: Journal) => Workload<Stats>
-  /** Receives a line for each fault, and one about the progress every 10 s. Each line starts with its time. */
+  /**
+   * Receives a line for each fault, and one about the progress every 10 s. Each line starts with its time.
+   */
   readonly log: (line: string) => void
 }
 
@@ -61,8 +65,8 @@ export interface RunResult {
   /** Number of faults that were left out because of an objection. */
   readonly leftOut: number
   /**
-   * Number of errors of the test cluster itself, such as a daemon that did not start. They are not violations, but a
-   * fault may have had no effect.
+   * Number of errors of the test cluster itself, such as a daemon that did not start. They are not
+   * violations, but a fault may have had no effect.
    */
   readonly troubles: number
   readonly bystanders: BystanderCounts

@@ -1,4 +1,5 @@
-// The script of a replica process. It opens a replica of `registers`, and executes the orders of its parent process.
+// The script of a replica process. It opens a replica of `registers`, and executes the orders of its parent
+// process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -55,8 +56,8 @@ export function report(event: string, text = ''): void {
 }
 
 /**
- * Opens the replica, and serves until the parent process orders `close` or ends. The settings are the first argument of
- * the process.
+ * Opens the replica, and serves until the parent process orders `close` or ends. The settings are the first
+ * argument of the process.
  *
  * @param openWith the `openReplica` to use, for example that of a copy of core with a seeded fault
  */
@@ -78,8 +79,8 @@ export async function serveReplica(
 }
 
 /**
- * Opens a replica, and waits for the daemon if necessary. Any other error ends the process. The parent process decides
- * how long to wait, and its error then quotes the last `open-failed`.
+ * Opens a replica, and waits for the daemon if necessary. Any other error ends the process. The parent
+ * process decides how long to wait, and its error then quotes the last `open-failed`.
  */
 async function untilOpen(open: () => Promise<RegisterReplica>): Promise<RegisterReplica> {
   let lastFailure = ''

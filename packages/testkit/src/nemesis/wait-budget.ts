@@ -20,8 +20,8 @@ export const overallTimeoutMs = 180_000
 /** If the host was busy for more than this share of the time, a missing ring proves nothing. */
 const busyShare = 0.1
 /**
- * Maximum of `Wait.timeoutMs`. A stuck group should reach this limit before `overallTimeoutMs`, where the error
- * blames the host or Corosync.
+ * Maximum of `Wait.timeoutMs`. A stuck group should reach this limit before `overallTimeoutMs`, where the
+ * error blames the host or Corosync.
  */
 const countedMsMax = (1 - busyShare) * overallTimeoutMs
 /** Interval in ms between two looks at the conditions. Each look starts a process on each node. */

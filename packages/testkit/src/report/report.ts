@@ -5,7 +5,9 @@ import type { EffectOutcome, HistoryRecord, MembershipChange } from '@quorate/co
 import { formatChange, formatValue } from './state-changes.ts'
 import { fullName, type Step } from './transcript.ts'
 
-/** A failure that the simulation itself has found. Two runs fail in the same way if their messages are equal. */
+/**
+ * A failure that the simulation itself has found. Two runs fail in the same way if their messages are equal.
+ */
 export class RunFailure extends Error {
   readonly details: string
   /** The entry at which the transcript stops. */
@@ -24,7 +26,10 @@ export class RunFailure extends Error {
   }
 }
 
-/** Returns a string that is equal for failures with the same cause. Messages differ, but the line that throws does not. */
+/**
+ * Returns a string that is equal for failures with the same cause. Messages differ, but the line that throws
+ * does not.
+ */
 export function identifyFailure(error: unknown): string {
   if (error instanceof RunFailure) return error.message
   const frames = inspect(error).split('\n').filter(isFrame)
@@ -85,7 +90,10 @@ export function formatTrace(steps: readonly Step[], trace: readonly string[]): s
   return [...trace, ...entries].sort((a, b) => Number.parseFloat(a) - Number.parseFloat(b)).join('\n')
 }
 
-/** Returns the last attempts of repeated effects, which cause most bugs. Those whose keys the error names come first. */
+/**
+ * Returns the last attempts of repeated effects, which cause most bugs. Those whose keys the error names come
+ * first.
+ */
 function selectAttempts(attempts: readonly EffectAttempt[], error: string): EffectAttempt[] {
   const words = new Set(error.split(/[^\w-]+/))
   const isNamed = ({ key }: EffectAttempt): boolean => words.has(key.split(/[^\w-]+/).at(-1) ?? '')
@@ -97,7 +105,9 @@ function selectAttempts(attempts: readonly EffectAttempt[], error: string): Effe
     : attempts.filter(({ key }) => keys.has(key)).slice(-shownMax.attempts)
 }
 
-/** Returns the last steps, and earlier ones that have changed the same rows. A timer's cause can lie far back. */
+/**
+ * Returns the last steps, and earlier ones that have changed the same rows. A timer's cause can lie far back.
+ */
 function selectSteps(steps: readonly Step[]): Step[] {
   const listPaths = (step: Step | undefined): string[] => step?.seen?.changes.map(({ path }) => path) ?? []
   const changed = listPaths(steps.at(-1))

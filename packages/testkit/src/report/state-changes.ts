@@ -1,4 +1,5 @@
-// Finds what an entry has changed in a state. States share their unchanged parts, so this visits only the changed ones.
+// Finds what an entry has changed in a state. States share their unchanged parts, so this visits only the
+// changed ones.
 
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { Table } from '@quorate/core'

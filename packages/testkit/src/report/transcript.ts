@@ -1,5 +1,5 @@
-// Records what the group has applied, and what each entry has changed. It also compares the replicas after each entry.
-// Their own comparison comes seconds later, and cannot tell which command was at fault.
+// Records what the group has applied, and what each entry has changed. It also compares the replicas after
+// each entry. Their own comparison comes seconds later, and cannot tell which command was at fault.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { HistoryEntry, HistoryRecord } from '@quorate/core'

@@ -1,5 +1,6 @@
-// A simulation passes even if a broken function never ran, so `simulate` and `simulateService` list such functions. Each
-// has a label, such as `command add`, `timer expire` or `migrate`. An effect counts once its `done` ran.
+// A simulation passes even if a broken function never ran, so `simulate` and `simulateService` list such
+// functions. Each has a label, such as `command add`, `timer expire` or `migrate`. An effect counts once its
+// `done` ran.
 
 import type { HistoryRecord, Machine } from '@quorate/core'
 import { fullName } from '../report/transcript.ts'

@@ -1,5 +1,5 @@
-// Processes for tests of the simulated world. They send numbered messages, write numbers to their disks, and log their
-// events.
+// Processes for tests of the simulated world. They send numbered messages, write numbers to their disks, and
+// log their events.
 
 import { type MemberLog, messageKey } from '@quorate/core/contracts'
 import type { DirectEvent, StorageRecord, StorageWrite, TransportEvent } from '@quorate/core/ports'
@@ -23,7 +23,10 @@ class WrittenNumbers {
     return { record, append: [{ chain: this.submitted } as unknown as Entry] }
   }
 
-  /** Checks a disk when a process opens it. All completed writes must be there, and record and entries must match. */
+  /**
+   * Checks a disk when a process opens it. All completed writes must be there, and record and entries must
+   * match.
+   */
   check({ nodeid, storage }: Place): void {
     const commit = storage?.stored?.record.commit ?? 0
     const chains = storage?.stored?.entries.map(({ chain }) => Number(chain)) ?? []

@@ -1,5 +1,6 @@
-// A run has a phase of faults, and then a calm phase in which the cluster must recover. A plan identifies a run by its
-// seed and the steps to play in the faulty phase. If a plan fails, `shrink` looks for a shorter one.
+// A run has a phase of faults, and then a calm phase in which the cluster must recover. A plan identifies a
+// run by its seed and the steps to play in the faulty phase. If a plan fails, `shrink` looks for a shorter
+// one.
 
 import { mixSeeds } from './world/random.ts'
 import type { Statistics, WorldEventKind } from './world/statistics.ts'
@@ -9,7 +10,9 @@ import type { WorldOptions } from './world/world-options.ts'
 export interface Plan {
   /** Seed of 32 bits. */
   readonly seed: number
-  /** Numbers of the steps in the faulty phase, ascending. The seed and this number determine what a step does. */
+  /**
+   * Numbers of the steps in the faulty phase, ascending. The seed and this number determine what a step does.
+   */
   readonly steps: readonly number[]
 }
 
@@ -94,8 +97,8 @@ export interface Shrunk {
 }
 
 /**
- * Looks for a shorter plan that still fails. Leaves out steps, first in large pieces and then one by one (delta
- * debugging). The other steps do much the same as before, because each draws its own random numbers.
+ * Looks for a shorter plan that still fails. Leaves out steps, first in large pieces and then one by one
+ * (delta debugging). The other steps do much the same as before, because each draws its own random numbers.
  *
  * @param plan a plan that fails
  * @param failing plays a plan and returns whether it fails in the same way

@@ -22,7 +22,8 @@ export function serveJobs<Job, Result extends Serializable>(
 }
 
 /**
- * Performs all `jobs`, at most `processes` at a time, and passes each result to `take`. An error ends all workers.
+ * Performs all `jobs`, at most `processes` at a time, and passes each result to `take`. An error ends all
+ * workers.
  *
  * @param worker path of a script that calls `serveJobs`
  * @throws {Error} a worker ends before it has returned its result

@@ -15,7 +15,8 @@ const quietTurns = 10
  * await clock.advance(3_600_000)
  * ```
  *
- * Everything that waits for time to pass, such as a call's deadline, stays pending until the test moves the clock.
+ * Everything that waits for time to pass, such as a call's deadline, stays pending until the test moves the
+ * clock.
  */
 export class VirtualClock implements Clock {
   readonly #timers = new Timers()
@@ -52,9 +53,9 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Moves the time forward. Each timer fires at its own instant, and replicas finish their work before the next one
-   * fires. Only timers with `keepsAlive` set to `false` can fire late. The clock does not wait for work outside of this
-   * process, such as HTTP requests.
+   * Moves the time forward. Each timer fires at its own instant, and replicas finish their work before the
+   * next one fires. Only timers with `keepsAlive` set to `false` can fire late. The clock does not wait for
+   * work outside of this process, such as HTTP requests.
    */
   async advance(ms: number): Promise<void> {
     const untilMs = this.#monotonicMs + ms
@@ -70,8 +71,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Moves the clock in one step, and then fires the background timers that have become due. Unlike other timers, they
-   * can fire late. If the clock stopped for each of them, a simulated day would take minutes.
+   * Moves the clock in one step, and then fires the background timers that have become due. Unlike other
+   * timers, they can fire late. If the clock stopped for each of them, a simulated day would take minutes.
    */
   async #moveTo(instantMs: number): Promise<void> {
     this.#monotonicMs = Math.max(this.#monotonicMs, instantMs)

@@ -21,7 +21,10 @@ export interface VirtualClusterOptions<Service> {
   readonly start: (ports: VirtualPorts, process: VirtualProcess) => Promise<Service>
   /** Determines the faults of `disturb`. Default: 1 */
   readonly seed?: number
-  /** A process's clock runs up to this much faster or slower than the cluster's clock: 0.01 means 1 %. Default: 0 */
+  /**
+   * A process's clock runs up to this much faster or slower than the cluster's clock: 0.01 means 1 %.
+   * Default: 0
+   */
   readonly driftMax?: number
 }
 
@@ -40,8 +43,8 @@ interface Node<Service> {
 }
 
 /**
- * Runs a service on several nodes within this process: real replicas with their disks, and your code around them. Time
- * passes only with `clock.advance`, so an hour takes a moment. `disturb` causes random faults.
+ * Runs a service on several nodes within this process: real replicas with their disks, and your code around
+ * them. Time passes only with `clock.advance`, so an hour takes a moment. `disturb` causes random faults.
  *
  * @example
  * const cluster = await VirtualCluster.start({
@@ -167,8 +170,8 @@ export class VirtualCluster<
   }
 
   /**
-   * Connects all nodes, continues paused processes, and starts the service where it does not run. Time passes until it
-   * runs everywhere.
+   * Connects all nodes, continues paused processes, and starts the service where it does not run. Time passes
+   * until it runs everywhere.
    *
    * @throws {unknown} the error of a service that did not start
    */

@@ -1,8 +1,9 @@
-// Tests effects under random faults: partitions, processes that are paused, killed or closed, and clocks that leap or
-// differ in speed. Meanwhile, replicas get and lose labels.
+// Tests effects under random faults: partitions, processes that are paused, killed or closed, and clocks that
+// leap or differ in speed. Meanwhile, replicas get and lose labels.
 //
-// Each step of a handler checks that no other process may perform the same effect. It also checks that this node can
-// get all labels that the effect needs. At the end, `done` must have been called exactly once for each effect.
+// Each step of a handler checks that no other process may perform the same effect. It also checks that this
+// node can get all labels that the effect needs. At the end, `done` must have been called exactly once for
+// each effect.
 //
 // A failure names its seed, and QUORATE_SEED=N repeats only that run.
 

@@ -12,7 +12,10 @@ export interface ClusterClock extends Clock {
   runIn?(process: VirtualProcess, event: () => void): void
 }
 
-/** The clock and transport of one process. While it is paused, time goes on, but no timers and messages reach it. */
+/**
+ * The clock and transport of one process. While it is paused, time goes on, but no timers and messages reach
+ * it.
+ */
 export class VirtualProcess implements Clock {
   readonly nodeid: number
   /** As in `Clock`. Only the process of a simulated service has it. */
@@ -78,7 +81,9 @@ export class VirtualProcess implements Clock {
     this.#waiting ??= []
   }
 
-  /** Continues a paused process. Waiting timers and events run in slightly random order, as in an event loop. */
+  /**
+   * Continues a paused process. Waiting timers and events run in slightly random order, as in an event loop.
+   */
   continue(random: Random): void {
     const waiting = this.#waiting ?? []
     this.#waiting = null

@@ -2,7 +2,10 @@ import { defineMachine } from '@quorate/core'
 import { defineService } from '@quorate/server'
 import { z } from 'zod'
 
-/** Every node runs the reducers in the same order. So they must not use I/O, the clock or randomness: `ctx` has these. */
+/**
+ * Every node runs the reducers in the same order. So they must not use I/O, the clock or randomness: `ctx`
+ * has these.
+ */
 export const machine = defineMachine({
   name: 'my-service',
   version: 1,

@@ -1,5 +1,5 @@
-// Plays the service on three simulated nodes, with crashes, partitions and lost responses. The tests play a few seeds.
-// `npx quorate-simulate src/simulation.ts` plays many.
+// Plays the service on three simulated nodes, with crashes, partitions and lost responses. The tests play a
+// few seeds. `npx quorate-simulate src/simulation.ts` plays many.
 
 import { type SimulatedCaller, simulateService } from '@quorate/testkit/service'
 import { service } from './service.ts'

@@ -1,12 +1,13 @@
-// The attempts of a run. Each is an effect: one node performs it, and `attemptEnded` receives its outcome exactly once.
+// The attempts of a run. Each is an effect: one node performs it, and `attemptEnded` receives its outcome
+// exactly once.
 //
 //   beginAttempt --> waits for a node --> running --> attemptEnded --> the run ends
 //        ^                  |                               |
 //        |                  '--> giveUp                     |
 //        '------------------ next attempt ------------------'
 //
-// If the job's lock is busy, the attempt leaves its node again. The run then waits in the effect `awaitLock`, which takes
-// no place. After that, the same attempt waits for a node again (../runner/locks.ts).
+// If the job's lock is busy, the attempt leaves its node again. The run then waits in the effect `awaitLock`,
+// which takes no place. After that, the same attempt waits for a node again (../runner/locks.ts).
 
 import type { AttemptInfo, RunStatus } from '@quorate/client'
 import type { Context, EffectOutcome } from '@quorate/core'
@@ -37,8 +38,8 @@ const timerOf = ({ id }: Run): string => `run ${id}`
 export const effectOf = ({ id, job }: Run): string => `run ${id} of ${job}`
 
 /**
- * Starts the first attempt of a run, after a random time up to the `delay` of its job. If a person has started the run,
- * it starts immediately.
+ * Starts the first attempt of a run, after a random time up to the `delay` of its job. If a person has
+ * started the run, it starts immediately.
  */
 export function launch(state: Draft, ctx: Context, run: Run): void {
   const { delayMs } = policyOf((jobOf(state, run) as Job).spec)
@@ -63,7 +64,9 @@ function attempt(state: Draft, ctx: Context, run: Run): void {
   else end(state, ctx, run, { status: 'skipped', message: obstacle })
 }
 
-/** @param preferred the node that gets the effect if it has room. It comes from a result, so it may be forged */
+/**
+ * @param preferred the node that gets the effect if it has room. It comes from a result, so it may be forged
+ */
 function startEffect(
   state: Draft,
   ctx: Context,
@@ -77,7 +80,8 @@ function startEffect(
     typeof preferred === 'number' ? nodesFor(state, spec).filter((node) => node !== preferred) : tried
   const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt, avoid }
   ctx.start(effectOf(run), effect, input)
-  // If the run has waited for its lock, or its attempt was lost before it started, the deadline still applies.
+  // If the run has waited for its lock, or its attempt was lost before it started, the deadline still
+  // applies.
   const giveUpAt = run.giveUpAt ?? ctx.now + policyOf(spec).beginWithinMs
   saveRun(state, {
     ...run,
@@ -168,7 +172,10 @@ export function attemptEnded(
   }
 }
 
-/** Receives the outcome of a wait for a lock. After a failure too, the attempt finds out whether it can get the lock. */
+/**
+ * Receives the outcome of a wait for a lock. After a failure too, the attempt finds out whether it can get
+ * the lock.
+ */
 export function lockAwaited(
   state: Draft,
   { run: id }: AttemptInput,
@@ -253,7 +260,9 @@ export function stop(state: Draft, ctx: Context, run: Run, ending: Ending): void
   }
 }
 
-/** Replaces the attempt of each run that waits for a node or a lock. The new attempt has the job's new spec. */
+/**
+ * Replaces the attempt of each run that waits for a node or a lock. The new attempt has the job's new spec.
+ */
 export function restartWaiting(state: Draft, ctx: Context, job: string): void {
   for (const run of openRuns(state, job)) {
     if (run.status === 'waiting' && isAttempted(run)) {

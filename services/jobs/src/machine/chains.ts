@@ -3,7 +3,9 @@
 /** Maximum number of jobs that run after the same job. One event can start all of them. */
 const dependentsMax = 100
 
-/** Longest chain of jobs that run after one another. The machine walks through the whole chain at each event. */
+/**
+ * Longest chain of jobs that run after one another. The machine walks through the whole chain at each event.
+ */
 export const chainMax = 100
 
 /** Says which jobs run after which. */
@@ -13,7 +15,9 @@ export interface Links {
   listDependents(name: string, limit: number): readonly string[]
 }
 
-/** Returns why a job cannot get this `after`: it would run after itself, or exceed a limit. `null` if it can. */
+/**
+ * Returns why a job cannot get this `after`: it would run after itself, or exceed a limit. `null` if it can.
+ */
 export function findChainProblem(
   links: Links,
   name: string,

@@ -1,5 +1,5 @@
-// Many jobs fail at the same time, and each failure starts many alerts (jobs with `on: 'failure'`). One timer for each
-// start would exceed the machine's limit of timers.
+// Many jobs fail at the same time, and each failure starts many alerts (jobs with `on: 'failure'`). One timer
+// for each start would exceed the machine's limit of timers.
 
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'

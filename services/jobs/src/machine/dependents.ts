@@ -56,8 +56,9 @@ function startDependents(state: Draft, ctx: Context, job: Job, event: Event): vo
 }
 
 /**
- * Sets one timer that starts all of the jobs, one after the other. After an outage, thousands of jobs can fail
- * together, and each failure can start many jobs. Separate timers for these would exceed the machine's limit.
+ * Sets one timer that starts all of the jobs, one after the other. After an outage, thousands of jobs can
+ * fail together, and each failure can start many jobs. Separate timers for these would exceed the machine's
+ * limit.
  */
 export function scheduleDependents(ctx: Context, start: StartAfter): void {
   const { job, run, on } = start.cause
@@ -82,7 +83,9 @@ export function scheduleOverdue(state: Draft, ctx: Context, name: string, sinceM
   else ctx.schedule(timer, { afterMs: overdueAfterMs - passedMs }, 'overdue', name)
 }
 
-/** Returns why the event that a job waits for cannot occur; `null` if it can, or if the job waits for none. */
+/**
+ * Returns why the event that a job waits for cannot occur; `null` if it can, or if the job waits for none.
+ */
 export function findMissingCause(
   { jobs }: Pick<ReadonlyJobsState, 'jobs'>,
   { after, on }: JobSpec,
@@ -103,8 +106,8 @@ export function overdue(state: Draft, name: string, ctx: Context): void {
 
 /** Returns the jobs that run after this event of a job. */
 function dependentsOf(state: Draft, { name, spec }: Job, event: JobEvent): Job[] {
-  // If this job itself runs after `*`, directly or through other jobs, its events start no jobs with `after: '*'`.
-  // Otherwise, two jobs with `after: '*'` would start each other for ever.
+  // If this job itself runs after `*`, directly or through other jobs, its events start no jobs with
+  // `after: '*'`. Otherwise, two jobs with `after: '*'` would start each other for ever.
   const chain = chainOf(linksOf(state), spec.after)
   const isAlert = chain.at(-1) === any || chain.length === chainMax
   const dependents = [name, ...(isAlert ? [] : [any])].flatMap((after) => [

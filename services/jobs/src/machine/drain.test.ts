@@ -6,7 +6,10 @@ import { Jobs } from './stage.test-support.ts'
 
 const targetsOf = (jobs: Jobs, runs: readonly number[]) => runs.map((run) => jobs.get(run).target)
 
-/** Starts the job `a` by hand, and lets its runs on the nodes 1 and 2 succeed. Returns the nodes that got a run. */
+/**
+ * Starts the job `a` by hand, and lets its runs on the nodes 1 and 2 succeed. Returns the nodes that got a
+ * run.
+ */
 function runOnHealthy(jobs: Jobs): unknown[] {
   const runs = jobs.run('a')
   const targets = targetsOf(jobs, runs)

@@ -42,8 +42,8 @@ export function newRun(state: Draft, { name }: Job, occasion: Occasion): Run {
 }
 
 /**
- * Records that a run does not start. Consecutive runs that are skipped for the same reason share one record. Otherwise,
- * such records would displace the real runs in the history.
+ * Records that a run does not start. Consecutive runs that are skipped for the same reason share one record.
+ * Otherwise, such records would displace the real runs in the history.
  */
 export function recordNotBegun(
   state: Draft,
@@ -64,7 +64,10 @@ export function recordNotBegun(
   return run.id
 }
 
-/** A skipped run starts no alert, because the next time makes up for it. Without a next time, the run is missed. */
+/**
+ * A skipped run starts no alert, because the next time makes up for it. Without a next time, the run is
+ * missed.
+ */
 function decideStatus(job: Job, occasion: Occasion, { status }: Ending, ctx: Context): RunStatus {
   return status === 'skipped' && isLastTime(job, occasion, ctx) ? 'missed' : status
 }
@@ -84,7 +87,8 @@ export function end(state: Draft, ctx: Context, run: Run, ending: Ending): void 
   if (job === undefined || run.isJobDeleted) forget(state, run)
   else record(state, ctx, job, run, ending)
   const [queued] = state.runs.where('queued', run.job)
-  // A timer starts the next run. With direct calls, a long queue of runs that end immediately would overflow the stack.
+  // A timer starts the next run. With direct calls, a long queue of runs that end immediately would overflow
+  // the stack.
   if (queued !== undefined) ctx.schedule(`next ${run.job}`, { afterMs: 0 }, 'startNext', run.job)
   const [waiting] = account === null ? [] : state.runs.where('queuedFor', account)
   if (waiting !== undefined) ctx.schedule(`share ${account}`, { afterMs: 0 }, 'startNextFor', account)
@@ -118,8 +122,8 @@ const events: { readonly [Status in RunStatus]?: EndEvent } = {
 }
 
 /**
- * Returns the event that the end of a run causes. If the job runs on every node, `success` follows only when the runs
- * on all nodes have succeeded.
+ * Returns the event that the end of a run causes. If the job runs on every node, `success` follows only when
+ * the runs on all nodes have succeeded.
  */
 function eventOf({ runs }: Draft, { job, status, target, dueMs }: Run): EndEvent | null {
   const event = events[status] ?? null
@@ -133,9 +137,9 @@ function eventOf({ runs }: Draft, { job, status, target, dueMs }: Run): EndEvent
 export const isFailure = ({ status }: Pick<Run, 'status'>): boolean => events[status] === 'failure'
 
 /**
- * Deletes the oldest runs of a job beyond `keepRuns`, and a few runs of any job that were kept long enough. Failures
- * count separately, so that successes do not displace them. Keeps the run that has just ended, even if it is the
- * oldest, because clients may wait for its result.
+ * Deletes the oldest runs of a job beyond `keepRuns`, and a few runs of any job that were kept long enough.
+ * Failures count separately, so that successes do not displace them. Keeps the run that has just ended, even
+ * if it is the oldest, because clients may wait for its result.
  */
 function forgetOld(state: Draft, ctx: Context, ended: Run, keepRuns: number): void {
   const { id, job, target, endedMs, account } = ended

@@ -55,8 +55,8 @@ const commandText = z
   )
 
 /**
- * Maximum number of nested levels in a spec. Must be below 500, the limit of `@quorate/core`, because an attempt has
- * further levels around its spec.
+ * Maximum number of nested levels in a spec. Must be below 500, the limit of `@quorate/core`, because an
+ * attempt has further levels around its spec.
  */
 export const levelsMax = 100
 
@@ -72,7 +72,9 @@ const hasHugeNumber = (value: unknown): boolean =>
     ? !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)
     : typeof value === 'object' && value !== null && Object.values(value).some(hasHugeNumber)
 
-/** Returns whether JSON would lose a part of a value. Typed JSON can carry a bigint, or a Map, for example. */
+/**
+ * Returns whether JSON would lose a part of a value. Typed JSON can carry a bigint, or a Map, for example.
+ */
 function isLostInJson(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
   const isPlain = Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]'
@@ -80,7 +82,8 @@ function isLostInJson(value: unknown): boolean {
 }
 
 /**
- * A JSON value. `z.json()` takes about 50 ms for a large value. A list of jobs would then block the replica for seconds.
+ * A JSON value. `z.json()` takes about 50 ms for a large value. A list of jobs would then block the replica
+ * for seconds.
  */
 const json = z
   .unknown()
@@ -133,7 +136,9 @@ const request = z
   )
   .meta({ title: 'JobRequest', description: 'An HTTP request. It succeeds with a status from 200 to 299' })
 
-/** Returns whether a job needs a user of its node: to run its command, or to read the secrets of its request. */
+/**
+ * Returns whether a job needs a user of its node: to run its command, or to read the secrets of its request.
+ */
 export const needsUser = ({ command, request }: Pick<JobSpec, 'command' | 'request'>): boolean =>
   command !== undefined || request?.urlFile !== undefined || request?.headerFiles !== undefined
 
@@ -354,7 +359,10 @@ function* timingProblemsOf(spec: z.output<typeof jobFields>): Iterable<string> {
   }
 }
 
-/** Returns some intervals of a schedule in milliseconds. They depend neither on today nor on daylight saving time. */
+/**
+ * Returns some intervals of a schedule in milliseconds. They depend neither on today nor on daylight saving
+ * time.
+ */
 function listIntervals({ cron, every }: Pick<z.output<typeof jobFields>, 'cron' | 'every'>): number[] {
   if (cron === undefined) return every === undefined ? [] : [parseDuration(every)]
   const times = timesOfCron(cron, { after: Date.UTC(2026, 0), max: 25 })

@@ -100,7 +100,8 @@ function putSpec(state: Draft, input: PutInput, ctx: Context) {
     // More runs may now be allowed at the same time.
     startNext(state, name, ctx)
   }
-  // If the job had expired, the timer of `overdueAfter` may have fired without effect. So set the timer again.
+  // If the job had expired, the timer of `overdueAfter` may have fired without effect. So set the timer
+  // again.
   const hadExpired = before?.isOverdue === false && ctx.timeOfDay > policyOf(before.spec).expiresMs
   const hasOtherLimit = (before && policyOf(before.spec).overdueAfterMs) !== policyOf(spec).overdueAfterMs
   if (hasOtherLimit || hadExpired) watchOverdue(state, ctx, name)
@@ -194,8 +195,8 @@ const workFields = [
 const workOf = (spec: JobSpec): string => JSON.stringify(workFields.map((field) => spec[field]))
 
 /**
- * Returns when a new schedule starts. Normally, this is now. If the clocks were set back a little, a cron schedule
- * starts at the last due time, so that the job does not run twice for the same time.
+ * Returns when a new schedule starts. Normally, this is now. If the clocks were set back a little, a cron
+ * schedule starts at the last due time, so that the job does not run twice for the same time.
  */
 function beginOf({ cron }: JobSpec, before: Job | undefined, nowMs: number): number {
   const lastDueMs = before?.lastDueMs ?? nowMs
@@ -236,8 +237,8 @@ export function due(state: Draft, name: string, ctx: Context): void {
   if (ending === null) startJob(state, ctx, job, occasion)
   else recordNotBegun(state, ctx, job, { ...occasion, target: null }, ending)
 
-  // A cron timer repeats automatically. Set it again only if it must skip the due times until `untilMs`. This comes
-  // last, because it discards the known times, which `isLastTime` reads.
+  // A cron timer repeats automatically. Set it again only if it must skip the due times until `untilMs`. This
+  // comes last, because it discards the known times, which `isLastTime` reads.
   if (everyMs !== null || (untilMs !== null && job.spec.cron !== undefined)) {
     schedule(ctx, { ...job, lastDueMs })
   }
@@ -267,7 +268,9 @@ export interface StartInput extends RunInput {
   readonly hasShare?: boolean
 }
 
-/** Starts a job by hand, even if it is paused. Returns the id of its run, or several if it runs on every node. */
+/**
+ * Starts a job by hand, even if it is paused. Returns the id of its run, or several if it runs on every node.
+ */
 export function run(state: Draft, input: StartInput, ctx: Context): { runs: number[] } {
   const job = findJob(state, input.name, 'present') as Job
   const cause = { type: 'person', by: clientName(input.by) } as const
@@ -279,7 +282,10 @@ export interface PauseInput extends RunInput {
   readonly isPaused: boolean
 }
 
-/** A paused job starts only by hand, and does not become overdue. Runs that have started continue, with their retries. */
+/**
+ * A paused job starts only by hand, and does not become overdue. Runs that have started continue, with their
+ * retries.
+ */
 export function setPaused(state: Draft, { name, isPaused, by }: PauseInput, ctx: Context): void {
   const job = findJob(state, name, 'present') as Job
   if (job.isPaused === isPaused) return

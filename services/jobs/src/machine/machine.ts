@@ -1,5 +1,5 @@
-// The replicated machine of the jobs, with all its commands and timers. It decides when runs start, and what follows
-// when they end. The runner of each node performs the attempts (../runner).
+// The replicated machine of the jobs, with all its commands and timers. It decides when runs start, and what
+// follows when they end. The runner of each node performs the attempts (../runner).
 
 import {
   type Context,
@@ -35,21 +35,21 @@ import {
 } from './state.ts'
 
 /**
- * Maximum number of timers that fire in one log entry. Many can be due at the same time, and a replica can do nothing
- * else while it applies an entry.
+ * Maximum number of timers that fire in one log entry. Many can be due at the same time, and a replica can do
+ * nothing else while it applies an entry.
  */
 const timersPerEntryMax = 500
 
 /**
- * Maximum number of parts (items of `begun` and `output`) in a report: two for each attempt that a node can perform at
- * the same time.
+ * Maximum number of parts (items of `begun` and `output`) in a report: two for each attempt that a node can
+ * perform at the same time.
  */
 const reportPartsMax = 2_000
 
 export interface ReportInput {
   /**
-   * Attempts that are about to start. The runner starts them only after the response, so that the history contains
-   * every attempt that has started.
+   * Attempts that are about to start. The runner starts them only after the response, so that the history
+   * contains every attempt that has started.
    */
   readonly begun: readonly StartedAttempt[]
   readonly output: readonly {

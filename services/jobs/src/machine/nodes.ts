@@ -1,5 +1,6 @@
-// Labels decide which nodes can run a job. The group assigns an attempt only to a node that has all labels that the job
-// needs. Labels grant no permissions: each node checks its own configuration before it runs anything.
+// Labels decide which nodes can run a job. The group assigns an attempt only to a node that has all labels
+// that the job needs. Labels grant no permissions: each node checks its own configuration before it runs
+// anything.
 
 import type { JobSpec } from '@quorate/client'
 import type { Context, MembershipChange } from '@quorate/core'
@@ -50,8 +51,9 @@ export function nodesFor(
 }
 
 /**
- * Returns the ids of the nodes that get a run of a job with `nodes: every`. A node that drained before it left is
- * expected back, as after an upgrade. It still gets runs for as long as one of them would wait for it.
+ * Returns the ids of the nodes that get a run of a job with `nodes: every`. A node that drained before it
+ * left is expected back, as after an upgrade. It still gets runs for as long as one of them would wait for
+ * it.
  */
 export function targetsFor(state: Draft, spec: JobSpec, { now, isDraining }: Context): number[] {
   const { beginWithinMs } = policyOf(spec)

@@ -1,5 +1,5 @@
-// The output of runs. It is stored in pieces, so that adding to a long output is cheap. The key of a piece contains the
-// run and the position of the first character.
+// The output of runs. It is stored in pieces, so that adding to a long output is cheap. The key of a piece
+// contains the run and the position of the first character.
 
 import { outputSizeMax } from '@quorate/client/internal/shared'
 import type { Context } from '@quorate/core'
@@ -21,7 +21,9 @@ export function outputOf(
   return text.slice(Math.max(0, from - output.start))
 }
 
-/** Returns at most `lengthMax` characters from the end of a run's output. They are whole lines, if one fits. */
+/**
+ * Returns at most `lengthMax` characters from the end of a run's output. They are whole lines, if one fits.
+ */
 export function lastLinesOf(state: Pick<ReadonlyJobsState, 'outputs'>, run: Run, lengthMax: number): string {
   const text = outputOf(state, run, run.output.end - lengthMax - 1)
   if (text.length <= lengthMax) return text
@@ -64,7 +66,9 @@ export function addOutput(state: Draft, ctx: Context, id: number, text: string, 
   }
 }
 
-/** Counts characters that are never stored. The kept output has no gaps, so everything before them is dropped. */
+/**
+ * Counts characters that are never stored. The kept output has no gaps, so everything before them is dropped.
+ */
 function skipOutput(state: Draft, id: number, length: number): void {
   if (!Number.isSafeInteger(length) || length <= 0) return
   const run = state.runs.get(runKey(id)) as Run
@@ -78,7 +82,10 @@ export function dropOutput(state: Draft, { id }: Run): void {
   for (const [key] of state.outputs.prefix(runKey(id))) dropPiece(state, key)
 }
 
-/** Drops the first piece of a run's output. If the piece has more than `lengthMax` characters, the rest is kept. */
+/**
+ * Drops the first piece of a run's output. If the piece has more than `lengthMax` characters, the rest is
+ * kept.
+ */
 function dropPiece(state: Draft, key: string, lengthMax = Number.POSITIVE_INFINITY): void {
   const piece = state.outputs.get(key) as string
   const { id, output, account } = state.runs.get(key.slice(0, runKey(0).length)) as Run

@@ -87,7 +87,9 @@ test('a job that runs each second does not start millions of runs after a long o
   equal(jobs.history('a').slice(-2), ['00:16:41-01-30 23:59 missed', '01-30 23:59:01-01-31 00:00 skipped'])
 })
 
-/** Returns a job that was due at 01:00, 02:00 and 03:00. Its run of 01:00 began on time, and has not ended. */
+/**
+ * Returns a job that was due at 01:00, 02:00 and 03:00. Its run of 01:00 began on time, and has not ended.
+ */
 function busy(spec: JobSpec): Jobs {
   const jobs = new Jobs()
   jobs.put('a', { cron: '0 * * * *', ...spec })

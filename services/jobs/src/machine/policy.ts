@@ -1,7 +1,7 @@
 // The rules in a job's spec, and every decision that follows from them. These functions change nothing.
 //
-// Everybody whom Corosync admits can write commands into the log, and they may bypass the schema of a spec. So
-// `policyOf` checks everything on which the machine relies.
+// Everybody whom Corosync admits can write commands into the log, and they may bypass the schema of a spec.
+// So `policyOf` checks everything on which the machine relies.
 
 import type { JobSpec } from '@quorate/client'
 import { durationForm, parseDuration } from '@quorate/client/base'
@@ -20,7 +20,10 @@ const onTimeMs = minuteMs
 /** A run that has this many `losses` is not started again, because it may have caused them. */
 const lossesMax = 5
 
-/** Default of `retries` for an alert. With the default `retryAfter`, the last one comes after more than two hours. */
+/**
+ * Default of `retries` for an alert. With the default `retryAfter`, the last one comes after more than two
+ * hours.
+ */
 const alertRetries = 10
 
 const stringFields = [
@@ -36,8 +39,9 @@ const stringFields = [
 ] as const
 
 /**
- * Maximum number of runs of a job that are attempted at the same time. If the job runs on every node, this limit
- * applies to each node. Without it, a job whose runs hang could occupy the nodes, so that no other job runs.
+ * Maximum number of runs of a job that are attempted at the same time. If the job runs on every node, this
+ * limit applies to each node. Without it, a job whose runs hang could occupy the nodes, so that no other job
+ * runs.
  */
 export const concurrencyMax = 100
 
@@ -106,7 +110,8 @@ export function whenDue(job: Job, { dueMs, nextMs, nowMs, isFull }: DueTime): Du
   if (isSingle && isLate(dueMs, job.lastDueMs)) {
     return { untilMs: null, ending: { status: 'missed', message: 'It was due before its schedule was set' } }
   }
-  // Without the second condition, a frequent job would make a run for each time in the last minute of an outage.
+  // Without the second condition, a frequent job would make a run for each time in the last minute of an
+  // outage.
   const isMissed = isLate(dueMs, nowMs) || nextMs <= nowMs
   const lateMsMax = missed === 'skip' ? 0 : isFull ? onTimeMs : beginWithinMs
   if (!isMissed || nowMs - dueMs <= lateMsMax) {
@@ -128,8 +133,8 @@ export function obstacleTo({ spec, isPaused }: Job, cause: Cause, nowMs: number)
 }
 
 /**
- * Returns whether the schedule has no later time that could make up for this run. That is the case for a job with `at`,
- * and for the last time before `expires`.
+ * Returns whether the schedule has no later time that could make up for this run. That is the case for a job
+ * with `at`, and for the last time before `expires`.
  */
 export function isLastTime(
   { name, spec }: Job,
@@ -150,13 +155,16 @@ export function isLastTime(
   const nextMs = ctx.timesOf(dueTimer(name)).find((timeMs) => timeMs > coveredMs)
   if (nextMs !== undefined) return nextMs > expiresMs
 
-  // A long outage can cover all known times of a cron expression. A needless alert is then better than a missing one.
+  // A long outage can cover all known times of a cron expression. A needless alert is then better than a
+  // missing one.
   return untilMs === null ? ctx.timeOfDay > expiresMs : Number.isFinite(expiresMs)
 }
 
 const isLate = (dueMs: number, nowMs: number): boolean => nowMs - dueMs > onTimeMs
 
-/** Decides about a run that is due while the job already has as many open runs as its `concurrency` permits. */
+/**
+ * Decides about a run that is due while the job already has as many open runs as its `concurrency` permits.
+ */
 export function whenBusy(
   { overlap, missed }: Policy,
   run: Pick<Run, 'dueMs' | 'cause'>,
@@ -168,24 +176,27 @@ export function whenBusy(
   if (run.cause.type === 'schedule' && isLate(run.dueMs, nowMs)) return 'wait'
   if (overlap === 'replace') return 'replace'
   const runs = [...others]
-  // After an outage, several runs can be due at the same time. So with `missed: 'all'`, a run is skipped only if
-  // another one had started by its due time.
+  // After an outage, several runs can be due at the same time. So with `missed: 'all'`, a run is skipped only
+  // if another one had started by its due time.
   const isMissed =
     missed === 'all' && runs.every(({ startedMs }) => startedMs === null || startedMs > run.dueMs)
   return isMissed || (overlap === 'queue' && !runs.some(isQueued)) ? 'wait' : 'skip'
 }
 
 /**
- * Returns the time to wait after an attempt that has failed or was lost; `null` if there is no further attempt.
+ * Returns the time to wait after an attempt that has failed or was lost; `null` if there is no further
+ * attempt.
  *
- * @param run `failures` and `losses` already count the attempt that has ended, but `status` has not changed yet
+ * @param run `failures` and `losses` already count the attempt that has ended, but `status` has not changed
+ * yet
  */
 export function retryAfterMs(
   { retries, retryAfterMs, whenLost }: Policy,
   { status, failures, losses }: Pick<Run, 'status' | 'failures' | 'losses'>,
   isLost: boolean,
 ): number | null {
-  // With the status `waiting`, this attempt had not started. So it can be repeated safely, and has not caused the loss.
+  // With the status `waiting`, this attempt had not started. So it can be repeated safely, and has not caused
+  // the loss.
   if (isLost && status === 'waiting') return secondMs
   if (isLost) return whenLost === 'retry' && losses < lossesMax ? 0 : null
   if (failures > retries) return null
@@ -203,7 +214,10 @@ function durationMs(duration: string): number {
   return Math.min(parseDuration(duration), 3_660 * dayMs)
 }
 
-/** Returns a time in milliseconds. A time without a zone is rejected, because each node could read it differently. */
+/**
+ * Returns a time in milliseconds. A time without a zone is rejected, because each node could read it
+ * differently.
+ */
 function instantMs(instant: string): number {
   const isInstant = /^\d{4}-\d\d-\d\dT[\d:.]{5,20}(Z|[+-]\d\d:\d\d)$/.test(instant)
   const ms = isInstant ? Date.parse(instant) : Number.NaN

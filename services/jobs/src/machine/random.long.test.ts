@@ -35,7 +35,8 @@ const acts: readonly ((jobs: Jobs, random: Random) => unknown)[] = [
   (jobs, random) => jobs.pass(random.pick(['1m', '20m', '1h', '3h'])),
   (jobs, random) => jobs.pass(random.pick(['1m', '20m', '1h', '3h'])),
   (jobs, random) => jobs.outage(random.pick(['30s', '2h', '30h'])),
-  // If clocks are set back by more than three hours, a job can run twice for the same time. So these steps are small.
+  // If clocks are set back by more than three hours, a job can run twice for the same time. So these steps
+  // are small.
   (jobs, random) =>
     jobs.setClocks(jobs.stage.clocksAheadMs > 0 ? 'back' : 'forward', random.pick(['5m', '1h'])),
   (jobs, random) => jobs.pause(random.pick(Object.keys(hourly)), random.oneIn(3)),
@@ -85,7 +86,10 @@ function play(seed: number, look: (jobs: Jobs, step: number) => void): Jobs {
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0)
 
-/** Checks that the counts are right, that runs overlap only if the job allows it, and that no open run is stuck. */
+/**
+ * Checks that the counts are right, that runs overlap only if the job allows it, and that no open run is
+ * stuck.
+ */
 function assertOrderly(played: Jobs, when: string): void {
   const { stage } = played
   const { jobs, openRuns, specBytes } = stage.state

@@ -1,9 +1,13 @@
-// How often a job is due. Each due time costs CPU time on every replica, even if the job is paused or its run is skipped.
+// How often a job is due. Each due time costs CPU time on every replica, even if the job is paused or its run
+// is skipped.
 
 import type { JobSpec } from '@quorate/client'
 import { policyOf } from './policy.ts'
 
-/** Returns at least the number of times at which a repeating job is due in its busiest minute; 0 for other jobs. */
+/**
+ * Returns at least the number of times at which a repeating job is due in its busiest minute; 0 for other
+ * jobs.
+ */
 export function countRunsPerMinute(spec: JobSpec | undefined): number {
   if (spec === undefined) return 0
   if (spec.cron !== undefined) return countCronSeconds(spec.cron)

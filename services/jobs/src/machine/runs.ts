@@ -18,7 +18,10 @@ import {
   shareNode,
 } from './state.ts'
 
-/** Maximum total size of a job's open runs, in characters of JSON. Each of them has a copy of the spec in memory. */
+/**
+ * Maximum total size of a job's open runs, in characters of JSON. Each of them has a copy of the spec in
+ * memory.
+ */
 const openSizePerJobMax = 1_000_000
 /** A job can have this many open runs even if its spec is large. */
 const openRunsPerJobMin = 10
@@ -32,8 +35,8 @@ export function isFull(state: Draft, { name, spec }: Job, part: number = 1): boo
   const { openRunsMax, openRunsPerJobMax } = state.settings
   if (state.openRuns >= openRunsMax) return true
   const fitting = Math.ceil(openSizePerJobMax / JSON.stringify(spec).length)
-  // This share leaves room for other jobs. Without it, 50 jobs with `missed: all` could reach `openRunsMax` after an
-  // outage.
+  // This share leaves room for other jobs. Without it, 50 jobs with `missed: all` could reach `openRunsMax`
+  // after an outage.
   const share = Math.ceil((openRunsMax - state.openRuns) / 40)
   const limit = Math.ceil(part * Math.min(openRunsPerJobMax, Math.max(openRunsPerJobMin, fitting), share))
   return [...state.runs.where('open', name, { limit })].length === limit
@@ -49,8 +52,9 @@ export function startJob(state: Draft, ctx: Context, job: Job, occasion: Omit<Oc
 }
 
 /**
- * Returns the nodes that get a run. A draining node that cannot get another one is left out, like a node that is down.
- * Otherwise, its skipped runs would keep dependent jobs from running, and its waiting runs would fill the job.
+ * Returns the nodes that get a run. A draining node that cannot get another one is left out, like a node that
+ * is down. Otherwise, its skipped runs would keep dependent jobs from running, and its waiting runs would
+ * fill the job.
  */
 function chooseTargets(state: Draft, ctx: Context, job: Job, occasion: Omit<Occasion, 'target'>): number[] {
   const all = targetsFor(state, job.spec, ctx)
@@ -135,7 +139,8 @@ export function startNext(state: Draft, name: string, ctx: Context): void {
 }
 
 /**
- * Starts the queued runs of an account, as far as its share permits. Jobs whose runs have waited longest come first.
+ * Starts the queued runs of an account, as far as its share permits. Jobs whose runs have waited longest come
+ * first.
  */
 export function startNextFor(state: Draft, account: string, ctx: Context): void {
   const tried = new Set<string>()

@@ -1,5 +1,5 @@
-// The settings of the job service. They are part of the replicated state, so that all nodes apply the same limits.
-// A lower limit ends no run and deletes no job. Old runs and output go when new ones come.
+// The settings of the job service. They are part of the replicated state, so that all nodes apply the same
+// limits. A lower limit ends no run and deletes no job. Old runs and output go when new ones come.
 
 import { z } from 'zod'
 
@@ -12,10 +12,16 @@ const mebi = 1024 * 1024
 /** Maximum values allowed for `jobsMax` and `openRunsMax`. */
 const highest = { jobs: 100_000, openRuns: 250_000 }
 
-/** Limit of the machine's timers. Each job has up to four timers. Each open run has one, and so may its account. */
+/**
+ * Limit of the machine's timers. Each job has up to four timers. Each open run has one, and so may its
+ * account.
+ */
 export const timersMax = 4 * highest.jobs + 2 * highest.openRuns
 
-/** Sizes are in UTF-16 code units. The limits for each client leave room for others, and their defaults are capped: see shares.ts. */
+/**
+ * Sizes are in UTF-16 code units. The limits for each client leave room for others, and their defaults are
+ * capped: see shares.ts.
+ */
 export const settings = z.object({
   jobsMax: count(20_000, 'Number of jobs', highest.jobs),
   jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000).meta(advanced),

@@ -1,5 +1,6 @@
-// The shares of clients. A job counts to the account of the client that has put it last. A run counts to the client
-// that has started it by hand, or else to the account of its job. Clients without a share have no account.
+// The shares of clients. A job counts to the account of the client that has put it last. A run counts to the
+// client that has started it by hand, or else to the account of its job. Clients without a share have no
+// account.
 
 import { type Context, shareMemory } from '@quorate/core'
 import { defaultSettings } from './settings.ts'

@@ -1,4 +1,5 @@
-// Runs the machine of the job service without replicas. `Jobs` has a short method for each command that tests need.
+// Runs the machine of the job service without replicas. `Jobs` has a short method for each command that tests
+// need.
 
 import type { JobSpec } from '@quorate/client'
 import { parseDuration } from '@quorate/client/base'

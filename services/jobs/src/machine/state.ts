@@ -8,9 +8,9 @@ export interface JobsState {
   /** Jobs by name. The index `after` finds the jobs that run after another one. */
   readonly jobs: Table<Job, { after: string }>
   /**
-   * Runs by `runKey(id)`. The index `job` finds all runs of a job. `open` finds its runs that have not ended, and
-   * `queued` those that wait for other runs. `endedMs` and `keepUntilMs` sort the ended runs of all jobs by the field
-   * of the same name. The indexes that end with `For` find runs by their account.
+   * Runs by `runKey(id)`. The index `job` finds all runs of a job. `open` finds its runs that have not ended,
+   * and `queued` those that wait for other runs. `endedMs` and `keepUntilMs` sort the ended runs of all jobs
+   * by the field of the same name. The indexes that end with `For` find runs by their account.
    */
   readonly runs: Table<
     Run,
@@ -73,7 +73,10 @@ export interface Job {
   readonly isOverdue: boolean
 }
 
-/** An event of another job. It has copies of what alerts report, because the run may be deleted before they arrive. */
+/**
+ * An event of another job. It has copies of what alerts report, because the run may be deleted before they
+ * arrive.
+ */
 export type JobCause = Omit<Extract<DescribedCause, { type: 'job' }>, 'link' | 'text'>
 
 /** The reason why a run was started. */
@@ -83,8 +86,8 @@ export interface Run {
   readonly id: number
   readonly job: string
   /**
-   * The time at which the run was due. A schedule starts at most one run for each due time. A job that runs on every
-   * node gets one run for each node.
+   * The time at which the run was due. A schedule starts at most one run for each due time. A job that runs
+   * on every node gets one run for each node.
    */
   readonly dueMs: number
   /** The record stands for all due times from `dueMs` to `untilMs`; `null` if it stands only for `dueMs`. */
@@ -95,7 +98,9 @@ export interface Run {
   readonly status: RunStatus
   /** Why it waits, was skipped or has failed; may be empty. */
   readonly message: string
-  /** Node that must run it, if the job has one run for each node. `null` if the run is not bound to a node. */
+  /**
+   * Node that must run it, if the job has one run for each node. `null` if the run is not bound to a node.
+   */
   readonly target: number | null
   /** Node of the current or last attempt. Before the first, the same as `target`. */
   readonly node: number | null
@@ -107,12 +112,16 @@ export interface Run {
   readonly retried: readonly AttemptInfo[]
   /** Number of attempts that have failed. */
   readonly failures: number
-  /** Number of attempts that have started, and then lost their node, application or lock. `failures` excludes them. */
+  /**
+   * Number of attempts that have started, and then lost their node, application or lock. `failures` excludes
+   * them.
+   */
   readonly losses: number
   /** When the next attempt starts; `null` unless the run waits for this time. */
   readonly nextAttemptMs: number | null
   /**
-   * Cluster time at which the run ends if no node has started the current attempt; `null` once a node has started it.
+   * Cluster time at which the run ends if no node has started the current attempt; `null` once a node has
+   * started it.
    */
   readonly giveUpAt: number | null
   /** Fencing token of the current or last attempt; 0 before the first. */
@@ -122,11 +131,14 @@ export interface Run {
   readonly endedMs: number | null
   readonly exitCode: number | null
   /**
-   * Status that the run gets once its node has stopped it; `null` unless it is being stopped. The value `waiting` means
-   * that the run then starts over, because its job has changed.
+   * Status that the run gets once its node has stopped it; `null` unless it is being stopped. The value
+   * `waiting` means that the run then starts over, because its job has changed.
    */
   readonly stopAs: RunStatus | null
-  /** Whether its job was deleted. There may be a new job with the same name, for which this run does not count. */
+  /**
+   * Whether its job was deleted. There may be a new job with the same name, for which this run does not
+   * count.
+   */
   readonly isJobDeleted: boolean
   /** Positions in the output, in UTF-16 code units. Everything before `start` was dropped. */
   readonly output: { readonly start: number; readonly end: number }
@@ -169,7 +181,9 @@ export interface AttemptResult {
   readonly output?: string
   /** Number of characters that are missing just before `output`. */
   readonly omitted?: number
-  /** Present if the attempt has not started because its lock is busy: the node through which it should wait. */
+  /**
+   * Present if the attempt has not started because its lock is busy: the node through which it should wait.
+   */
   readonly awaitsLockOn?: number
 }
 

@@ -1,11 +1,12 @@
-// An application is a separate process that performs jobs with its own functions, the handlers. It connects to one
-// node, which hands runs over to it.
+// An application is a separate process that performs jobs with its own functions, the handlers. It connects
+// to one node, which hands runs over to it.
 //
-// An application has a lease on each of its runs. It must renew the lease before it starts the run, and then regularly.
-// If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can start elsewhere.
+// An application has a lease on each of its runs. It must renew the lease before it starts the run, and then
+// regularly. If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can
+// start elsewhere.
 //
-// The lease is the rest of this node's own. So a handler survives the same stalls and pauses as any other attempt, and
-// its renewals need no log entry.
+// The lease is the rest of this node's own. So a handler survives the same stalls and pauses as any other
+// attempt, and its renewals need no log entry.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
@@ -21,7 +22,9 @@ export interface Application {
   run(run: Omit<HandlerRun, 'node'>): void
   /** Asks the application to end a run, and to report the outcome. */
   stop(run: number): void
-  /** Asks the application to connect again, if possible to another node. Until then, it gets no further runs. */
+  /**
+   * Asks the application to connect again, if possible to another node. Until then, it gets no further runs.
+   */
   reconnect(): void
 }
 
@@ -38,8 +41,8 @@ export interface HandlerOutcome {
 const claimMs = 5_000
 
 /**
- * If the group has not recorded the start of a run within this time, in milliseconds, the application gets a lease
- * of 0 ms and asks again. So it can tell a group that is stalled from a node that is gone.
+ * If the group has not recorded the start of a run within this time, in milliseconds, the application gets a
+ * lease of 0 ms and asks again. So it can tell a group that is stalled from a node that is gone.
  */
 const startResponseMs = 1_000
 
@@ -50,7 +53,9 @@ export interface Claim {
   readonly client: string
 }
 
-/** Maximum number of different handlers that one identity may offer on a node: a quarter of the node's labels. */
+/**
+ * Maximum number of different handlers that one identity may offer on a node: a quarter of the node's labels.
+ */
 const handlersShare = labelsMax / 4
 
 interface Connected extends Application {
@@ -89,7 +94,9 @@ export class Applications {
     return this.#isDraining
   }
 
-  /** When a drain starts, asks all applications to connect again. They can complete the runs that they have. */
+  /**
+   * When a drain starts, asks all applications to connect again. They can complete the runs that they have.
+   */
   setDraining(isDraining: boolean): void {
     this.#isDraining = isDraining
     if (isDraining) for (const application of [...this.#connected]) this.#sendAway(application)
@@ -128,8 +135,8 @@ export class Applications {
   }
 
   /**
-   * Renews the lease on a run, and takes the next part of its output. Returns `null` if the run does not exist here, has
-   * ended, or belongs to another identity.
+   * Renews the lease on a run, and takes the next part of its output. Returns `null` if the run does not
+   * exist here, has ended, or belongs to another identity.
    */
   async renew(claim: Claim, output = '', omitted = 0): Promise<RunLease | null> {
     const found = this.#find(claim)
@@ -157,7 +164,8 @@ export class Applications {
     const load = (each: Connected): number =>
       [...this.#runs.values()].filter(({ application }) => application === each).length
     const [application] = able.sort((a, b) => load(a) - load(b))
-    // The group may not know yet that the last application with this handler has left, for example after an outage.
+    // The group may not know yet that the last application with this handler has left, for example after an
+    // outage.
     if (application === undefined) {
       return lost(`No application with the handler '${handler}' and access to this job is connected`)
     }
@@ -216,11 +224,12 @@ class ApplicationRun {
   }
 
   /**
-   * Starts the attempt when the application asks for its first lease. Until then, the attempt can be repeated safely.
-   * Returns false if the attempt must not start.
+   * Starts the attempt when the application asks for its first lease. Until then, the attempt can be repeated
+   * safely. Returns false if the attempt must not start.
    */
   begin(): Promise<boolean> {
-    // The application has responded, and now waits for the group. Its run must not count as lost if the group is slow.
+    // The application has responded, and now waits for the group. Its run must not count as lost if the group
+    // is slow.
     if (this.#begun === null) clearTimeout(this.#timer)
     this.#begun ??= this.attempt.begin().then(
       () => {
@@ -240,8 +249,9 @@ class ApplicationRun {
     const { lease } = this.attempt
     const nowMs = performance.now()
     const isStopped = lease.signal.aborted
-    // After a stop, the application keeps its lease, but cannot extend it. If it reports no outcome, the run ends when
-    // the lease expires. It must not end earlier, because an application that is cut off may still work on it.
+    // After a stop, the application keeps its lease, but cannot extend it. If it reports no outcome, the run
+    // ends when the lease expires. It must not end earlier, because an application that is cut off may still
+    // work on it.
     if (!isStopped) {
       const leftMs = Number(lease.expiresAtNs() - process.hrtime.bigint()) / 1e6
       this.#leaseEndMs = nowMs + (this.#begun === null ? Math.min(claimMs, leftMs) : leftMs)

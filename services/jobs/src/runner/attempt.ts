@@ -21,5 +21,7 @@ export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'caus
   begin(): Promise<void>
 }
 
-/** Returns the result of an interrupted attempt. If it had started, the job's `whenLost` decides what follows. */
+/**
+ * Returns the result of an interrupted attempt. If it had started, the job's `whenLost` decides what follows.
+ */
 export const lost = (message: string): AttemptResult => ({ ok: false, exitCode: null, message, isLost: true })

@@ -36,7 +36,7 @@ export function describeCause(
 }
 
 /**
- * Removes colours and control characters, except line breaks and tabs. No environment variable can contain a NUL. Also
- * removes the halves of characters that were cut, for which strict parsers reject the whole JSON.
+ * Removes colours and control characters, except line breaks and tabs. No environment variable can contain a
+ * NUL. Also removes the halves of characters that were cut, for which strict parsers reject the whole JSON.
  */
 const clean = (text: string): string => stripVTControlCharacters(text).replace(/[^\P{Cc}\n\t]|\p{Cs}/gu, '')

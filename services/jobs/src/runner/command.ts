@@ -8,8 +8,8 @@ import type { RunAttempt } from './attempt.ts'
 import { readSecrets } from './secrets.ts'
 
 /**
- * Time between SIGTERM and SIGKILL. The replica waits at most five seconds for the end of a stopped attempt, and the
- * last output must be reported by then.
+ * Time between SIGTERM and SIGKILL. The replica waits at most five seconds for the end of a stopped attempt,
+ * and the last output must be reported by then.
  */
 const killAfterMs = 4_000
 
@@ -58,8 +58,8 @@ function variablesOf(attempt: RunAttempt): Readonly<Record<string, string>> {
 }
 
 /**
- * Returns the start of a command line that applies the limits of a job. It has full paths, because the job can
- * change PATH.
+ * Returns the start of a command line that applies the limits of a job. It has full paths, because the job
+ * can change PATH.
  */
 function limitsOf({ spec: { limits = {} } }: RunAttempt): string[] {
   const { cpu, memoryMb, nice } = limits

@@ -1,12 +1,15 @@
-// The locks of runs. An attempt takes a place of its node, so it never waits for its lock. If the lock is busy, the
-// attempt ends, and the effect `awaitLock` joins the queue of the lock. When its turn has come, the node keeps the lock
-// until the attempt is back. So other clients of a lock cannot starve a run.
+// The locks of runs. An attempt takes a place of its node, so it never waits for its lock. If the lock is
+// busy, the attempt ends, and the effect `awaitLock` joins the queue of the lock. When its turn has come, the
+// node keeps the lock until the attempt is back. So other clients of a lock cannot starve a run.
 
 import { Rejection } from '@quorate/core'
 import type { HeldLock, HoldLock } from '@quorate/locks'
 import type { AttemptInput } from '../machine/state.ts'
 
-/** How long a node keeps a lock for an attempt. The attempt may have been stopped, or may have gone to another node. */
+/**
+ * How long a node keeps a lock for an attempt. The attempt may have been stopped, or may have gone to another
+ * node.
+ */
 const keepMs = 3_000
 
 const noLocks: HoldLock = async (lock) => {
@@ -40,8 +43,8 @@ export class RunLocks {
   }
 
   /**
-   * Waits for the lock of an attempt. Keeps it if this node has a place for the attempt then, and returns whether it
-   * does so.
+   * Waits for the lock of an attempt. Keeps it if this node has a place for the attempt then, and returns
+   * whether it does so.
    *
    * @throws as `HoldLock`
    */

@@ -1,5 +1,5 @@
-// Decides which jobs this node may run. Every user whom Corosync admits can write jobs to the log. So this node runs a
-// job only if its own options permit the job.
+// Decides which jobs this node may run. Every user whom Corosync admits can write jobs to the log. So this
+// node runs a job only if its own options permit the job.
 
 import type { JobSpec } from '@quorate/client'
 import { z } from 'zod'
@@ -11,8 +11,8 @@ export type JobKind = (typeof jobKinds)[number]
 
 export interface PermissionOptions {
   /**
-   * Socket of the privileged process, which then runs all commands, as the users that root has listed. Default:
-   * commands run as the user of this process.
+   * Socket of the privileged process, which then runs all commands, as the users that root has listed.
+   * Default: commands run as the user of this process.
    */
   readonly privileged?: string | undefined
   /** Kinds of jobs that this node runs. Default: all, except for commands if they would run as root. */
@@ -43,7 +43,9 @@ export class Permissions {
     ]
   }
 
-  /** Returns the labels of this node while its launcher has these users. The runner adds one for each handler. */
+  /**
+   * Returns the labels of this node while its launcher has these users. The runner adds one for each handler.
+   */
   labels(users: readonly string[]): readonly string[] {
     const runsCommands = this.permitsCommands && users.length > 0
     const commands = runsCommands ? [label.command, ...users.map(label.user)] : []
@@ -62,14 +64,15 @@ export class Permissions {
   }
 
   /**
-   * Checks a job from the log. Its user is checked later, by the launcher, and a tag that comes and goes by `hasTag`.
+   * Checks a job from the log. Its user is checked later, by the launcher, and a tag that comes and goes by
+   * `hasTag`.
    *
    * @param target the only node that may run it, or `null`
    * @throws {Error} it is not valid, or this node does not permit it
    */
   check(given: unknown, target: number | null): JobSpec {
-    // Unlike `jobSpec`, `jobFields` accepts contradictory fields, which do no harm here. It also accepts a cron
-    // expression without a future time, because such a job can still run by hand.
+    // Unlike `jobSpec`, `jobFields` accepts contradictory fields, which do no harm here. It also accepts a
+    // cron expression without a future time, because such a job can still run by hand.
     const { data: spec, error } = jobFields.safeParse(given)
     if (spec === undefined) throw new Error(`The job is not valid: ${z.prettifyError(error)}`)
     const labels = [...this.labels([spec.user ?? '']), ...this.#formerLabels]

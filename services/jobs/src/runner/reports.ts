@@ -1,5 +1,6 @@
-// Reports the beginnings of attempts, and their output, to the group. While one report is in flight, the parts of the
-// next one are collected. So a node that starts or performs many attempts does not fill the log with reports.
+// Reports the beginnings of attempts, and their output, to the group. While one report is in flight, the
+// parts of the next one are collected. So a node that starts or performs many attempts does not fill the log
+// with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Output, OutputPart } from '@quorate/client/internal/shared'
@@ -9,7 +10,10 @@ import { AttemptOutput } from './output.ts'
 
 /** Time between two reports of output, in milliseconds. */
 const outputEveryMs = 500
-/** Maximum number of characters of output in one report. So a node reports about 32,000 characters a second at most. */
+/**
+ * Maximum number of characters of output in one report. So a node reports about 32,000 characters a second at
+ * most.
+ */
 const outputMax = 16 * 1024
 /** Longest wait for the response to the last report of an attempt that has ended, in milliseconds. */
 const lastResponseMsMax = 1_000
@@ -77,9 +81,9 @@ export class Reports {
   }
 
   /**
-   * Stops reporting an output, and returns the part that was not reported. First waits for the response to the last
-   * report, so that the output is complete when the run ends. Waits only briefly: in an outage, the attempt would
-   * otherwise lose its lease, and count as lost.
+   * Stops reporting an output, and returns the part that was not reported. First waits for the response to
+   * the last report, so that the output is complete when the run ends. Waits only briefly: in an outage, the
+   * attempt would otherwise lose its lease, and count as lost.
    */
   async close(output: Output): Promise<OutputPart> {
     this.#outputs.delete(output)

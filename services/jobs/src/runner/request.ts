@@ -1,4 +1,5 @@
-// Sends the HTTP request of a job. `fetch` is unsuitable, because it gives up after five minutes without a response.
+// Sends the HTTP request of a job. `fetch` is unsuitable, because it gives up after five minutes without a
+// response.
 
 import { once } from 'node:events'
 import http, { type ClientRequest, type IncomingMessage } from 'node:http'
@@ -13,8 +14,8 @@ import type { RunAttempt } from './attempt.ts'
 import { readSecret, readSecrets } from './secrets.ts'
 
 /**
- * Sends the request of an attempt. The attempt succeeds if the response has a status from 200 to 299, and is complete:
- * many servers send the status first, and stop their work if the client hangs up.
+ * Sends the request of an attempt. The attempt succeeds if the response has a status from 200 to 299, and is
+ * complete: many servers send the status first, and stop their work if the client hangs up.
  */
 export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Promise<AttemptResult> {
   const { run, token, lease, output } = attempt
@@ -57,7 +58,9 @@ export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Prom
   return { ok, exitCode: null, message: ok ? '' : `The response has the status ${statusCode}${redirect}` }
 }
 
-/** @param isSecret true if the URL is from a file. The target may repeat its path, so only its origin is shown */
+/**
+ * @param isSecret true if the URL is from a file. The target may repeat its path, so only its origin is shown
+ */
 function describeRedirect(location: string | undefined, url: string, isSecret: boolean): string {
   if (location === undefined || !URL.canParse(location, url)) return ''
   const { origin, pathname, search } = new URL(location, url)
@@ -72,7 +75,10 @@ async function readUrl(path: string, attempt: RunAttempt, launcher: Launcher): P
   return url
 }
 
-/** Throws when the connection is closed. If the server responds with a protocol upgrade, `close` is the only event. */
+/**
+ * Throws when the connection is closed. If the server responds with a protocol upgrade, `close` is the only
+ * event.
+ */
 async function closed(request: ClientRequest): Promise<never> {
   await once(request, 'close')
   throw new Error('The server sent no valid response')

@@ -22,7 +22,10 @@ import { sendRequest } from './request.ts'
 export type LiveTags = (use: (tags: readonly string[]) => void) => void
 
 export interface RunnerOptions extends PermissionOptions {
-  /** Number of attempts that this node performs at the same time. Waiting for a lock does not count. Default: 200. */
+  /**
+   * Number of attempts that this node performs at the same time. Waiting for a lock does not count.
+   * Default: 200.
+   */
   readonly concurrency?: number | undefined
   /** Gets the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
   readonly holdLock?: HoldLock | undefined
@@ -35,12 +38,15 @@ export interface RunnerOptions extends PermissionOptions {
 }
 
 /**
- * Maximum number of runs that wait for their locks through one node. Each needs a session of the lock service, which by
- * default permits 1,000 for each node. Further runs wait until they can join the queue of their lock.
+ * Maximum number of runs that wait for their locks through one node. Each needs a session of the lock
+ * service, which by default permits 1,000 for each node. Further runs wait until they can join the queue of
+ * their lock.
  */
 const lockWaitsMax = 500
 
-/** Runs jobs on this node until the replica is closed. Returns the interface for applications with handlers. */
+/**
+ * Runs jobs on this node until the replica is closed. Returns the interface for applications with handlers.
+ */
 export function runJobs(replica: JobsReplica, options: RunnerOptions = {}): Applications {
   const runner = new Runner(replica, options)
   replica.perform({ attempt: runner.attempt }, { concurrency: runner.places })
@@ -118,7 +124,8 @@ class Runner {
     try {
       if (spec.lock !== undefined) lock = await this.#locks.take(input, signal)
     } catch (error) {
-      // Only a rejection fails the run. Any other error comes from an outage, after which the run can start again.
+      // Only a rejection fails the run. Any other error comes from an outage, after which the run can start
+      // again.
       if (error instanceof Rejection) throw error
       return lost((error as Error).message)
     }
@@ -126,7 +133,8 @@ class Runner {
       return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: this.#nodeid }
     }
     try {
-      // The group may have assigned the attempt just before the tag went away. Another node can still start it.
+      // The group may have assigned the attempt just before the tag went away. Another node can still start
+      // it.
       if (!this.#permissions.hasTag(spec)) {
         return lost(`Node ${this.#nodeid} does not have the tag '${spec.tag}'`)
       }
@@ -159,13 +167,14 @@ class Runner {
     const timer = setTimeout(() => lease.end(timedOut), parseDuration(timeout))
     try {
       const result = await this.#perform({ ...attempt, lease }).catch(failed)
-      // If no application has started the run, the attempt counts as lost, not as timed out. So the run can still
-      // start.
+      // If no application has started the run, the attempt counts as lost, not as timed out. So the run can
+      // still start.
       if (result.isLost === true || !lease.signal.aborted) return result
       // The timeout counts only if it ended the lease. It may also expire later, while the command is ending.
       const isTimeout = lease.signal.reason === timedOut
-      // If the lock was lost, the attempt counts as lost, even if the command ended with exit code 0, as many programs
-      // do after SIGTERM. If `attempt.lease` has ended, for example after a stop, the group ignores this result.
+      // If the lock was lost, the attempt counts as lost, even if the command ended with exit code 0, as many
+      // programs do after SIGTERM. If `attempt.lease` has ended, for example after a stop, the group ignores
+      // this result.
       return { ...result, ok: false, message: lease.signal.reason.message, isTimeout, isLost: !isTimeout }
     } finally {
       clearTimeout(timer)

@@ -1,5 +1,5 @@
-// Reads the secrets of a job from files on this node. A command of the job's user reads each file. So the kernel decides
-// what the job may read, and a job cannot get a file that only the service or root may read.
+// Reads the secrets of a job from files on this node. A command of the job's user reads each file. So the
+// kernel decides what the job may read, and a job cannot get a file that only the service or root may read.
 
 import type { Launcher } from '@quorate/privileged'
 import type { RunAttempt } from './attempt.ts'
@@ -9,7 +9,8 @@ const secretBytesMax = 64 * 1024
 /**
  * Returns the text of a file, without the line feed at its end.
  *
- * @throws {Error} the job's user cannot read the file, or it is no short text. The message never quotes the file
+ * @throws {Error} the job's user cannot read the file, or it is no short text. The message never quotes the
+ * file
  */
 export async function readSecret(
   path: string,
@@ -38,7 +39,10 @@ export async function readSecret(
   return text.replace(/\r?\n$/, '')
 }
 
-/** Replaces each path by the text of its file. Reads one after the other, so that none is left running after an error. */
+/**
+ * Replaces each path by the text of its file. Reads one after the other, so that none is left running after
+ * an error.
+ */
 export async function readSecrets(
   paths: Readonly<Record<string, string>> | undefined,
   attempt: RunAttempt,

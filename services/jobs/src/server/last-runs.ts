@@ -1,5 +1,5 @@
-// How the last runs of a job went. A job with `nodes: every` has several runs for each due time. The worst of them
-// stands for all, so that a success on one node never hides a failure on another.
+// How the last runs of a job went. A job with `nodes: every` has several runs for each due time. The worst of
+// them stands for all, so that a success on one node never hides a failure on another.
 
 import type { JobInfo, RunStatus } from '@quorate/client'
 import type { Job, ReadonlyJobsState, Run } from '../machine/state.ts'
@@ -29,7 +29,10 @@ export function findLastRuns(state: ReadonlyJobsState, job: Job): Pick<JobInfo, 
   return { last: findLast(runs), recent: shown.reverse() }
 }
 
-/** A node that has skipped the last due time still counts, with its run before. A node that was absent does not. */
+/**
+ * A node that has skipped the last due time still counts, with its run before. A node that was absent does
+ * not.
+ */
 function findLast(newestFirst: readonly Run[]): Run | null {
   const [newest] = newestFirst
   if (newest === undefined) return null

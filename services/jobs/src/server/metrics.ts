@@ -41,7 +41,9 @@ function countJobs({ state }: JobsNode, flag: 'isBroken' | 'isOverdue'): number 
 /** /metrics/jobs shows this many jobs, the first by name. Each has up to two series. */
 export const measuredJobsMax = 1_000
 
-/** Number of a job's newest runs among which its last duration is searched. Skipped and missed runs have none. */
+/**
+ * Number of a job's newest runs among which its last duration is searched. Skipped and missed runs have none.
+ */
 const searchedRunsMax = 20
 
 /** Adds the route for the series that name a job. /metrics has none of them, because it needs no token. */

@@ -1,4 +1,5 @@
-// The next times at which jobs are due. The replica knows the first few of each job, and later ones are computed here.
+// The next times at which jobs are due. The replica knows the first few of each job, and later ones are
+// computed here.
 
 import { isCron, nextCronTimes } from '@quorate/core'
 import type { JobsReplica } from '../machine/machine.ts'
@@ -21,7 +22,8 @@ export function* timesOf(replica: JobsReplica, job: Job): Generator<number, unde
 function* scheduled(replica: JobsReplica, { name, spec, lastDueMs }: Job): Generator<number, undefined> {
   const { cron, timeZone = 'UTC' } = spec
   const { everyMs } = policyOf(spec)
-  // A node that does not know the time zone finds no times. It lists only those that the group has already found.
+  // A node that does not know the time zone finds no times. It lists only those that the group has already
+  // found.
   const search = (after: number): readonly number[] =>
     cron !== undefined && isCron(cron, timeZone)
       ? nextCronTimes(cron, { timeZone, after, max: searchedAtOnce })

@@ -1,5 +1,5 @@
-// Schemas of the job service's results, and of fields that several inputs share. Those with a title are also types of
-// `@quorate/client`. All times are milliseconds since 1970.
+// Schemas of the job service's results, and of fields that several inputs share. Those with a title are also
+// types of `@quorate/client`. All times are milliseconds since 1970.
 
 import { z } from 'zod'
 import { jobEvent, jobSpec } from '../machine/job-spec.ts'
@@ -126,7 +126,8 @@ export const runDetails = runInfo
 export const jobInfo = z
   .object({
     name: z.string(),
-    // This checks only the types of the fields. The further checks of `jobSpec` would take long for many jobs.
+    // This checks only the types of the fields. The further checks of `jobSpec` would take long for many
+    // jobs.
     spec: z.object(jobSpec.shape).meta({ ...jobSpec.meta() }),
     revision: z.number().describe('Grows with each change of the spec'),
     by: z.string().describe('Name of the client that has changed the job last'),

@@ -38,7 +38,8 @@ const create = (options: Options) =>
 export interface JobService extends ReturnType<typeof create> {}
 
 /**
- * Returns the job service. Run it with `serve`, or as the part `jobs` of `combineServices`. The node then also runs jobs.
+ * Returns the job service. Run it with `serve`, or as the part `jobs` of `combineServices`. The node then
+ * also runs jobs.
  *
  * @param options what a node may run
  */

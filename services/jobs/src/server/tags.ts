@@ -1,11 +1,14 @@
-// The tags of a node that follow Corosync's map, for example because Pacemaker sets them where a resource runs.
+// The tags of a node that follow Corosync's map, for example because Pacemaker sets them where a resource
+// runs.
 
 import type { ServiceNode } from '@quorate/server'
 import { z } from 'zod'
 import { word } from '../machine/job-spec.ts'
 import type { LiveTags } from '../runner/runner.ts'
 
-/** Each writer has its own key `tags.NAME`, so that none overwrites the tag of another. The value is the tag. */
+/**
+ * Each writer has its own key `tags.NAME`, so that none overwrites the tag of another. The value is the tag.
+ */
 const schema = z.object({
   tags: z
     .record(z.string(), word)

@@ -1,4 +1,5 @@
-// Exports of `@quorate/jobs/internal/spec`, which check a job without asking the service. Importing them does not load the server.
+// Exports of `@quorate/jobs/internal/spec`, which check a job without asking the service. Importing them does
+// not load the server.
 
 export { findChainProblem, type Links } from '../machine/chains.ts'
 export { formatElapsed } from '../machine/elapsed.ts'

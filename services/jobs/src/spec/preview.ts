@@ -12,8 +12,8 @@ export interface PreviewOptions {
 }
 
 /**
- * Returns the next times of a job that is stored now, in milliseconds since 1970. Returns `null` if the job has no
- * schedule, because it runs by hand or after another job.
+ * Returns the next times of a job that is stored now, in milliseconds since 1970. Returns `null` if the job
+ * has no schedule, because it runs by hand or after another job.
  *
  * @param spec a spec that `jobSpec` accepts
  */

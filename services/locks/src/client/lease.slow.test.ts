@@ -120,7 +120,8 @@ test('`acquire` fails if the client was paused until its lease had ended, even i
   }
 })
 
-// Fencing protects against a holder that is paused (SIGSTOP) until its session has expired, and then continues.
+// Fencing protects against a holder that is paused (SIGSTOP) until its session has expired, and then
+// continues.
 
 const application = fileURLToPath(new URL('./lock-holder.test-support.ts', import.meta.url))
 

@@ -1,5 +1,5 @@
-// A program that holds a lock. Its arguments are the nodes' URLs. At the start and after each message, it reports the
-// lock's token and whether the lock is lost.
+// A program that holds a lock. Its arguments are the nodes' URLs. At the start and after each message, it
+// reports the lock's token and whether the lock is lost.
 
 import { LockClient } from '@quorate/client'
 

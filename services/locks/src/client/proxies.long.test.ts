@@ -1,4 +1,5 @@
-// The client behind a proxy that rejects or holds back single requests. services/quorate/simulation tests its fail-over.
+// The client behind a proxy that rejects or holds back single requests. services/quorate/simulation tests its
+// fail-over.
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
@@ -37,7 +38,8 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
   await using other = new LockClient({ urls, ...timeouts })
   const held = await (await other.openSession({ ttlMs: 60_000 })).acquire('x')
   const proxy = proxyOf(urls[0] ?? '', (asked, response) => {
-    // After `holdMs`, the service answers that the client must still wait for the lock. The client then asks again.
+    // After `holdMs`, the service answers that the client must still wait for the lock. The client then asks
+    // again.
     asked.url = asked.url?.replace(/holdMs=\d+/, 'holdMs=1')
     if (!asked.url?.startsWith('/queries/locks/request')) return false
     void held.release()
@@ -55,7 +57,9 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
   proxy.close()
 })
 
-/** Refuses the first `max` releases or closes, and adds their paths to `refused`. Forwards all other requests. */
+/**
+ * Refuses the first `max` releases or closes, and adds their paths to `refused`. Forwards all other requests.
+ */
 function refusingProxy(url: string, max: number, refused: string[] = []): Server {
   return proxyOf(url, (incoming, response) => {
     const { url: path = '' } = incoming
@@ -144,8 +148,8 @@ for (const [name, respond] of Object.entries(proxies)) {
       return true
     })
     const urls = [`http://127.0.0.1:${await listen(proxy, 0)}`]
-    // With these short limits, the client soon gives up requests for events, and checks its locks instead. Other calls
-    // succeed at the first attempt, so the limits do not affect them.
+    // With these short limits, the client soon gives up requests for events, and checks its locks instead.
+    // Other calls succeed at the first attempt, so the limits do not affect them.
     const client = new LockClient({ urls, ...timeouts, deadlineMs: 100, silenceMs: 100 })
     const session = await client.openSession({ ttlMs: 60_000 })
     const { signal } = await session.acquire('taken')

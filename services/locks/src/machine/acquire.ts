@@ -22,9 +22,9 @@ const waitMsMax = 365 * 24 * 3_600_000
 /**
  * Identifies a request, and is part of every command about it.
  *
- * A client that got no response cannot know whether its command is still in flight, for example in a node that hangs.
- * An `acquire` that is applied late could take a lock that the client has already released. The client therefore
- * continues with a higher `generation`, and late commands with a lower one are rejected.
+ * A client that got no response cannot know whether its command is still in flight, for example in a node
+ * that hangs. An `acquire` that is applied late could take a lock that the client has already released. The
+ * client therefore continues with a higher `generation`, and late commands with a lower one are rejected.
  */
 export interface RequestName {
   readonly session: string
@@ -48,14 +48,16 @@ export interface AcquireInput extends RequestName {
 
 export type RequestStatus =
   | { readonly status: 'granted'; readonly tokens: readonly number[] }
-  /** `others`: how many other requests wait for the same lock. For several locks, the longest queue counts. */
+  /**
+   * `others`: how many other requests wait for the same lock. For several locks, the longest queue counts.
+   */
   | { readonly status: 'waiting'; readonly others: number }
   /** The request does not exist: it neither waits nor holds anything. */
   | { readonly status: 'none' }
 
 /**
- * The request would close a cycle of waits, and is rejected. `acquire` returns this as a result: a rejection would undo
- * all changes of the command, even the count of the work that the search for cycles has done.
+ * The request would close a cycle of waits, and is rejected. `acquire` returns this as a result: a rejection
+ * would undo all changes of the command, even the count of the work that the search for cycles has done.
  */
 export interface Deadlock {
   readonly status: 'deadlock'
@@ -138,7 +140,10 @@ export function checkGeneration({ sessions }: Draft, { session: id, generation =
   sessions.set(id, { ...session, generation })
 }
 
-/** Rejects an id that is in use for another request. Otherwise the client would get the response to the old request. */
+/**
+ * Rejects an id that is in use for another request. Otherwise the client would get the response to the old
+ * request.
+ */
 function checkSame({ requests }: Draft, { session, id, owner, wants }: AcquireInput): void {
   const sent = requests.get(requestKey(session, id))
   if (sent === undefined) return

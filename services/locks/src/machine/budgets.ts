@@ -1,10 +1,10 @@
 // Two budgets keep clients from harming the whole group.
 //
-// Memory: the service counts each client's bytes as the group does (R10.11). There is a limit for each client, and
-// one for all together. Otherwise one client could crash all nodes, or leave no room for others.
+// Memory: the service counts each client's bytes as the group does (R10.11). There is a limit for each
+// client, and one for all together. Otherwise one client could crash all nodes, or leave no room for others.
 //
-// Work: every replica waits while a log entry is applied, so the work of one entry is limited. Timers continue the rest
-// in later entries.
+// Work: every replica waits while a log entry is applied, so the work of one entry is limited. Timers
+// continue the rest in later entries.
 
 import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core'
 import type { LockContext } from './events.ts'
@@ -39,8 +39,9 @@ export const bytesOfValue = (key: string, named: NamedValue): number =>
   estimateRowBytes(key, named) + estimateRowBytes(key, unused)
 
 /**
- * Returns the bytes of a request, with its rows in all tables. They are the same while it waits and once it is granted,
- * so that no grant can exceed a limit. Each request pays for the records of its locks, although it may share them.
+ * Returns the bytes of a request, with its rows in all tables. They are the same while it waits and once it
+ * is granted, so that no grant can exceed a limit. Each request pays for the records of its locks, although
+ * it may share them.
  */
 export function bytesOfRequest(request: Request): number {
   const { session, id, wants } = request
@@ -92,7 +93,10 @@ export function checkBytes(state: Draft, name: string, more: number, { stateByte
   }
 }
 
-/** Scheduled runs continue while the memory is full, one for each job. So a node (`clientOfNode`) must still get their locks. */
+/**
+ * Scheduled runs continue while the memory is full, one for each job. So a node (`clientOfNode`) must still
+ * get their locks.
+ */
 export function allowNodeGrowth(client: string, ctx: LockContext): void {
   if (/^node \d+$/.test(client)) ctx.allowGrowth()
 }
@@ -114,8 +118,9 @@ export const hasBudget = (state: Draft, ctx: LockContext, kind: Kind, more = 1):
   workOf(state, ctx)[kind] + more <= workMax[kind]
 
 /**
- * Adds to the work of this entry. Changes the object `state.work` instead of replacing it. Commands share an immer
- * draft until one of them puts a new object into the state. The next command then needs a new draft, which is slow.
+ * Adds to the work of this entry. Changes the object `state.work` instead of replacing it. Commands share an
+ * immer draft until one of them puts a new object into the state. The next command then needs a new draft,
+ * which is slow.
  */
 export function countWork(state: Draft, ctx: LockContext, kind: Kind, done: number): void {
   Object.assign(state.work, workOf(state, ctx))

@@ -24,7 +24,10 @@ const test = suite('deadlocks')
 
 let lastId = 0
 
-/** Sends a request with a new id. Returns the cycle for which it is refused, or `null` if it is granted or waits. */
+/**
+ * Sends a request with a new id. Returns the cycle for which it is refused, or `null` if it is granted or
+ * waits.
+ */
 function cycleOf(stage: Stage, session: string, wants: Want | Want[], options = {}): string[] | null {
   try {
     ask(stage, session, wants, { id: `${++lastId}`, ...options })
@@ -45,7 +48,9 @@ test("two sessions deadlock if each wants the other's lock", () => {
   equal(cycleOf(stage, 'b', exclusive('x')), ['b x', 'a y'])
 })
 
-/** Each session holds the lock of its own name. All but the last one also wait for the next session's lock. */
+/**
+ * Each session holds the lock of its own name. All but the last one also wait for the next session's lock.
+ */
 function ringOf(length: number): { readonly stage: Stage; readonly last: string } {
   const names = Array.from({ length }, (_, place) => `s${place}`)
   const stage = stageOf(...names)
@@ -194,7 +199,10 @@ const choices: readonly Want[] = [
   ...[1, 2, 3].map((count) => permits('s', count, 3)),
 ]
 
-/** Lets sessions acquire and release at random until a request is refused. Returns the session of that request. */
+/**
+ * Lets sessions acquire and release at random until a request is refused. Returns the session of that
+ * request.
+ */
 function play(stage: Stage, sessions: readonly string[], draw: Random): string | null {
   for (let step = 0; step < 15; step++) {
     const session = draw.pick(sessions)

@@ -1,10 +1,12 @@
-// Finds deadlocks: cycles of requests that wait for each other. Each request is checked before it starts to wait, and
-// rejected if it would close a cycle. That is enough, because a waiting request never asks for more locks.
+// Finds deadlocks: cycles of requests that wait for each other. Each request is checked before it starts to
+// wait, and rejected if it would close a cycle. That is enough, because a waiting request never asks for more
+// locks.
 //
-// The search simulates how the service would continue (Holt, Some deadlock properties of computer systems, 1972).
-// Owners that wait for nothing release their locks. Free locks go to the next waiters, which then release them in turn.
-// Requests that still wait at the end would wait forever. If the new request is among them, the search looks for a
-// chain of waits from this request back to its own owner. If there is such a chain, the request is rejected.
+// The search simulates how the service would continue (Holt, Some deadlock properties of computer systems,
+// 1972). Owners that wait for nothing release their locks. Free locks go to the next waiters, which then
+// release them in turn. Requests that still wait at the end would wait forever. If the new request is among
+// them, the search looks for a chain of waits from this request back to its own owner. If there is such a
+// chain, the request is rejected.
 
 import { countWork, hasBudget } from './budgets.ts'
 import type { LockContext } from './events.ts'
@@ -21,19 +23,21 @@ export interface CycleStep {
 }
 
 /**
- * Maximum number of requests and locks that one search reads. Every replica waits for the search, so its cost must not
- * grow with what clients have stored. Locks beyond this limit count as free. So larger deadlocks are not found, but
- * each deadlock that is found is real.
+ * Maximum number of requests and locks that one search reads. Every replica waits for the search, so its cost
+ * must not grow with what clients have stored. Locks beyond this limit count as free. So larger deadlocks are
+ * not found, but each deadlock that is found is real.
  */
 const looksMax = 2_000
 
 /**
- * Replaces `looksMax` once earlier searches have used up the work limit of the log entry. Such a short search costs
- * about as much as the command itself.
+ * Replaces `looksMax` once earlier searches have used up the work limit of the log entry. Such a short search
+ * costs about as much as the command itself.
  */
 const looksMin = 50
 
-/** Maximum number of steps in the report of a cycle. Reports are replicated and stored, so they must be short. */
+/**
+ * Maximum number of steps in the report of a cycle. Reports are replicated and stored, so they must be short.
+ */
 const stepsMax = 8
 
 export interface Cycle {
@@ -166,7 +170,8 @@ class Search {
     let holdersRead = 0
     // Both loops also visit requests that are found while they run.
     for (let queuesRead = 0; queuesRead < this.#found.length && !this.isCutShort; queuesRead++) {
-      // Short cycles usually consist of waits for holders. So read the holders of known locks before the next queue.
+      // Short cycles usually consist of waits for holders. So read the holders of known locks before the next
+      // queue.
       for (; holdersRead < this.#found.length; holdersRead++) {
         for (const { lock } of (this.#found[holdersRead] as Wait).request.wants) this.#lookAtHolders(lock)
       }
@@ -247,7 +252,10 @@ class Search {
     }
   }
 
-  /** Grants what can be granted, and lets owners that wait for nothing release their locks, until nothing changes. */
+  /**
+   * Grants what can be granted, and lets owners that wait for nothing release their locks, until nothing
+   * changes.
+   */
   #simulate(): void {
     const changed = new Set(this.#resources.values())
     for (const owner of this.#owners.values()) if (owner.waits.size === 0) giveBack(owner, changed)
@@ -276,8 +284,8 @@ class Search {
     for (const want of request.wants) {
       const resource = this.#resourceOf(want.lock)
       resource.queue.splice(resource.queue.indexOf(wait), 1)
-      // Locks that the simulation grants to the owner of the new request do not count as held. The client can release
-      // these locks while the new request waits.
+      // Locks that the simulation grants to the owner of the new request do not count as held. The client can
+      // release these locks while the new request waits.
       if (owner !== this.#own.owner) hold(resource, owner, want)
       changed.add(resource)
     }
@@ -303,7 +311,10 @@ function giveBack(owner: Owner, changed: Set<Resource>): void {
   owner.resources.clear()
 }
 
-/** Returns whether the lock has room for `want` beside its holders. Ignores lock delays, which end automatically. */
+/**
+ * Returns whether the lock has room for `want` beside its holders. Ignores lock delays, which end
+ * automatically.
+ */
 const hasRoom = ({ lock }: Resource, want: Want): boolean => fits(lock, want, Number.POSITIVE_INFINITY)
 
 /** Returns the holders of the lock if they leave no room for `want`, and otherwise nobody. */

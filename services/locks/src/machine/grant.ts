@@ -1,6 +1,6 @@
-// Decides who gets which lock. A request waits in the queue of each of its locks. It is granted when it is first in all
-// these queues and all its locks have room for it: strictly first come, first served. Two requests that share several
-// queues have the same order in all of them, so they never wait for each other.
+// Decides who gets which lock. A request waits in the queue of each of its locks. It is granted when it is
+// first in all these queues and all its locks have room for it: strictly first come, first served. Two
+// requests that share several queues have the same order in all of them, so they never wait for each other.
 
 import { countWork, hasBudget } from './budgets.ts'
 import type { LockContext } from './events.ts'
@@ -18,8 +18,8 @@ export const isExpired = ({ sessions }: Draft, id: string, ctx: LockContext): bo
   !sessions.has(id) || (ctx.timesOf(sessionTimer(id))[0] ?? 0) <= ctx.timeOfDay
 
 /**
- * Grants all requests that can be granted after these locks have changed. If this is too much work for one log entry, a
- * timer continues it in a later one.
+ * Grants all requests that can be granted after these locks have changed. If this is too much work for one
+ * log entry, a timer continues it in a later one.
  */
 export function grantNext(state: Draft, ctx: LockContext, changed: Iterable<string>): void {
   const locks = new Set(changed)
@@ -79,8 +79,8 @@ export function grant(state: Draft, ctx: LockContext, request: Request): readonl
 }
 
 /**
- * Returns a token above all earlier ones. If the group loses its state, `lastToken` starts over, but `ctx.revision`
- * still rises. The revision alone is not enough, because one command can grant several locks.
+ * Returns a token above all earlier ones. If the group loses its state, `lastToken` starts over, but
+ * `ctx.revision` still rises. The revision alone is not enough, because one command can grant several locks.
  */
 function nextToken(state: Draft, { revision }: LockContext): number {
   state.lastToken = Math.max(state.lastToken + 1, revision)

@@ -16,8 +16,8 @@ const sessions = ['a', 'b', 'c', 'd', 'e']
 const names = ['w', 'x', 'y']
 
 function wantOf(draw: Random, lock: string): Want {
-  // Most requests for `w` use it as a semaphore with 2 permits. Others say that it has 3 permits, or ask for an
-  // ordinary lock. While `w` is in use, requests that contradict this use must be refused.
+  // Most requests for `w` use it as a semaphore with 2 permits. Others say that it has 3 permits, or ask for
+  // an ordinary lock. While `w` is in use, requests that contradict this use must be refused.
   if (lock === 'w' && draw.below(10) > 0) return permits(lock, 1 + draw.below(2), draw.pick([2, 2, 2, 3]))
   return draw.below(3) === 0 ? shared(lock) : exclusive(lock)
 }

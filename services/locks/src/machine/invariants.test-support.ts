@@ -1,5 +1,5 @@
-// Checks what must be true of the state after every command. The checks count the stored requests again, and compare
-// the results with the counts that the reducers keep.
+// Checks what must be true of the state after every command. The checks count the stored requests again, and
+// compare the results with the counts that the reducers keep.
 
 import { bytesOfDelay, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
 import { countRequests, type ReadonlyLockState, type Request, tokenKey } from './state.ts'
@@ -100,7 +100,9 @@ function checkBytes(state: Seen, check: Check): void {
   }
 }
 
-/** Checks that an exclusively held lock has one owner, and that no more permits are in use than the lock has. */
+/**
+ * Checks that an exclusively held lock has one owner, and that no more permits are in use than the lock has.
+ */
 function checkHolders(held: readonly Request[], name: string, check: Check): void {
   const alone = held.filter((request) => wantOf(request, name)?.mode === 'exclusive')
   if (alone.length > 0) {
@@ -122,7 +124,10 @@ function usedBy(held: readonly Request[], name: string): number {
   )
 }
 
-/** Checks that a request gets its locks once it is first in all its queues, and all its locks have room for it. */
+/**
+ * Checks that a request gets its locks once it is first in all its queues, and all its locks have room for
+ * it.
+ */
 function checkNobodyForgotten(
   state: Seen,
   byLock: ReadonlyMap<string, LockRequests>,

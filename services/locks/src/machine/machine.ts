@@ -1,5 +1,5 @@
-// The replicated state machine of the lock service. This folder makes all decisions about locks. It knows nothing of
-// HTTP or access rights, and its only clock is cluster time.
+// The replicated state machine of the lock service. This folder makes all decisions about locks. It knows
+// nothing of HTTP or access rights, and its only clock is cluster time.
 
 import { declareEvents, defineMachine, type Replica } from '@quorate/core'
 import { acquire, giveUp, release } from './acquire.ts'

@@ -59,7 +59,8 @@ test('when a service with many waiters resumes, its grants are spread over sever
     for (let id = 0; id < 900; id++) ask(stage, session, exclusive(`${id}`), { id: `${id}` })
   }
   stage.submit.pause({ paused: false, by })
-  // One entry checks at most 1,000 requests. Each lock takes two checks: one request is granted, the next must wait.
+  // One entry checks at most 1,000 requests. Each lock takes two checks: one request is granted, the next
+  // must wait.
   is(stage.state.holders.size, 500)
   stage.advance(1)
   is(stage.state.holders.size, 900)

@@ -15,8 +15,8 @@ type Signed = {
 }
 
 /**
- * Ends all requests that hold this lock, which also releases their other locks. The `lockDelayMs` of their sessions
- * does not apply.
+ * Ends all requests that hold this lock, which also releases their other locks. The `lockDelayMs` of their
+ * sessions does not apply.
  */
 export function forceRelease(
   state: Draft,
@@ -34,7 +34,9 @@ export interface TakeAwayInput {
   readonly lock: string
   /** Key in the table of holders from which to continue. */
   readonly from: string
-  /** Highest token when the release was forced. Holders with a higher token got the lock later and keep it. */
+  /**
+   * Highest token when the release was forced. Holders with a higher token got the lock later and keep it.
+   */
   readonly lastToken: number
 }
 
@@ -82,8 +84,8 @@ export function pause(
 const resumeTimer = 'resume'
 
 /**
- * Grants free locks to their waiters, in the order of the locks' names. `from` is the name to start with. A timer
- * continues work that is too much for one log entry.
+ * Grants free locks to their waiters, in the order of the locks' names. `from` is the name to start with. A
+ * timer continues work that is too much for one log entry.
  */
 export function grantWaiting(state: Draft, from: string, ctx: LockContext): void {
   for (const lock of waitedFor(state, from)) {

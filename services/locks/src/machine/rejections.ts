@@ -27,7 +27,10 @@ export const rejections = [
   'too-many-sessions',
   /** The session has reached `locks.requestsPerSessionMax`. */
   'too-many-requests',
-  /** `locks.waitersMax` or `locks.waitersPerLockMax` is reached, or too many requests need a check for deadlocks. */
+  /**
+   * `locks.waitersMax` or `locks.waitersPerLockMax` is reached, or too many requests need a check for
+   * deadlocks.
+   */
   'too-many-waiters',
   /** `locks.locksMax` is reached. */
   'too-many-locks',
@@ -57,7 +60,10 @@ export function checkName(what: string, name: string, lengthMax: number = nameLe
   if (problem !== null) reject('bad-request', `${what} ${problem}`)
 }
 
-/** @throws {Rejection} `bad-request`: the value is neither `null` nor a string of up to `valueLengthMax` characters */
+/**
+ * @throws {Rejection} `bad-request`: the value is neither `null` nor a string of up to `valueLengthMax`
+ * characters
+ */
 export function checkValue(value: string | null): void {
   if (value === null) return
   if (typeof value !== 'string' || value.length > valueLengthMax) {

@@ -149,7 +149,8 @@ test('a replica that joins while a session is being cleared reaches the same sta
   for (let entry = 1; entry === 1 || stage.state.ended.size > 0; entry++) {
     for (const each of [stage, joined]) each.tick()
     joined.restart()
-    // Some requests wait for the next entry although their lock is free. With `paused`, the check accepts them.
+    // Some requests wait for the next entry although their lock is free. With `paused`, the check accepts
+    // them.
     assertInvariants({ ...stage.state, paused: true }, `entry ${entry}`, stage.nowMs)
     is(joined.digest(), stage.digest())
   }

@@ -25,7 +25,10 @@ export interface OpenSessionInput {
   /** `null` stands for the group's default, which each renewal reads again. */
   readonly ttlMs: number | null
   readonly lockDelayMs: number
-  /** Whether durations beyond the configured limits are rejected. By default, they are shortened or lengthened. */
+  /**
+   * Whether durations beyond the configured limits are rejected. By default, they are shortened or
+   * lengthened.
+   */
   readonly isExact?: boolean
 }
 
@@ -36,12 +39,15 @@ export interface SessionLease {
 
 export const applicationLengthMax = 200
 
-/** Maximum number of sessions that one command can renew. A replica does nothing else while it applies a command. */
+/**
+ * Maximum number of sessions that one command can renew. A replica does nothing else while it applies a
+ * command.
+ */
 export const renewalsMax = 500
 
 /**
- * Returns the client name under which a node holds locks for its own jobs. Clients of the HTTP interface cannot have
- * this name, because their names contain no space.
+ * Returns the client name under which a node holds locks for its own jobs. Clients of the HTTP interface
+ * cannot have this name, because their names contain no space.
  */
 export const clientOfNode = (nodeid: number): string => `node ${nodeid}`
 
@@ -71,9 +77,10 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
 /**
  * Renews sessions. Returns `null` for those that have ended.
  *
- * A session from before a forced round or a restore is not renewed either, because its last grants and releases may be
- * lost. Its client would keep a lock that the group gives to others, or the group a lock that nobody will release. The
- * session still expires only at the end of its TTL, so that its holders have time to stop.
+ * A session from before a forced round or a restore is not renewed either, because its last grants and
+ * releases may be lost. Its client would keep a lock that the group gives to others, or the group a lock that
+ * nobody will release. The session still expires only at the end of its TTL, so that its holders have time to
+ * stop.
  */
 export function keepAlive(state: Draft, ids: readonly string[], ctx: LockContext): (SessionLease | null)[] {
   if (ids.length > renewalsMax) {
@@ -102,7 +109,9 @@ export function closeSession(state: Draft, id: string, ctx: LockContext): void {
 export const expire = (state: Draft, id: string, ctx: LockContext): void =>
   terminate(state, ctx, id, 'expired')
 
-/** Ends a session. Later commands for it have no effect. Its locks go to the next waiters: see `clearSession`. */
+/**
+ * Ends a session. Later commands for it have no effect. Its locks go to the next waiters: see `clearSession`.
+ */
 export function terminate(state: Draft, ctx: LockContext, id: string, reason: SessionEnd): void {
   ctx.allowGrowth()
   const session = state.sessions.get(id) as Session

@@ -1,4 +1,5 @@
-// The settings of the service. They are part of the replicated state, so that all nodes apply the same limits.
+// The settings of the service. They are part of the replicated state, so that all nodes apply the same
+// limits.
 
 import { z } from 'zod'
 
@@ -9,16 +10,20 @@ const milliseconds = (value: number, description: string) =>
   z.int().min(100).default(value).describe(description)
 
 /**
- * Maximum values allowed for `sessionsMax`, `waitersMax` and `locksMax`. Each session, waiting request and blocked lock
- * may need a timer.
+ * Maximum values allowed for `sessionsMax`, `waitersMax` and `locksMax`. Each session, waiting request and
+ * blocked lock may need a timer.
  */
 const timersOf = { sessions: 500_000, waiters: 500_000, locks: 1_000_000 }
 
-/** Limit of the machine's timers. The additional 10,000 timers continue work that was too much for one log entry. */
+/**
+ * Limit of the machine's timers. The additional 10,000 timers continue work that was too much for one log
+ * entry.
+ */
 export const timersMax = timersOf.sessions + timersOf.waiters + timersOf.locks + 10_000
 
 /**
- * Timers that one log entry may run. Thousands may be due together, and every replica waits until the entry is applied.
+ * Timers that one log entry may run. Thousands may be due together, and every replica waits until the entry
+ * is applied.
  */
 export const timersPerEntryMax = 1_000
 

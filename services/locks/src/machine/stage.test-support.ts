@@ -78,7 +78,9 @@ export const eventsOf = <Type extends LockEvent['type']>(
 ): Extract<LockEvent, { type: Type }>[] =>
   stage.takeEvents().filter((event): event is Extract<LockEvent, { type: Type }> => event.type === type)
 
-/** Returns how many table entries `act` reads. This measures its cost independently of the speed of the host. */
+/**
+ * Returns how many table entries `act` reads. This measures its cost independently of the speed of the host.
+ */
 export function readsDuring(act: () => unknown): number {
   const { get, range } = Table.prototype
   let reads = 0

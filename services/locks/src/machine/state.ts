@@ -19,8 +19,8 @@ export interface Session {
   /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them immediately. */
   readonly lockDelayMs: number
   /**
-   * Number of requests that were taken away from it. Acquiring and releasing leave this record unchanged, so a watch of
-   * the record wakes for losses, but not for every lock.
+   * Number of requests that were taken away from it. Acquiring and releasing leave this record unchanged, so
+   * a watch of the record wakes for losses, but not for every lock.
    */
   readonly losses: number
   /** Highest generation in its commands so far. A command with a lower one is rejected: see `RequestName`. */
@@ -51,8 +51,8 @@ export interface Request {
   /** Chosen by the client, so that a command sent twice is one request. */
   readonly id: string
   /**
-   * Name of the client's task that sent the request. A task can reenter only its own locks, and can deadlock with other
-   * tasks of its session.
+   * Name of the client's task that sent the request. A task can reenter only its own locks, and can deadlock
+   * with other tasks of its session.
    */
   readonly owner: string
   readonly wants: readonly Want[]
@@ -80,7 +80,10 @@ export interface Lock {
   readonly waiters: number
   /** Time until which the lock is blocked after a holder has lost its session; 0 if it is not blocked. */
   readonly delayedUntilMs: number
-  /** Client that lost the lock. Its memory budget pays for this record during the delay. Empty if there is no delay. */
+  /**
+   * Client that lost the lock. Its memory budget pays for this record during the delay. Empty if there is no
+   * delay.
+   */
   readonly delayedFor: string
   /** Number of named values. */
   readonly values: number
@@ -131,7 +134,9 @@ export interface LockState {
   readonly work: Effort
   /** True while an operator has paused all grants. An owner can still reenter a lock that it holds. */
   paused: boolean
-  /** Highest fencing token of all locks so far. Tokens keep growing even if the record of a lock is deleted. */
+  /**
+   * Highest fencing token of all locks so far. Tokens keep growing even if the record of a lock is deleted.
+   */
   lastToken: number
   lastSequence: number
   /** Number of changes of all locks so far. */
@@ -155,7 +160,9 @@ export interface LockState {
   readonly queues: Table<string>
   /** Keys of granted requests, by `holderKey`. */
   readonly holders: Table<string>
-  /** Number of holds with each fencing token, by `tokenKey`. It is above 1 if an owner has reentered the lock. */
+  /**
+   * Number of holds with each fencing token, by `tokenKey`. It is above 1 if an owner has reentered the lock.
+   */
   readonly tokens: Table<number>
   /** The latest records, by the `ordinal` of their number. */
   readonly audit: Table<AuditRecord>
@@ -206,8 +213,8 @@ export const ownerKey = ({ session, owner, id }: Pick<Request, 'session' | 'owne
 export const placeKey = (lock: string, sequence: number): string => `${lockPrefix(lock)}${ordinal(sequence)}`
 
 /**
- * Key of a hold. Keys sort by lock, then by owner, and then alphabetically by mode. So an owner's exclusive holds of a
- * lock come first, and its shared ones last.
+ * Key of a hold. Keys sort by lock, then by owner, and then alphabetically by mode. So an owner's exclusive
+ * holds of a lock come first, and its shared ones last.
  */
 export const holderKey = ({ lock, mode }: Want, { session, owner, sequence }: Request): string =>
   `${holdsKey(lock, { session, owner })}${mode}${separator}${ordinal(sequence)}`

@@ -1,5 +1,5 @@
-// Keeps the tables of requests and locks consistent. A waiting request is stored in the queues of its locks, and a
-// granted one among their holders. The record of a lock counts both. An unused lock has no record.
+// Keeps the tables of requests and locks consistent. A waiting request is stored in the queues of its locks,
+// and a granted one among their holders. The record of a lock counts both. An unused lock has no record.
 
 import type { DraftState, WithSettings } from '@quorate/core'
 import { bytesOfDelay, charge } from './budgets.ts'
@@ -46,8 +46,8 @@ export function* requestsOfOwner(
 }
 
 /**
- * Returns an owner's hold of a lock: the `Want` that was granted, and its token. If several requests of the owner hold
- * the lock, those with the mode `preferred` take precedence.
+ * Returns an owner's hold of a lock: the `Want` that was granted, and its token. If several requests of the
+ * owner hold the lock, those with the mode `preferred` take precedence.
  */
 export function holdOf(
   { holders, requests }: Draft,
@@ -150,7 +150,9 @@ export function fits(lock: Lock, want: Want, nowMs: number): boolean {
   return want.mode === 'shared' ? lock.used === 0 : lock.holders === 0
 }
 
-/** @throws {Rejection} `permits-differ`: the lock is in use as another kind, or with another number of permits */
+/**
+ * @throws {Rejection} `permits-differ`: the lock is in use as another kind, or with another number of permits
+ */
 export function checkKind(lock: Lock, want: Want): void {
   const permits = permitsOf(want)
   if (isIdle(lock) || lock.permits === permits) return
@@ -175,7 +177,10 @@ function countWaiter(state: Locks, want: Want, by: 1 | -1): void {
   storeLock(state, want.lock, { ...lock, permits: permitsOf(want), waiters: lock.waiters + by })
 }
 
-/** Blocks the lock for everybody until `untilMs`. `client` lost the lock, so its memory budget pays for the record. */
+/**
+ * Blocks the lock for everybody until `untilMs`. `client` lost the lock, so its memory budget pays for the
+ * record.
+ */
 export function delayLock(
   state: Draft,
   ctx: LockContext,

@@ -1,5 +1,5 @@
-// Holders can publish values: strings for others to read. The value of a request is deleted when its locks are
-// released. A named value belongs to a lock, and stays until a holder of the lock deletes it.
+// Holders can publish values: strings for others to read. The value of a request is deleted when its locks
+// are released. A named value belongs to a lock, and stays until a holder of the lock deletes it.
 
 import { checkGeneration, checkSession, type RequestName } from './acquire.ts'
 import { bytesOfRequest, bytesOfValue, charge, checkBytes } from './budgets.ts'

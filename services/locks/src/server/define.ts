@@ -10,9 +10,9 @@ export type LockNode = ServiceNode<typeof locks>
 export const define = operationsOf<typeof locks, (session: string) => Renewals, 'locks'>()
 
 /**
- * Returns a session's full name. Two clients that choose the same `id` get different sessions. It starts with the
- * client's name, so that a node can check the owner even if its state is out of date. The names of users contain
- * colons, which are escaped: otherwise, `user:eve` would own the sessions of `user:eve:x`.
+ * Returns a session's full name. Two clients that choose the same `id` get different sessions. It starts with
+ * the client's name, so that a node can check the owner even if its state is out of date. The names of users
+ * contain colons, which are escaped: otherwise, `user:eve` would own the sessions of `user:eve:x`.
  */
 export const sessionName = ({ name }: Identity, id: string): string =>
   `${name.replace(/[%:]/g, encodeURIComponent)}:${id}`

@@ -1,4 +1,5 @@
-// Locks for code that runs in the node itself, such as scheduled jobs. Other applications use the client library.
+// Locks for code that runs in the node itself, such as scheduled jobs. Other applications use the client
+// library.
 
 import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
@@ -24,7 +25,8 @@ export interface HeldLock extends HeldLease {
  * Waits for a lock, and holds it until `release` is called.
  *
  * @param holder text that describes this holder to others
- * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock service rejects
+ * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock
+ * service rejects
  * @throws {Error} the group could not be reached for too long
  * @throws the reason of `options.signal`, if it fires before this node has the lock
  */
@@ -37,8 +39,8 @@ export type HoldLock = (
 /**
  * Returns a function that acquires locks for this node.
  *
- * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5 s
- * earlier. Default: the group's default, which survives the death of another host
+ * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5
+ * s earlier. Default: the group's default, which survives the death of another host
  */
 export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = null): HoldLock {
   const client = clientOfNode(replica.status.self.nodeid)
@@ -78,7 +80,8 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
       const token = await acquire(replica, { session, lock, holder, wait }, lease, signal)
       return { token, signal: lease.signal, expiresAtNs: () => lease.expiresAtNs(), release }
     } catch (error) {
-      // After an outage, the group rejects the request because the session has expired. The lease knows the real cause.
+      // After an outage, the group rejects the request because the session has expired. The lease knows the
+      // real cause.
       const cause = lease.signal.aborted ? lease.signal.reason : error
       release()
       throw signal.aborted ? signal.reason : cause

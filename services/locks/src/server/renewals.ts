@@ -1,5 +1,6 @@
-// Renews many sessions with each command. Thousands of clients renew their sessions every few seconds. If each
-// renewal were a command, all nodes would be busy with them, and the log would soon contain nothing else.
+// Renews many sessions with each command. Thousands of clients renew their sessions every few seconds. If
+// each renewal were a command, all nodes would be busy with them, and the log would soon contain nothing
+// else.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { renewalsMax, type SessionLease } from '../machine/sessions.ts'
@@ -38,8 +39,9 @@ export class Renewals {
   }
 
   /**
-   * Renews a session, unless its client disconnects before the command is submitted. Such a client may have given the
-   * session up while this node hung. A renewal would only block the session's locks for another `ttlMs`.
+   * Renews a session, unless its client disconnects before the command is submitted. Such a client may have
+   * given the session up while this node hung. A renewal would only block the session's locks for another
+   * `ttlMs`.
    *
    * @param call the client's call; omitted if this node itself is the client
    * @throws {Rejection} `session-ended`
@@ -66,11 +68,13 @@ export class Renewals {
 }
 
 /**
- * Returns the renewals that a session joins. They wait 300 ms for others, and then share one command. A client waits for
- * the response for at most a fifth of its TTL. So renewals of short sessions wait only 50 ms.
+ * Returns the renewals that a session joins. They wait 300 ms for others, and then share one command. A
+ * client waits for the response for at most a fifth of its TTL. So renewals of short sessions wait only 50
+ * ms.
  */
 export function groupRenewals(node: LockNode): (session: string) => Renewals {
-  // If commits become slow just now, the lease may not survive a second attempt. Clients do not wait for this deadline (C2.4).
+  // If commits become slow just now, the lease may not survive a second attempt. Clients do not wait for this
+  // deadline (C2.4).
   const submit = async (sessions: readonly string[]) =>
     node.submitCommand('keepAlive', sessions, { deadlineMs: 2 * node.deadlineMs }) as Promise<Leases>
   const soon = new Renewals(50, submit)

@@ -99,8 +99,8 @@ export class Nodes {
   }
 
   /**
-   * Requests a lock exclusively. The request's id is the lock's name. The answer comes within `holdMs`, even if the
-   * request still waits.
+   * Requests a lock exclusively. The request's id is the lock's name. The answer comes within `holdMs`, even
+   * if the request still waits.
    *
    * @param more replaces or extends the body of the request
    */

@@ -121,7 +121,11 @@ export function showSession(state: ReadonlyLockState, name: string): SessionDeta
   }
 }
 
-/** Shows what became of a request. @throws {Rejection} `session-ended`: the session has ended, so it holds nothing */
+/**
+ * Shows what became of a request.
+ *
+ * @throws {Rejection} `session-ended`: the session has ended, so it holds nothing
+ */
 export function showStatus(state: ReadonlyLockState, name: RequestName): RequestStatus {
   if (!state.sessions.has(name.session)) noSession()
   const status = statusOf(state, name)

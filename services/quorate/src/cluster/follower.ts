@@ -1,4 +1,5 @@
-// Keeps this host's corosync.conf equal to the roster, and takes the host out of the cluster once it was removed.
+// Keeps this host's corosync.conf equal to the roster, and takes the host out of the cluster once it was
+// removed.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -78,7 +79,8 @@ class Follower {
       if (this.problems.length > 0) return
       log.info('This host was removed from its cluster. It now stops, and archives its data')
       return leaveCluster(paths.editor, this.#signal).catch((error: Error) => {
-        // A stop of the service is the usual way that this call ends. An editor that was not reached has done nothing.
+        // A stop of the service is the usual way that this call ends. An editor that was not reached has done
+        // nothing.
         if (this.#signal.aborted || 'code' in error) throw error
         const { message } = error
         const hint = 'Fix this, and run "systemctl restart quorate" on that host'

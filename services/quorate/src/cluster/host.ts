@@ -55,7 +55,10 @@ async function isEdited(path: string, debianPackage: string): Promise<boolean> {
   return present !== null && !packaged.includes(`${path} ${createHash('md5').update(present).digest('hex')}`)
 }
 
-/** Copies the inviting host's list of job users, unless somebody has edited this host's own. Says which users it adds. */
+/**
+ * Copies the inviting host's list of job users, unless somebody has edited this host's own. Says which users
+ * it adds.
+ */
 export async function adoptJobUsers(offered: string, say: (line: string) => void): Promise<void> {
   const path = hostPaths.jobUsers
   const listUsers = (text: string): string[] => text.replaceAll(/#.*/g, '').match(/\S+/g) ?? []
@@ -188,7 +191,10 @@ export async function writeInvitation(token: JoinToken, expiresAtMs: number): Pr
   replaceFile(locateInvitation(folder, token.clusterId, proveToken(token)), JSON.stringify(invitation), 0o640)
 }
 
-/** Returns the secret that binds a join token to this host. Other users may see the token, but not this secret. */
+/**
+ * Returns the secret that binds a join token to this host. Other users may see the token, but not this
+ * secret.
+ */
 export async function ensureHostSecret(): Promise<string> {
   const path = join(hostPaths.invitations, 'secret')
   await makeInvitationsFolder()

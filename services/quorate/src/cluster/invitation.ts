@@ -1,6 +1,7 @@
-// Join tokens. For each token, root writes an invitation: a file with Corosync's key, encrypted with the token's secret.
-// The service hands the invitation to a host that proves that it has the token. The proof does not reveal the secret, so
-// the service can never read the key, or forge the files that the new host will install as root.
+// Join tokens. For each token, root writes an invitation: a file with Corosync's key, encrypted with the
+// token's secret. The service hands the invitation to a host that proves that it has the token. The proof
+// does not reveal the secret, so the service can never read the key, or forge the files that the new host
+// will install as root.
 
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -59,7 +60,10 @@ export const proveToken = (token: JoinToken): string => derive(token, 'proof').t
 /** Returns the id by which lists and the audit name a token. @param hash SHA-256 of the token's proof */
 export const formatTokenId = (hash: string): string => hash.slice(0, 12)
 
-/** The name contains the cluster's id, because the invitations of a host's earlier cluster may not have expired. */
+/**
+ * The name contains the cluster's id, because the invitations of a host's earlier cluster may not have
+ * expired.
+ */
 export const locateInvitation = (folder: string, clusterId: string, proof: string): string =>
   join(folder, `${clusterId}.${sha256(proof)}.json`)
 

@@ -1,4 +1,5 @@
-// The operations of `quorate cluster`, on one node in this process. test/deploy/hosts/deploy.all.test.ts runs the commands on real hosts.
+// The operations of `quorate cluster`, on one node in this process. test/deploy/hosts/deploy.all.test.ts runs
+// the commands on real hosts.
 
 import { writeFileSync } from 'node:fs'
 import type { JoinTokenInfo } from '@quorate/client'

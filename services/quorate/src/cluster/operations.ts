@@ -333,9 +333,9 @@ async function drain(node: ServiceNode, nodeid: number): Promise<string[]> {
 }
 
 /**
- * Describes what a joining host must wait for; `null` if it may go on. Corosync forms no stable ring from nodes with
- * different lists. So all present nodes must have reloaded theirs, and hosts join one at a time: a new host learns of
- * later joins only once its service runs.
+ * Describes what a joining host must wait for; `null` if it may go on. Corosync forms no stable ring from
+ * nodes with different lists. So all present nodes must have reloaded theirs, and hosts join one at a time: a
+ * new host learns of later joins only once its service runs.
  *
  * @param own id of the joining host, if it is listed already
  */

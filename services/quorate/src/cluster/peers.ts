@@ -1,5 +1,6 @@
-// Fetches the roster from other hosts over HTTPS. A host that has missed a change of the node list needs this: it may
-// not know the nodes with which it could form a majority, and Corosync forms no stable ring until it knows them.
+// Fetches the roster from other hosts over HTTPS. A host that has missed a change of the node list needs
+// this: it may not know the nodes with which it could form a majority, and Corosync forms no stable ring
+// until it knows them.
 
 import { isIPv6 } from 'node:net'
 import type { ClusterOperations } from '@quorate/client'
@@ -9,7 +10,10 @@ import { plain } from '@quorate/server/internal/command-line'
 import { listValues, prepareCallsOf, readIfExists } from '@quorate/server/internal/commands'
 import { findClusterId, type HostPaths } from './conf.ts'
 
-/** The values with which a host asks the others. The service saves them, for the time before Corosync has started. */
+/**
+ * The values with which a host asks the others. The service saves them, for the time before Corosync has
+ * started.
+ */
 export interface PeerAccess {
   /** Id of this host's node. */
   readonly nodeid: number
@@ -77,7 +81,8 @@ export async function refreshNodeList(
   if (access === null || findClusterId(text) === null) return 0
   const rosters = await fetchRosters(access, listValues(text, /ring\d_addr/), signal)
   const changes = mergeRosters(rosters)
-  // A removed host disturbs nobody, because the others ignore it. Its service will take it out of the cluster.
+  // A removed host disturbs nobody, because the others ignore it. Its service will take it out of the
+  // cluster.
   if (!changes.removed.includes(access.nodeid)) await editNodeList(editor, changes)
   return rosters.length
 }

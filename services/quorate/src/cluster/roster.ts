@@ -1,5 +1,6 @@
-// The roster: the replicated record of the hosts that have joined and left a cluster. Each host applies it to its own
-// corosync.conf. Node ids are never used again, so a host can apply it at any time, and whatever it has missed.
+// The roster: the replicated record of the hosts that have joined and left a cluster. Each host applies it to
+// its own corosync.conf. Node ids are never used again, so a host can apply it at any time, and whatever it
+// has missed.
 
 import { isIP } from 'node:net'
 import type { NodeEntry, NodeListChanges } from '@quorate/privileged'
@@ -78,8 +79,8 @@ export function applyChanges(entries: readonly NodeEntry[], changes: NodeListCha
 export type Applicant = Omit<NodeEntry, 'nodeid'>
 
 /**
- * Returns the node that has this name and these addresses; `undefined` if the host is new. A host keeps its id if it
- * repeats its join, or replaces a dead host.
+ * Returns the node that has this name and these addresses; `undefined` if the host is new. A host keeps its
+ * id if it repeats its join, or replaces a dead host.
  *
  * @throws {RequestError} `conflict`: the host cannot be added to this node list
  */
@@ -137,7 +138,8 @@ export const unknownToken = (): RequestError =>
   )
 
 /**
- * Binds a join token to a host and its node. The host chooses its secret, so the secret alone would let it add many nodes.
+ * Binds a join token to a host and its node. The host chooses its secret, so the secret alone would let it
+ * add many nodes.
  *
  * @throws {RequestError} `unknown-token`; `token-used`: the token is bound to another host or node
  */

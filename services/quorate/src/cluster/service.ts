@@ -27,7 +27,8 @@ function readClusterId(path: string): string | null {
   try {
     return findClusterId(`${readIfExists(path)}`)
   } catch (error) {
-    // Everybody may read the file that `quorate cluster` writes. Others, such as that of Proxmox, are private.
+    // Everybody may read the file that `quorate cluster` writes. Others, such as that of Proxmox, are
+    // private.
     if ((error as NodeJS.ErrnoException).code === 'EACCES') return null
     throw error
   }

@@ -1,4 +1,5 @@
-// The steps of `quorate cluster init`, `join` and `token create`. Each step can be repeated, so a command can be, too.
+// The steps of `quorate cluster init`, `join` and `token create`. Each step can be repeated, so a command can
+// be, too.
 
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -166,8 +167,8 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
     io,
   )
 
-  // A host that was removed while it was down still has the data of its old node, which the new one cannot use.
-  // Its service may be leaving right now. So only corosync.conf decides, which the editor deletes last.
+  // A host that was removed while it was down still has the data of its old node, which the new one cannot
+  // use. Its service may be leaving right now. So only corosync.conf decides, which the editor deletes last.
   const listed = listValues(`${readIfExists(hostPaths.conf)}`, /nodeid/).map(Number)
   if (!listed.includes(node) && listed.some((each) => changes.removed.includes(each))) {
     io.problem('This host was removed from the cluster. Archiving its old data ...')
@@ -234,7 +235,9 @@ async function whileWaiting<T>(io: Io, what: string, work: Promise<T>): Promise<
   return await work
 }
 
-/** Returns a function that says what a command waits for, unless that is unchanged. A long wait gets one hint. */
+/**
+ * Returns a function that says what a command waits for, unless that is unchanged. A long wait gets one hint.
+ */
 export function sayWaiting(io: Io): (what: string) => void {
   let last = ''
   let hintAtMs = 0

@@ -19,8 +19,9 @@ export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
 const wrongMsMin = 60_000
 
 /**
- * Compares this host's clock with that of the node, which knows whether its own agrees with the group. `clusterTimeMs` is
- * of no use here: it never jumps, so it still differs after the clocks of all hosts were corrected.
+ * Compares this host's clock with that of the node, which knows whether its own agrees with the group.
+ * `clusterTimeMs` is of no use here: it never jumps, so it still differs after the clocks of all hosts were
+ * corrected.
  *
  * @param askedMs reading of this host's clock before the request; `respondedMs` is one after the response
  */

@@ -1,4 +1,5 @@
-// `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes nothing.
+// `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes
+// nothing.
 
 import { resolve } from 'node:path'
 import type { Io } from '@quorate/server/internal/command-line'

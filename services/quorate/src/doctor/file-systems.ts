@@ -31,7 +31,10 @@ export async function checkSharedMemory(): Promise<Verdict> {
   }
 }
 
-/** Returns the beginnings of those names of libqb whose server has ended. The first number in a name is its pid. */
+/**
+ * Returns the beginnings of those names of libqb whose server has ended. The first number in a name is its
+ * pid.
+ */
 function findLeftovers(names: readonly string[]): string[] {
   const found = names.flatMap((name) => {
     const [start, pid] = /^qb-(?:corosync-)?([1-9]\d{0,6})-/.exec(name) ?? []
@@ -60,10 +63,16 @@ const diskFreeBytesMin = 8 * 2 ** 20
 
 const tmpfsType = 0x01021994
 
-/** Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a data directory nor outlives this process. */
+/**
+ * Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a data directory nor outlives this
+ * process.
+ */
 const namelessFile = 0o20000000 | constants.O_DIRECTORY
 
-/** @param storage absolute path of the storage. If it does not exist yet, the nearest folder above it is measured */
+/**
+ * @param storage absolute path of the storage. If it does not exist yet, the nearest folder above it is
+ * measured
+ */
 export async function checkDisk(storage: string): Promise<Verdict> {
   let timer: NodeJS.Timeout | undefined
   const hung = new Promise<Verdict>((resolve) => {

@@ -2,7 +2,10 @@
 
 import { execFile } from 'node:child_process'
 
-/** `failed`: the service cannot work properly. `warning`: it can, but with a risk. `skipped`: nothing is known. */
+/**
+ * `failed`: the service cannot work properly. `warning`: it can, but with a risk. `skipped`: nothing is
+ * known.
+ */
 export type Result = 'ok' | 'warning' | 'failed' | 'skipped'
 
 export interface Verdict {
@@ -41,8 +44,8 @@ export interface ToolOptions {
 }
 
 /**
- * Runs a program of the system, and kills it after `checkTimeoutMs`. Corosync's libraries wait for a hung daemon for ever, so
- * the checks never load them into this process.
+ * Runs a program of the system, and kills it after `checkTimeoutMs`. Corosync's libraries wait for a hung
+ * daemon for ever, so the checks never load them into this process.
  *
  * @throws {Error} the signal has fired
  */

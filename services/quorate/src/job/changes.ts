@@ -34,8 +34,9 @@ const comparable = (before: JobInfo | undefined, wanted: FileJob | undefined): F
   before && { ...before.spec, ...(wanted?.paused !== undefined && { paused: before.isPaused }) }
 
 /**
- * Returns the names of the jobs in the order in which to change them. If A runs after B, B is changed first. In another
- * order, the old `after` of one job and the new `after` of another could form a cycle, which the service rejects.
+ * Returns the names of the jobs in the order in which to change them. If A runs after B, B is changed first.
+ * In another order, the old `after` of one job and the new `after` of another could form a cycle, which the
+ * service rejects.
  *
  * @throws {CliError} a job runs after itself
  */
@@ -69,14 +70,20 @@ export function differenceOf({ job, before, spec }: PlannedChange): string {
 /** Requests that are open concurrently. */
 const concurrencyMax = 16
 
-/** Returns the changes in the steps in which they are made. Jobs with `after` come last, one by one: see `inOrder`. */
+/**
+ * Returns the changes in the steps in which they are made. Jobs with `after` come last, one by one: see
+ * `inOrder`.
+ */
 const toSteps = (changes: readonly PlannedChange[]): (readonly PlannedChange[])[] => [
   changes.filter(({ spec }) => spec !== undefined && spec.after === undefined),
   changes.filter(({ spec }) => spec === undefined),
   ...changes.filter(({ spec }) => spec?.after !== undefined).map((change) => [change]),
 ]
 
-/** Calls `act` for several changes at a time. After a failure, it starts no more, and throws the first change's error. */
+/**
+ * Calls `act` for several changes at a time. After a failure, it starts no more, and throws the first
+ * change's error.
+ */
 async function forEachChange(
   changes: readonly PlannedChange[],
   act: (change: PlannedChange) => Promise<void>,

@@ -257,7 +257,10 @@ async function findRun(client: JobClient, job: string, id: number): Promise<RunI
   throw new CliError(3, `'${job}' has no run ${id}`)
 }
 
-/** Returns the job's latest run that has started. If the job runs on every node, prefers the worst, and names it. */
+/**
+ * Returns the job's latest run that has started. If the job runs on every node, prefers the worst, and names
+ * it.
+ */
 async function findLastRun(client: JobClient, job: string, io: Io): Promise<RunInfo> {
   const { spec, last, runs } = (await client.get(job)) ?? missing(job)
   const run = [...(last === null ? [] : [last]), ...runs].find(({ startedMs }) => startedMs !== null)

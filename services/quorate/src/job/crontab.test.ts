@@ -204,7 +204,8 @@ test('a line that disables itself gets a warning, also as a comment above its jo
     for (const warning of warnings) match(text, `# ${warning}\n`)
     return warnings
   }
-  // From Debian 12's e2fsprogs, anacron, certbot, ntpsec, sysstat and /etc/crontab, and then two other spellings.
+  // From Debian 12's e2fsprogs, anacron, certbot, ntpsec, sysstat and /etc/crontab, and then two other
+  // spellings.
   for (const command of [
     'test -e /run/systemd/system || SERVICE_MODE=1 /sbin/e2scrub_all -A -r',
     '[ -x /etc/init.d/anacron ] && if [ ! -d /run/systemd/system ]; then /usr/sbin/invoke-rc.d anacron start; fi',

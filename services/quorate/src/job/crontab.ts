@@ -52,7 +52,8 @@ export function translateCrontab(
     if (fields.cron === '@reboot') {
       return `# ${line}: not translated, because a job cannot run when a host starts. Leave this line in the crontab`
     }
-    // Our own expressions read `fri-sun` as Friday to Sunday. Cron reads `fri-sun` as 5-0, which contains no day.
+    // Our own expressions read `fri-sun` as Friday to Sunday. Cron reads `fri-sun` as 5-0, which contains no
+    // day.
     if (/-sun\b/i.test(fields.cron)) {
       return `# ${line}: not translated, because cron reads -sun as -0. Write -7 if the range should end on Sunday`
     }
@@ -78,7 +79,10 @@ export function translateCrontab(
     .trim()}\n`
 }
 
-/** The ways in which Debian's crontabs leave their work to another scheduler. Such a job succeeds, and does nothing. */
+/**
+ * The ways in which Debian's crontabs leave their work to another scheduler. Such a job succeeds, and does
+ * nothing.
+ */
 const guards = [
   {
     pattern: /-x +["']?\/usr\/sbin\/anacron["']?[ \]]*\|\|/,
@@ -101,7 +105,9 @@ const guards = [
 const secretName = /PASS(WORD|WD|PHRASE)?(_|$)|(_|SQL)PWD$|SECRET|TOKEN|CREDENTIAL|(^|_|API)KEY(_|$)/i
 const urlWithPassword = /:\/\/[^\s/:@]*:[^\s/@]+@/
 
-/** Returns the names of the variables that look like passwords, also of those that are set within a command. */
+/**
+ * Returns the names of the variables that look like passwords, also of those that are set within a command.
+ */
 export function findSecrets(crontab: string): string[] {
   const names = crontab.split('\n').flatMap((text) => {
     const line = text.trim()
@@ -144,9 +150,9 @@ function specOf(
   }
 }
 
-// If a line has a day and a weekday, cron normally runs the command when one of them matches. But if one of them starts
-// with `*`, both must match. So `0 0 1-7 * */7` means the first Sunday of each month, since `*/7` matches only Sunday.
-// Our own expressions say this with a `+`.
+// If a line has a day and a weekday, cron normally runs the command when one of them matches. But if one of
+// them starts with `*`, both must match. So `0 0 1-7 * */7` means the first Sunday of each month, since `*/7`
+// matches only Sunday. Our own expressions say this with a `+`.
 function scheduleOf(cron: string): string {
   const fields = cron.split(/\s+/)
   const days = [fields[2] ?? '*', fields[4] ?? '*']
@@ -154,7 +160,9 @@ function scheduleOf(cron: string): string {
   return mustBothMatch ? [...fields.slice(0, 4), `+${fields[4]}`].join(' ') : fields.join(' ')
 }
 
-/** Translates `%`, which separates a command and the lines of its standard input. Cron also reads `\\` as `\`. */
+/**
+ * Translates `%`, which separates a command and the lines of its standard input. Cron also reads `\\` as `\`.
+ */
 function commandOf(text: string, shell: string): string {
   const escaped = /^(?:\\.|[^%])*/.exec(text)?.[0] ?? ''
   const command = escaped.replace(/\\([%\\])/g, '$1')
@@ -167,8 +175,8 @@ function commandOf(text: string, shell: string): string {
 }
 
 /**
- * Returns whether a path is that of a system crontab, in which each line names the user of its command. The folder
- * `etc` may be inside another one, such as a copy of a server's files.
+ * Returns whether a path is that of a system crontab, in which each line names the user of its command. The
+ * folder `etc` may be inside another one, such as a copy of a server's files.
  */
 export const isSystemCrontab = (file: string): boolean =>
   file !== '-' && /\/etc\/(crontab$|cron\.d\/)/.test(resolve(file))

@@ -144,7 +144,8 @@ async function listCrontabs(path: string, io: Io): Promise<string[]> {
   // The path may be a pipe. After a stat of one without `bigint`, Node.js 20 can fail in its next import.
   if (path === '-' || !statSync(path, { bigint: true, throwIfNoEntry: false })?.isDirectory()) return [path]
   const files = (await readdir(path)).sort().map((name) => join(path, name))
-  // Debian's cron skips names with a dot in /etc/cron.d, such as backup.dpkg-old. The name of a user may have one.
+  // Debian's cron skips names with a dot in /etc/cron.d, such as backup.dpkg-old. The name of a user may have
+  // one.
   const isRead = (file: string): boolean =>
     statSync(file, { throwIfNoEntry: false })?.isFile() === true &&
     (/^[\w-]+$/.test(basename(file)) || ownerOfCrontab(file) !== undefined)

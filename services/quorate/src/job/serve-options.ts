@@ -1,5 +1,5 @@
-// Options of `quorate serve` that say which jobs its node runs. They are not part of the replicated state, because
-// every user whom Corosync admits can change that state.
+// Options of `quorate serve` that say which jobs its node runs. They are not part of the replicated state,
+// because every user whom Corosync admits can change that state.
 
 import type { JobKind, RunnerOptions } from '@quorate/jobs'
 import { jobKinds } from '@quorate/jobs/internal'

@@ -20,7 +20,11 @@ export const toFileJob = ({ spec, isPaused }: JobInfo): FileJob =>
 
 const whereToSeeFile = 'quorate job apply --help shows a valid file, and lists all fields'
 
-/** Parses a file of jobs. @throws {CliError} the file is empty or invalid; the message names each wrong job and field */
+/**
+ * Parses a file of jobs.
+ *
+ * @throws {CliError} the file is empty or invalid; the message names each wrong job and field
+ */
 export function readJobs(text: string, file: string): Jobs {
   const parsed = parseYaml(text, file)
   if (parsed === null) {
@@ -36,7 +40,8 @@ export function readJobs(text: string, file: string): Jobs {
 }
 
 /**
- * Replaces each number and boolean by its text where a job needs a string, as in `PORT: 8080`. `1.10` keeps its zero.
+ * Replaces each number and boolean by its text where a job needs a string, as in `PORT: 8080`. `1.10` keeps
+ * its zero.
  *
  * @param parseAsStrings parses the same file, but reads all values as strings
  */
@@ -62,8 +67,8 @@ const aliasesMax = 100_000
 
 function parseYaml(text: string, file: string, schema: 'core' | 'failsafe' = 'core'): unknown {
   try {
-    // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here, `quorate job apply`
-    // would always find a difference.
+    // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here,
+    // `quorate job apply` would always find a difference.
     return JSON.parse(encodeJson(parse(text, { schema, merge: true, maxAliasCount: aliasesMax })))
   } catch (error) {
     const { code, message } = error as YAMLParseError

@@ -1,5 +1,5 @@
-// A client of etcd that can only read. It speaks gRPC: etcd's JSON gateway may be switched off, and rejects the
-// client certificates of etcd's users.
+// A client of etcd that can only read. It speaks gRPC: etcd's JSON gateway may be switched off, and rejects
+// the client certificates of etcd's users.
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
 import { unescape as decodeText } from 'node:querystring'

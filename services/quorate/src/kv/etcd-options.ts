@@ -42,7 +42,11 @@ export interface EtcdOptions {
   readonly user: { readonly name: string; readonly password: string } | null
 }
 
-/** Returns `null` without `--from-etcd`. @throws {UsageError} an option lacks its partner, or a file cannot be read */
+/**
+ * Returns `null` without `--from-etcd`.
+ *
+ * @throws {UsageError} an option lacks its partner, or a file cannot be read
+ */
 export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
   const given = command.opts() as Readonly<Record<string, string | undefined>>
   const {

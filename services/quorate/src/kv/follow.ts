@@ -48,7 +48,10 @@ export function followCommand(group: Command, io: Io): void {
     })
 }
 
-/** Pause between attempts to reach the group at the start, and after a command's first failure, in milliseconds. */
+/**
+ * Pause between attempts to reach the group at the start, and after a command's first failure, in
+ * milliseconds.
+ */
 const retryMs = 1_000
 /** The pause doubles with each further failure of the command, up to this. */
 const retryMsMax = 60_000
@@ -56,9 +59,9 @@ const retryMsMax = 60_000
 const repairMs = 5_000
 
 /**
- * Yields the values of all keys by their paths, and again after each transaction. Transactions that arrive while the
- * caller is busy are joined, so it never falls behind. The map continues to change, so read it immediately.
- * Also yields them when a failed command is due again, or else after `repairMs`.
+ * Yields the values of all keys by their paths, and again after each transaction. Transactions that arrive
+ * while the caller is busy are joined, so it never falls behind. The map continues to change, so read it
+ * immediately. Also yields them when a failed command is due again, or else after `repairMs`.
  */
 async function* followValues(
   client: StoreClient,

@@ -63,8 +63,8 @@ export async function importEtcd(store: StoreClient, options: EtcdOptions, io: I
 /**
  * Has the store check all keys and leases, and changes nothing. Returns the number of keys.
  *
- * @throws {CliError} etcd does not respond, rejects a request, or has changed; the store has keys already, or would
- *   reject a key or a lease
+ * @throws {CliError} etcd does not respond, rejects a request, or has changed; the store has keys already, or
+ *   would reject a key or a lease
  * @throws {ServiceError} the store lacks room, or denies the import
  */
 export async function checkImport(store: StoreClient, options: EtcdOptions, io: Io): Promise<number> {

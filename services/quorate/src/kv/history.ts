@@ -76,7 +76,9 @@ function rejectUnknown(key: string): never {
   throw new CliError(3, `There is no key '${key}', and no history of it`)
 }
 
-/** Returns the last change of a key, and what the key was at revision `to`. Default: before the last change. */
+/**
+ * Returns the last change of a key, and what the key was at revision `to`. Default: before the last change.
+ */
 async function findRollback(
   history: AsyncIterable<KeyRevision>,
   key: string,

@@ -1,7 +1,8 @@
-// A folder whose files equal keys. Any client with the right prefix can choose the names, so they count as hostile.
+// A folder whose files equal keys. Any client with the right prefix can choose the names, so they count as
+// hostile.
 //
-// The folder `.quorate` within it has the list of the files that came from keys. No other file is ever deleted, and the
-// file of a key is deleted even if the key has gone while no process ran.
+// The folder `.quorate` within it has the list of the files that came from keys. No other file is ever
+// deleted, and the file of a key is deleted even if the key has gone while no process ran.
 
 import {
   closeSync,
@@ -45,7 +46,10 @@ export class Mirror {
   readonly #manifestPath: string
   readonly #staging: string
   #manifest: Manifest
-  /** The files that were found to equal their values, so that they are not read again while both stay the same. */
+  /**
+   * The files that were found to equal their values, so that they are not read again while both stay the
+   * same.
+   */
   readonly #equal = new Map<string, { readonly value: string | Uint8Array; readonly stamp: string }>()
 
   /** @throws {CliError} the folder follows another prefix */
@@ -140,7 +144,9 @@ export class Mirror {
     return true
   }
 
-  /** Returns why no file can be written at this path once the files in `leaving` are gone; `null` if it can. */
+  /**
+   * Returns why no file can be written at this path once the files in `leaving` are gone; `null` if it can.
+   */
   #findObstacle(path: string, leaving: ReadonlySet<string>): string | null {
     for (const folder of listFolders(path)) {
       const found = look(join(this.#root, folder))
@@ -181,7 +187,10 @@ export class Mirror {
     return null
   }
 
-  /** Deletes a file, and the folders that this leaves empty. A folder in `needed` stays, and so keeps its permissions. */
+  /**
+   * Deletes a file, and the folders that this leaves empty. A folder in `needed` stays, and so keeps its
+   * permissions.
+   */
   #remove(path: string, needed: ReadonlySet<string>): void {
     if (this.#find(path)?.isDirectory() !== false) return
     unlinkSync(join(this.#root, path))

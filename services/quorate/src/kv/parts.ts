@@ -1,5 +1,5 @@
-// Sends the keys of an import in parts, each of which is one request. An import does this twice: first it has the store
-// check all parts, and only then it changes anything.
+// Sends the keys of an import in parts, each of which is one request. An import does this twice: first it has
+// the store check all parts, and only then it changes anything.
 
 import { type KeyContent, ServiceError } from '@quorate/client'
 import type { Io } from '@quorate/server/internal/command-line'
@@ -22,7 +22,11 @@ interface Target<Item> {
   readonly advice: string | null
 }
 
-/** Returns the number of keys, and their size with and without their values. @throws {CliError} the store rejects a key */
+/**
+ * Returns the number of keys, and their size with and without their values.
+ *
+ * @throws {CliError} the store rejects a key
+ */
 export async function sendInParts<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
   io: Io,
@@ -68,8 +72,8 @@ export async function sendInParts<Item>(
 }
 
 /**
- * Sends items in parts that the store accepts. It halves a part that is too large or invalid, because the store may
- * have lower limits than the defaults, and to find the item at fault.
+ * Sends items in parts that the store accepts. It halves a part that is too large or invalid, because the
+ * store may have lower limits than the defaults, and to find the item at fault.
  *
  * @throws {CliError} the store rejects a single item
  */

@@ -171,7 +171,9 @@ export function lockCommands(cli: Command, io: Io): void {
   for (const each of group.commands) addConnectionOptions(each)
 }
 
-/** Stands for election, and leads until the lock is lost. Ctrl-C ends the client, and with it the leadership. */
+/**
+ * Stands for election, and leads until the lock is lost. Ctrl-C ends the client, and with it the leadership.
+ */
 async function campaign(client: LockClient, candidacy: AcquireOptions, json: boolean, io: Io): Promise<void> {
   const { name, value } = candidacy
   const { token, signal } = (await waitForLock(client, candidacy, io)).lock

@@ -1,7 +1,7 @@
 // Forwards signals from `quorate lock run` to its command.
 //
-// Without a terminal, the command has its own process group. At a terminal, it shares the group of this process,
-// and the terminal sends the signal of Ctrl-C to both.
+// Without a terminal, the command has its own process group. At a terminal, it shares the group of this
+// process, and the terminal sends the signal of Ctrl-C to both.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Writable } from 'node:stream'
@@ -36,8 +36,8 @@ export function forwardSignals(
   }
   if (group === null) {
     handlers.set('SIGCONT', () => void child.kill('SIGCONT'))
-    // Even if stdin is no terminal, stdout or stderr may be one. Ctrl-Z then reaches only this process. The command
-    // must pause, too, because this process cannot keep the lock alive while paused.
+    // Even if stdin is no terminal, stdout or stderr may be one. Ctrl-Z then reaches only this process. The
+    // command must pause, too, because this process cannot keep the lock alive while paused.
     handlers.set('SIGTSTP', () => {
       child.kill('SIGSTOP')
       process.kill(process.pid, 'SIGSTOP')
@@ -59,8 +59,9 @@ interface Cat {
 }
 
 /**
- * Finds out whether a signal was sent to the whole process group, as timeout(1) and terminals do, or to this process
- * alone. Node.js does not say which. So a `cat` runs in the same group: only a signal to the whole group ends it.
+ * Finds out whether a signal was sent to the whole process group, as timeout(1) and terminals do, or to this
+ * process alone. Node.js does not say which. So a `cat` runs in the same group: only a signal to the whole
+ * group ends it.
  */
 class GroupWitness {
   #cat: Cat
@@ -78,8 +79,8 @@ class GroupWitness {
     // Node.js may report the end of a `cat` shortly before it reports the signal to this process.
     const sinceMs = performance.now() - groupSignalMs
     await sleep(groupSignalMs)
-    // On a slow host, the signal may not have ended `cat` yet. So close the input of `cat`, and wait until it exits: a
-    // pending signal ends `cat` before the end of its input does.
+    // On a slow host, the signal may not have ended `cat` yet. So close the input of `cat`, and wait until it
+    // exits: a pending signal ends `cat` before the end of its input does.
     this.#replace(cat)
     await cat.ended
     return (this.#endedMs.get(signal) ?? -Infinity) > sinceMs

@@ -38,8 +38,8 @@ function hasEnded(pid: string): boolean {
 }
 
 /**
- * Types a line into bash, and closes the terminal while the command holds its lock. Returns whether the command could
- * finish its work afterwards.
+ * Types a line into bash, and closes the terminal while the command holds its lock. Returns whether the
+ * command could finish its work afterwards.
  *
  * @param line `RUN` stands for the arguments of quorate
  */

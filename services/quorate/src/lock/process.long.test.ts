@@ -1,4 +1,5 @@
-// `quorate lock run` as a process: signals, output that cannot be written, and times in which the process is paused.
+// `quorate lock run` as a process: signals, output that cannot be written, and times in which the process is
+// paused.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -136,8 +137,8 @@ test('a failure to write the output is reported', async (context) => {
 })
 
 /**
- * Program that prints its parent's process id, and then each signal. It ends 100 ms after SIGUSR2, so that it still
- * prints other pending signals.
+ * Program that prints its parent's process id, and then each signal. It ends 100 ms after SIGUSR2, so that it
+ * still prints other pending signals.
  */
 const counting = `
   for (const name of ['SIGTERM', 'SIGUSR2']) process.on(name, () => console.log(name))
@@ -162,8 +163,8 @@ for (const hasTerminal of [false, true]) {
       lines.push(said.trim())
       const pid = Number(lines[0])
       if (lines.length === 1) {
-        // A terminal signals only the whole group. Without a terminal, act like timeout(1), which signals the program
-        // and then the group.
+        // A terminal signals only the whole group. Without a terminal, act like timeout(1), which signals the
+        // program and then the group.
         if (!hasTerminal) process.kill(pid, 'SIGTERM')
         process.kill(-pid, 'SIGTERM')
       }
@@ -189,9 +190,9 @@ test('at a terminal, the command receives each signal once, whether it was sent 
     const pid = Number(lines[0])
     if (lines.length === 1) process.kill(-pid, 'SIGTERM')
     if (lines.length === 2) {
-      // Quorate ignores this signal as a repetition of the first. But the signal still ends the `cat` that detects
-      // signals to the whole group (see `GroupWitness`). Quorate must still forward the third signal, which goes to
-      // quorate alone.
+      // Quorate ignores this signal as a repetition of the first. But the signal still ends the `cat` that
+      // detects signals to the whole group (see `GroupWitness`). Quorate must still forward the third signal,
+      // which goes to quorate alone.
       await sleep(sameSignalMs / 2)
       process.kill(-pid, 'SIGTERM')
     }

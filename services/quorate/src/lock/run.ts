@@ -21,8 +21,8 @@ export interface RunOptions extends AcquireOptions {
 }
 
 /**
- * @throws {CliError} the command has failed, lost its lock or did not run. The error has the exit code, and no
- * message, because all messages were printed
+ * @throws {CliError} the command has failed, lost its lock or did not run. The error has the exit code, and
+ * no message, because all messages were printed
  * @throws the reason of `signal`, if it fires while the process waits for the lock
  */
 export async function runCommand(
@@ -40,8 +40,9 @@ export async function runCommand(
       { role: 'client', prefixes: { locks: [options.name] } },
       io,
     )
-    // The client's default deadline is longer than that of other commands. Scripts often do not repeat `lock run`.
-    // While the command runs, nobody waits for the session's renewals. Under cron, each line would become a mail.
+    // The client's default deadline is longer than that of other commands. Scripts often do not repeat
+    // `lock run`. While the command runs, nobody waits for the session's renewals. Under cron, each line
+    // would become a mail.
     let reportWait = withoutRepeats(io.problem)
     const messages = { warn: io.problem, onWait: (line: string) => reportWait(line) }
     const client = new LockClient({ ...connection, ...messages, fallbacks: failover?.fallbacks })
@@ -96,11 +97,12 @@ async function runUnder(
       env,
       stdio: 'inherit',
     })
-    // While signals are forwarded, a second Ctrl-C does not end this process. Its end would kill the command, or
-    // processes that the command has started, during their cleanup.
+    // While signals are forwarded, a second Ctrl-C does not end this process. Its end would kill the command,
+    // or processes that the command has started, during their cleanup.
     using _ = forwardSignals(child, io)
     const code = await exitCodeOf(child, lock, io)
-    // If a signal has ended the command, processes that it started may still be cleaning up, and need the lock.
+    // If a signal has ended the command, processes that it started may still be cleaning up, and need the
+    // lock.
     if (!lock.signal.aborted) await ended
     return lock.signal.aborted ? codes.lost : code
   } finally {
@@ -109,15 +111,18 @@ async function runUnder(
 }
 
 /**
- * Returns a command that ignores these signals. A command that shares the terminal receives its signals directly, and
- * Node.js does not let children inherit ignored signals.
+ * Returns a command that ignores these signals. A command that shares the terminal receives its signals
+ * directly, and Node.js does not let children inherit ignored signals.
  */
 function ignoring(signals: readonly NodeJS.Signals[], command: readonly string[]): readonly string[] {
   const numbers = signals.map((name) => constants.signals[name]).join(' ')
   return numbers === '' ? command : ['sh', '-c', `trap '' ${numbers}; exec "$@"`, 'quorate', ...command]
 }
 
-/** Returns the exit code of a command. Does not wait for a command that has lost its lock and cannot be killed. */
+/**
+ * Returns the exit code of a command. Does not wait for a command that has lost its lock and cannot be
+ * killed.
+ */
 async function exitCodeOf(child: ChildProcess, { signal }: Lock, io: Io): Promise<number> {
   try {
     return await new Promise((resolve, reject) => {

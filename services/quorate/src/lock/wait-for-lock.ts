@@ -1,5 +1,5 @@
-// Waits for a lock. Keeps trying if the nodes stop responding meanwhile, because scripts do not repeat a failed
-// command.
+// Waits for a lock. Keeps trying if the nodes stop responding meanwhile, because scripts do not repeat a
+// failed command.
 
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
@@ -24,8 +24,8 @@ export interface AcquireOptions {
 }
 
 /**
- * Acquires the lock. Fails if no node responds at the start. If the session expires later because no node responds,
- * opens another one, which waits at the end of the queue.
+ * Acquires the lock. Fails if no node responds at the start. If the session expires later because no node
+ * responds, opens another one, which waits at the end of the queue.
  *
  * @throws the errors of `LockClient.openSession` and `Session.acquire`
  */
@@ -73,11 +73,17 @@ export async function waitForLock(
   }
 }
 
-/** Returns whether the session has expired. If an operator has ended it, returns false: the command must then fail. */
+/**
+ * Returns whether the session has expired. If an operator has ended it, returns false: the command must then
+ * fail.
+ */
 const hasExpired = ({ signal, safeUntilMs }: Session): boolean =>
   signal.aborted && performance.now() >= safeUntilMs
 
-/** Returns the end of a message that names the holders of a lock; empty if there are none, or no node responds. */
+/**
+ * Returns the end of a message that names the holders of a lock; empty if there are none, or no node
+ * responds.
+ */
 async function describeHolders(client: LockClient, name: string): Promise<string> {
   const holders = await client.get(name).then(holdersText, () => null)
   return holders === null ? '' : `: ${holders}`
@@ -92,11 +98,12 @@ export function listOuterTokens(): number[] {
 }
 
 /**
- * Repeats a request while no node responds or a limit of the service is reached, at most until `endMs`. After an
- * outage, sessions that clients have given up still count towards the limits until they expire.
+ * Repeats a request while no node responds or a limit of the service is reached, at most until `endMs`. After
+ * an outage, sessions that clients have given up still count towards the limits until they expire.
  */
 async function retryUntil<T>(ask: () => Promise<T>, endMs: number, { signal, problem }: Io): Promise<T> {
-  // An outage needs no message here. If the outage lasts, the session expires, and `waitForLock` reports that.
+  // An outage needs no message here. If the outage lasts, the session expires, and `waitForLock` reports
+  // that.
   let reported = 'unavailable'
   for (;;) {
     try {

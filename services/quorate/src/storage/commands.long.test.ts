@@ -1,4 +1,5 @@
-// Output and exit codes of the storage commands. test/storage/quorate-storage-commands.long.test.ts runs them as processes.
+// Output and exit codes of the storage commands. test/storage/quorate-storage-commands.long.test.ts runs them
+// as processes.
 
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
-// Loads the machine for a replay from a module of the user. That module may import another copy of `@quorate/core`, which
-// has its own classes, such as `Table`. So the replay uses the copy that the module imports.
+// Loads the machine for a replay from a module of the user. That module may import another copy of
+// `@quorate/core`, which has its own classes, such as `Table`. So the replay uses the copy that the module
+// imports.
 
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'

@@ -1,4 +1,5 @@
-// Floods every method of etcd's API with requests from weak clients, over gRPC and the gateway, and checks the log.
+// Floods every method of etcd's API with requests from weak clients, over gRPC and the gateway, and checks
+// the log.
 
 import { once } from 'node:events'
 import { request } from 'node:http'

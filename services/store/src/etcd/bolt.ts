@@ -1,11 +1,15 @@
-// Writes a database of bbolt, which is etcd's storage format: https://github.com/etcd-io/bbolt/blob/v1.3.11/page.go
+// Writes a database of bbolt, which is etcd's storage format:
+// https://github.com/etcd-io/bbolt/blob/v1.3.11/page.go
 //
-// A bucket is a B+ tree. Its leaves are written in order, and then each level above them. The root is one more leaf,
-// whose entries name the roots of the buckets. All numbers are little-endian, as on amd64 and arm64.
+// A bucket is a B+ tree. Its leaves are written in order, and then each level above them. The root is one
+// more leaf, whose entries name the roots of the buckets. All numbers are little-endian, as on amd64 and
+// arm64.
 
 export type Entry = readonly [key: Uint8Array, value: Uint8Array]
 
-/** Yields the entries of a bucket, sorted by their keys. `undefined` is a step at which the caller may pause. */
+/**
+ * Yields the entries of a bucket, sorted by their keys. `undefined` is a step at which the caller may pause.
+ */
 export type Bucket = () => Iterable<Entry | undefined>
 
 /** Pages, or `undefined` for a pause. */
@@ -23,7 +27,8 @@ const ids = { freelist: 2, firstTree: 3 }
 const childrenMax = 100
 
 /**
- * Yields the pages of the file. It reads each bucket twice, because the first pages state the size of the file.
+ * Yields the pages of the file. It reads each bucket twice, because the first pages state the size of the
+ * file.
  *
  * @param buckets sorted by name
  */
@@ -101,7 +106,10 @@ class TreeWriter {
     ])
   }
 
-  /** @param describe returns the four words of an element. `offset` is the distance from the element to its key */
+  /**
+   * @param describe returns the four words of an element. `offset` is the distance from the element to its
+   * key
+   */
   *#writeNode(
     kind: number,
     entries: readonly Entry[],

@@ -1,4 +1,5 @@
-// The differential test cannot show these cases: calls that wait, nodes that fail, and clients that misbehave.
+// The differential test cannot show these cases: calls that wait, nodes that fail, and clients that
+// misbehave.
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
@@ -63,7 +64,10 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
   is(response.compact_revision, 11)
 })
 
-/** Deletes 3,000 keys in one revision, and then puts one. The watch of `fragmented` has read the first of their fragments. */
+/**
+ * Deletes 3,000 keys in one revision, and then puts one. The watch of `fragmented` has read the first of
+ * their fragments.
+ */
 async function startFragments({ group, client }: Context & { client: GrpcClient }, fragmented: GrpcClient) {
   const keys = Array.from({ length: 3_000 }, (_, place) => `key${1_000 + place}`)
   const success = keys.map((key) => ({ type: 'put', key, value: Buffer.alloc(1_000), lease: null }) as const)

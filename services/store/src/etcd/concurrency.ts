@@ -1,5 +1,6 @@
-// The services Lock and Election. Each contender puts a key below the name, with its lease, and has its turn once no
-// older key is left. etcd's clients do the same themselves, so both kinds of contenders exclude each other.
+// The services Lock and Election. Each contender puts a key below the name, with its lease, and has its turn
+// once no older key is left. etcd's clients do the same themselves, so both kinds of contenders exclude each
+// other.
 
 import { Rejection } from '@quorate/core'
 import { RpcError, type StreamItem } from '@quorate/server/internal'
@@ -68,7 +69,9 @@ class ContenderQueues {
     this.#call = call
   }
 
-  /** Puts the contender's key. A key that exists keeps its place, and gets the value unless that is `null`. */
+  /**
+   * Puts the contender's key. A key that exists keeps its place, and gets the value unless that is `null`.
+   */
   async enter(contest: ContenderRequest, value: Uint8Array | null): Promise<Entry> {
     const { store } = this.#etcd
     const lease =
@@ -85,7 +88,10 @@ class ContenderQueues {
     return { key, lease, createRevision, revision }
   }
 
-  /** Waits until no older key is left. Returns the revision at which that holds. Gives the place up if it fails. */
+  /**
+   * Waits until no older key is left. Returns the revision at which that holds. Gives the place up if it
+   * fails.
+   */
   async awaitTurn(range: KeyRange, entry: Entry): Promise<number> {
     const { key, createRevision } = entry
     try {
@@ -261,7 +267,9 @@ export const electionMethods = (etcd: Etcd): Methods => ({
 const identify = ({ modRevision, key }: Pick<KeyValue, 'modRevision' | 'key'>): string =>
   `${modRevision} ${key}`
 
-/** Reports each leader, and each value that it proclaims. While it pauses, it keeps a position, and no value. */
+/**
+ * Reports each leader, and each value that it proclaims. While it pauses, it keeps a position, and no value.
+ */
 class Observer {
   readonly #etcd: Etcd
   readonly #queues: ContenderQueues

@@ -70,7 +70,9 @@ function explainRejection({ status, code, message }: RequestError, metadata: Rpc
   return new RpcError(status < 500 ? 'invalidArgument' : 'unavailable', message)
 }
 
-/** After `no leader`, etcd's client gives up its watches. After a timeout, it resumes them at another node. */
+/**
+ * After `no leader`, etcd's client gives up its watches. After a timeout, it resumes them at another node.
+ */
 const withoutMajority = (metadata: RpcMetadata): RpcError =>
   etcdError(requiresLeader(metadata) ? 'noLeader' : 'timedOut')
 
@@ -78,8 +80,8 @@ const requiresLeader = (metadata: RpcMetadata): boolean =>
   (metadata['hasleader'] ?? metadata['grpc-metadata-hasleader']) === 'true'
 
 /**
- * Rejects a new call that requires a leader, if this node knows that it has no majority. During a round that may still
- * succeed, the call waits like any other.
+ * Rejects a new call that requires a leader, if this node knows that it has no majority. During a round that
+ * may still succeed, the call waits like any other.
  *
  * @throws {RpcError} `noLeader`
  */

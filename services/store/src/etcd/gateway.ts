@@ -1,4 +1,5 @@
-// etcd's JSON gateway below /v3: each method of gRPC as a POST. https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
+// etcd's JSON gateway below /v3: each method of gRPC as a POST.
+// https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
 
 import { Readable } from 'node:stream'
 import { RequestError } from '@quorate/server'
@@ -30,7 +31,10 @@ export function findPaths(service: string, method: string): string[] {
   return prefixes.flatMap((prefix) => paths.map((each) => `${prefix}/${each}`))
 }
 
-/** etcd's API reference describes these routes, so the OpenAPI document leaves them out. etcd ignores their queries. */
+/**
+ * etcd's API reference describes these routes, so the OpenAPI document leaves them out. etcd ignores their
+ * queries.
+ */
 const schema = { hide: true, querystring: z.object({}) }
 
 /** A stream keeps all its requests. Each is one or two objects. */
@@ -102,8 +106,8 @@ async function respond(
     return reply.type('application/json').send(lines)
   }
   const response = await call.respond(method, requests[0] as never, size)
-  // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed together
-  // would be in memory at the same time.
+  // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed
+  // together would be in memory at the same time.
   const convert = (response: object) => ({ toJSON: () => toJson(method.output, response) })
   if (typeof response !== 'function') return convert(response)
   await reply.type('application/json').sendRepeatable(async () => convert(await response()))

@@ -227,11 +227,12 @@ interface Writes {
 }
 
 /**
- * Returns what a branch may write. etcd rejects a branch that may put a key twice, or put and delete it. It overlooks
- * two cases, and clients may depend on that: a deletion without an end, and one in a later nested transaction than the
- * put.
+ * Returns what a branch may write. etcd rejects a branch that may put a key twice, or put and delete it. It
+ * overlooks two cases, and clients may depend on that: a deletion without an end, and one in a later nested
+ * transaction than the put.
  *
- * @param budget limits the work, which grows with the puts times the deletions. Only nested transactions can use it up
+ * @param budget limits the work, which grows with the puts times the deletions. Only nested transactions can
+ * use it up
  * @throws {RpcError} `duplicateKey`, `tooManyOperations`
  */
 function listWrites(branch: readonly RequestOp[], budget: { steps: number }): Writes {
@@ -271,7 +272,10 @@ function showBranch(etcd: Etcd, request: TxnRequest, { succeeded, results }: Tra
   return { succeeded, responses }
 }
 
-/** @param isInner whether the result is part of a transaction's response. Its header then has only the revision */
+/**
+ * @param isInner whether the result is part of a transaction's response. Its header then has only the
+ * revision
+ */
 function showResult(etcd: Etcd, request: RequestOp, result: OperationResult, isInner: boolean): object {
   if (result.type === 'transaction') {
     return { header: {}, ...showBranch(etcd, request.request_txn as TxnRequest, result) }

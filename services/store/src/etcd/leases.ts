@@ -20,7 +20,9 @@ interface LeaseRequest {
 export function leaseMethods({ store, header }: Etcd): Methods {
   const { node } = store
 
-  /** A lease that does not exist gets a response without a TTL, so that the stream continues for the others. */
+  /**
+   * A lease that does not exist gets a response without a TTL, so that the stream continues for the others.
+   */
   async function keepAlive(identity: Identity, id: bigint): Promise<object> {
     try {
       const { revision, ttlMs } = await store.keepAlive(identity, id)

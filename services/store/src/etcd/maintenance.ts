@@ -129,15 +129,17 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
 }
 
 /**
- * Every node accepts writes, but tools expect one leader. All members of a view choose the same: the leader of the
- * background work if it is present, and otherwise the first present voter.
+ * Every node accepts writes, but tools expect one leader. All members of a view choose the same: the leader
+ * of the background work if it is present, and otherwise the first present voter.
  */
 function chooseLeader({ leader, voters, members }: ReplicaStatus): number {
   const present = members.map(({ nodeid }) => nodeid)
   return [leader?.nodeid ?? 0, ...voters.nodeids, ...present].find((each) => present.includes(each)) ?? 0
 }
 
-/** Returns 32 bits that are equal on all nodes for the same revision. They differ from those of a real etcd. */
+/**
+ * Returns 32 bits that are equal on all nodes for the same revision. They differ from those of a real etcd.
+ */
 function* hashKeys(state: StoreState, revision: number): Pausable<number> {
   const hash = createHash('sha256')
   let cost = 0

@@ -35,7 +35,10 @@ export interface RangeFields {
   readonly range_end: Bytes
 }
 
-/** No key is longer than `keyBytesMax`. So the bytes after the next one select nothing, and would only take memory. */
+/**
+ * No key is longer than `keyBytesMax`. So the bytes after the next one select nothing, and would only take
+ * memory.
+ */
 const toBound = (bytes: Bytes): string => encodeKey(toBytes(bytes).subarray(0, keyBytesMax + 1))
 
 /** Without an end, the range is one key. The end `\0` stands for no end. */
@@ -59,7 +62,10 @@ export const showKeyValue = (found: Version, withValue = true): object => ({
 export const isDefault = ({ long }: Field, value: unknown): boolean =>
   !value || (long && value === '0') || (value as ArrayLike<unknown>).length === 0
 
-/** Clears the default values in a response. protobufjs would send them, and Go tells empty bytes from missing ones. */
+/**
+ * Clears the default values in a response. protobufjs would send them, and Go tells empty bytes from missing
+ * ones.
+ */
 export function omitDefaults(type: Type, message: object): object {
   const fields = message as Record<string, unknown>
   for (const field of type.fieldsArray) {
@@ -77,7 +83,9 @@ export function omitDefaults(type: Type, message: object): object {
 /** The store, as etcd's methods use it. */
 export interface Etcd {
   readonly store: KeyValueStore
-  /** This node's limit for a response, which follows from its heap. It applies besides the store's setting. */
+  /**
+   * This node's limit for a response, which follows from its heap. It applies besides the store's setting.
+   */
   readonly responseBytesMax: number
   /** Returns the message `ResponseHeader`. */
   header(revision: number): object
@@ -86,8 +94,8 @@ export interface Etcd {
 export type EtcdCall = RpcCall<typeof store>
 
 /**
- * The methods of one service, by name. `respond` takes one request, and `stream` may take and give several messages. If a
- * response may be long, they return or yield a function that builds it: see `RpcMethod`.
+ * The methods of one service, by name. `respond` takes one request, and `stream` may take and give several
+ * messages. If a response may be long, they return or yield a function that builds it: see `RpcMethod`.
  */
 export type Methods = Readonly<
   Record<

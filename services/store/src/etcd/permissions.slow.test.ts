@@ -1,4 +1,5 @@
-// A sweep over all methods of the protocol, through gRPC and the gateway. A new method without a case fails it.
+// A sweep over all methods of the protocol, through gRPC and the gateway. A new method without a case fails
+// it.
 
 import protobuf from 'protobufjs'
 import { suite } from 'uvu'

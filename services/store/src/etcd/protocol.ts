@@ -193,7 +193,10 @@ message HealthCheckResponse {
 
 let root: protobuf.Root | undefined
 
-/** Returns the messages and services of etcd that the store implements, for protobufjs. The first call parses them. */
+/**
+ * Returns the messages and services of etcd that the store implements, for protobufjs. The first call parses
+ * them.
+ */
 export function readEtcdProtocol(): protobuf.Root {
   if (root !== undefined) return root
   root = new protobuf.Root()

@@ -39,7 +39,10 @@ export type EtcdMethod = RpcMethod & {
 /** Up to this many bytes beyond its limit, a request gets etcd's own error, and not that of gRPC. */
 const overheadBytes = 512 * 1024
 
-/** Limit for the requests of public methods, and of those that wait. A client can make the node keep a thousand. */
+/**
+ * Limit for the requests of public methods, and of those that wait. A client can make the node keep a
+ * thousand.
+ */
 const shortRequestBytesMax = 16 * 1024
 
 export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
@@ -86,7 +89,10 @@ export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
 /** Tags and lengths of one operation in a transaction, with room to spare. */
 const stepsPerOperation = 16
 
-/** Returns a reader that fails after so many tags and lengths. A megabyte of empty messages would stall the node. */
+/**
+ * Returns a reader that fails after so many tags and lengths. A megabyte of empty messages would stall the
+ * node.
+ */
 function readAtMost(bytes: Uint8Array, steps: number): protobuf.Reader {
   const reader = protobuf.Reader.create(bytes)
   const read = reader.uint32.bind(reader)
@@ -98,7 +104,10 @@ function readAtMost(bytes: Uint8Array, steps: number): protobuf.Reader {
   return reader
 }
 
-/** The id of the cluster changes when the group is forced or restored. There are no terms, so each has the same. */
+/**
+ * The id of the cluster changes when the group is forced or restored. There are no terms, so each has the
+ * same.
+ */
 function makeHeaders({ node: { replica, nodeid } }: KeyValueStore): Etcd['header'] {
   const readId = (): number => Number.parseInt(replica.history.id || '1', 36)
   let id = readId()

@@ -1,6 +1,7 @@
-// The keys and leases of the store as a snapshot of etcd, for `etcdutl snapshot restore`. Only a snapshot can give etcd
-// keys with their revisions: a put would renumber them, and etcd's locks order their waiters by `create_revision`.
-// Layout: https://etcd.io/docs/v3.5/learning/persistent-storage-files/#bbolt-btree-membersnapdb
+// The keys and leases of the store as a snapshot of etcd, for `etcdutl snapshot restore`. Only a snapshot can
+// give etcd keys with their revisions: a put would renumber them, and etcd's locks order their waiters by
+// `create_revision`. Layout:
+// https://etcd.io/docs/v3.5/learning/persistent-storage-files/#bbolt-btree-membersnapdb
 
 import { createHash } from 'node:crypto'
 import protobuf from 'protobufjs'
@@ -16,9 +17,12 @@ const blobBytes = 1024 * 1024
 /** Replaced changes that are skipped between two pauses. */
 const skippedPerPause = 500
 
-/** Yields the parts of the file, and `undefined` whenever the node may pause. The file ends with its SHA-256. */
+/**
+ * Yields the parts of the file, and `undefined` whenever the node may pause. The file ends with its SHA-256.
+ */
 export function* encodeSnapshot(state: StoreState): Generator<Buffer | undefined, void> {
-  // The snapshot has no history. A client that has seen its revision continues with the next, and all others start over.
+  // The snapshot has no history. A client that has seen its revision continues with the next, and all others
+  // start over.
   const compacted = encodeRevision(state.revision + 1, 0)
   const file = encodeBolt({
     key: () => listKeys(state),
@@ -58,7 +62,8 @@ function* listKeys(state: StoreState): Iterable<Entry | undefined> {
     }
     if (++steps % skippedPerPause === 0) yield
   }
-  // `snapshot status` and `--bump-revision` take the revision from the last entry. This one deletes a key that never existed.
+  // `snapshot status` and `--bump-revision` take the revision from the last entry. This one deletes a key
+  // that never existed.
   const tombstone = Buffer.concat([encodeRevision(state.revision, steps), Buffer.from('t')])
   yield [tombstone, type.encode({ key: Buffer.from('\0quorate snapshot') }).finish()]
 }

@@ -2,7 +2,10 @@
 
 import type { RpcCall } from '@quorate/server/internal'
 
-/** Wakes a call that waits, once, and in its client's turn. If it does not wait at present, its next wait ends immediately. */
+/**
+ * Wakes a call that waits, once, and in its client's turn. If it does not wait at present, its next wait ends
+ * immediately.
+ */
 export class Wakeup {
   readonly #call: Pick<RpcCall, 'inTurn'>
   readonly #signal: AbortSignal
@@ -54,7 +57,11 @@ export class Reader<Request> {
     return this.#status === 'ended' && this.#ready.length === 0
   }
 
-  /** Returns the next request; `undefined` if none has arrived. @throws the error of a request that is not valid */
+  /**
+   * Returns the next request; `undefined` if none has arrived.
+   *
+   * @throws the error of a request that is not valid
+   */
   take(): Request | undefined {
     if (typeof this.#status === 'object') throw this.#status.error
     const request = this.#ready.shift()

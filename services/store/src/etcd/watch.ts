@@ -1,5 +1,6 @@
-// The service Watch. One stream carries many watches. The stream makes a response only when its client can take one, so
-// a slow client holds its watches back instead of filling the node's memory. While it pauses, it keeps only their positions.
+// The service Watch. One stream carries many watches. The stream makes a response only when its client can
+// take one, so a slow client holds its watches back instead of filling the node's memory. While it pauses, it
+// keeps only their positions.
 
 import { RequestError } from '@quorate/server'
 import { Quota, type RpcCall, type RpcError, rpcCodes, type StreamItem } from '@quorate/server/internal'
@@ -79,7 +80,10 @@ class WatchStream {
   readonly #watchers = new Map<bigint, Watcher>()
   /** Watchers that may have events. They take turns. */
   readonly #due = new Set<Watcher>()
-  /** True after a fragment. Clients expect its rest next, so the first due watcher continues, and nothing comes between. */
+  /**
+   * True after a fragment. Clients expect its rest next, so the first due watcher continues, and nothing
+   * comes between.
+   */
   #isFragmented = false
   #nextId = 0n
   #owesProgress = false
@@ -130,7 +134,8 @@ class WatchStream {
   async #create(request: CreateRequest): Promise<object> {
     const { store } = this.#etcd
     const { identity } = this.#call
-    // Without this, a client that comes from another node could be told of an older revision than it has seen.
+    // Without this, a client that comes from another node could be told of an older revision than it has
+    // seen.
     await store.node.barrier()
     const range = toRange({
       key: request.key.length === 0 ? Uint8Array.of(0) : request.key,
@@ -187,7 +192,9 @@ class WatchStream {
     return this.#response(noWatch, { created: true, canceled: true, cancel_reason: reason })
   }
 
-  /** A limit rejects only the new watch. Other errors end the stream, so that its client tries another node. */
+  /**
+   * A limit rejects only the new watch. Other errors end the stream, so that its client tries another node.
+   */
   #rejectAtLimit(error: unknown): object {
     const explained = explain(error, {})
     if (explained?.code !== rpcCodes.resourceExhausted) throw error

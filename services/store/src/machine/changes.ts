@@ -119,7 +119,8 @@ export function insertKey(
   revision: number,
   place: number,
 ): void {
-  // A position is never used twice: a change may still point to one that was dropped, and a sweep would follow it.
+  // A position is never used twice: a change may still point to one that was dropped, and a sweep would
+  // follow it.
   const position = `${positionAt(revision)}${ctx.revision.toString(36)}.${place.toString(36)}`
   const change = { ...put, value: packValue(put.value), previous: null, timeMs: Math.round(ctx.timeOfDay) }
   storeChange(state, position, change, state.deleted.get(put.key) ?? null)
@@ -152,7 +153,10 @@ function moveKey(state: State, ctx: Context, key: Key, from: bigint | null, to: 
   if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old, ctx)
 }
 
-/** Schedules the next compaction by age. So a revision outlives `keepHistoryMs` by a tenth at most, or by an hour. */
+/**
+ * Schedules the next compaction by age. So a revision outlives `keepHistoryMs` by a tenth at most, or by an
+ * hour.
+ */
 export function scheduleAging(state: State, ctx: Context): void {
   state.isAging = true
   ctx.schedule('age', { afterMs: Math.min(state.settings.keepHistoryMs / 10, 3_600_000) }, 'age')

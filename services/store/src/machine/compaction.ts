@@ -7,8 +7,8 @@ import { touchedBytesMax } from './settings.ts'
 import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
 
 /**
- * Time from the mark to the sweep, in milliseconds. Nodes read the responses of transactions and the events of watches
- * from the history, a moment after the entry that made them.
+ * Time from the mark to the sweep, in milliseconds. Nodes read the responses of transactions and the events
+ * of watches from the history, a moment after the entry that made them.
  */
 const sweepDelayMs = 1_000
 
@@ -111,14 +111,15 @@ export function age(state: State, _: unknown, ctx: Context): void {
 }
 
 /**
- * The store jumps to this fraction of the group's revision, which has 16 digits. Lua's cjson keeps only 14, and these
- * suffice until the year 2096. The fraction still rises by 25,000 each second.
+ * The store jumps to this fraction of the group's revision, which has 16 digits. Lua's cjson keeps only 14,
+ * and these suffice until the year 2096. The fraction still rises by 25,000 each second.
  */
 const revisionDivisor = 40
 
 /**
- * A forced or restored group may lack its last changes. Clients have seen their revisions, and would keep stale caches
- * if these were used again. So the revision jumps, and all before it counts as compacted: each watch must start over.
+ * A forced or restored group may lack its last changes. Clients have seen their revisions, and would keep
+ * stale caches if these were used again. So the revision jumps, and all before it counts as compacted: each
+ * watch must start over.
  */
 export function noticeNewHistory(state: State, ctx: Context): void {
   const { groupRevision } = state
@@ -131,7 +132,10 @@ export function noticeNewHistory(state: State, ctx: Context): void {
   skipTo(state, Math.ceil(revision), ctx)
 }
 
-/** Raises the revision without a change. All revisions before it count as compacted, also for watches that run. */
+/**
+ * Raises the revision without a change. All revisions before it count as compacted, also for watches that
+ * run.
+ */
 export function skipTo(state: State, revision: number, ctx: Context): void {
   state.revision = state.intact = revision
   mark(state, revision, ctx)

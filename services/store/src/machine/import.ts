@@ -1,4 +1,5 @@
-// Keys and leases that come from an etcd. They keep their revisions and ids, so that clients continue to hold their locks.
+// Keys and leases that come from an etcd. They keep their revisions and ids, so that clients continue to hold
+// their locks.
 
 import type { Context } from '@quorate/core'
 import { countAttached, dropLease, insertKey } from './changes.ts'
@@ -8,7 +9,10 @@ import { checkRoom } from './quotas.ts'
 import type { KeyValue } from './reads.ts'
 import { type Caller, type Lease, leaseKey, reject, type State, type StoreState, showKey } from './state.ts'
 
-/** The store continues this far above its source. So it also stays ahead of a source that continues for other keys. */
+/**
+ * The store continues this far above its source. So it also stays ahead of a source that continues for other
+ * keys.
+ */
 const importMargin = 1_000_000_000
 
 /** Leaves room for the margin, and for all later jumps. */
@@ -28,8 +32,8 @@ export interface ImportInput {
 }
 
 /**
- * Adds one part of an import, and returns the new revision. The keys appear in the past, where no watch would see them.
- * So each part compacts the whole history, and each watch must start over.
+ * Adds one part of an import, and returns the new revision. The keys appear in the past, where no watch would
+ * see them. So each part compacts the whole history, and each watch must start over.
  */
 export function importKeys(state: State, input: ImportInput, ctx: Context): number {
   const { revision, leaseOwner: owner, leases, keys, caller } = input
@@ -56,7 +60,11 @@ export function importKeys(state: State, input: ImportInput, ctx: Context): numb
   return state.revision
 }
 
-/** Makes the checks of a part that do not depend on the store's keys. @throws {Rejection} `too-large`, `bad-request` */
+/**
+ * Makes the checks of a part that do not depend on the store's keys.
+ *
+ * @throws {Rejection} `too-large`, `bad-request`
+ */
 export function checkPart({ settings }: StoreState, { revision, leases, keys }: ImportInput): void {
   const most = settings.keysPerRequestMax
   if (Math.max(keys.length, leases.length) > most) {

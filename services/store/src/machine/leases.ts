@@ -1,4 +1,5 @@
-// Leases. When one expires or is revoked, its keys are deleted in one revision. Each lease has a timer with its TTL.
+// Leases. When one expires or is revoked, its keys are deleted in one revision. Each lease has a timer with
+// its TTL.
 
 import type { Context } from '@quorate/core'
 import { dropLease, Revision } from './changes.ts'
@@ -22,7 +23,9 @@ export const ttlMsMax = 9_000_000_000_000
 
 export const mayUse = ({ owner }: Lease, { name, hasShare }: Caller): boolean => !hasShare || owner === name
 
-/** Returns `undefined` also if the lease belongs to another identity, unless the caller may use all leases. */
+/**
+ * Returns `undefined` also if the lease belongs to another identity, unless the caller may use all leases.
+ */
 export function findLease({ leases }: StoreState, id: bigint, caller: Caller): Lease | undefined {
   const lease = leases.get(leaseKey(id))
   return lease !== undefined && mayUse(lease, caller) ? lease : undefined
@@ -110,7 +113,9 @@ function end(state: State, lease: Lease, by: string | null, ctx: Context): numbe
   return keys.length
 }
 
-/** Called by the timer of a lease. If this log entry has deleted too many keys already, a later one continues. */
+/**
+ * Called by the timer of a lease. If this log entry has deleted too many keys already, a later one continues.
+ */
 export function expire(state: State, id: bigint, ctx: Context): void {
   const { expired, leases } = state
   if (expired.index !== ctx.index) Object.assign(expired, { index: ctx.index, keys: 0 })

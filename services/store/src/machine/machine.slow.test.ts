@@ -1,4 +1,5 @@
-// The rules of the machine that model.slow.test.ts does not cover: conditions, leases, quotas, and compaction by age.
+// The rules of the machine that model.slow.test.ts does not cover: conditions, leases, quotas, and compaction
+// by age.
 
 import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
@@ -85,7 +86,8 @@ test('a revision is never used twice, not even after a delete', () => {
 
 test('the error for an existing key says how long the key will exist, but not how to replace it', () => {
   const stage = new Stage()
-  // The clocks are an hour ahead of cluster time. Leases use cluster time, but the message contains the time of day.
+  // The clocks are an hour ahead of cluster time. Leases use cluster time, but the message contains the time
+  // of day.
   stage.setClocks(3_600_000)
   stage.put('leased', { ttlMs: 600_000 })
   stage.put('kept')

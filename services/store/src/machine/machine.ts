@@ -1,5 +1,5 @@
-// The replicated machine of the store. This folder makes all decisions about keys and leases. It knows nothing of HTTP,
-// gRPC or permissions.
+// The replicated machine of the store. This folder makes all decisions about keys and leases. It knows
+// nothing of HTTP, gRPC or permissions.
 
 import { type Context, defineMachine, type Replica } from '@quorate/core'
 import { scheduleAging } from './changes.ts'
@@ -11,7 +11,10 @@ import { put, remove, renew } from './single-keys.ts'
 import { initialState, rejections, type State } from './state.ts'
 import { deleteFirst, transact } from './transactions.ts'
 
-/** `onMembership` alone would not do: timers fire before it, and a busy group's revision also rises between two views. */
+/**
+ * `onMembership` alone would not do: timers fire before it, and a busy group's revision also rises between
+ * two views.
+ */
 const inHistory =
   <Input, Result>(run: (state: State, input: Input, ctx: Context) => Result) =>
   (state: State, input: Input, ctx: Context): Result => {

@@ -40,7 +40,9 @@ export interface Quota {
   readonly setting: 'store.bytesMax' | 'store.bytesPerClientMax' | 'limits.stateBytesMax'
 }
 
-/** Returns the quota of the whole store. It leaves room for tombstones, and for the group's other services. */
+/**
+ * Returns the quota of the whole store. It leaves room for tombstones, and for the group's other services.
+ */
 export function findQuota({ bytesMax }: Settings, stateBytesMax: number): Quota {
   const most = shareMemory(stateBytesMax, fractions.store)
   return most < bytesMax
@@ -68,7 +70,10 @@ export function checkAlarm({ isAlarmRaised }: StoreState): void {
   }
 }
 
-/** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends automatically. */
+/**
+ * The request that reaches a quota still succeeds. So the alarm follows from the state, and ends
+ * automatically.
+ */
 export function checkRoom(state: StoreState, { name, hasShare }: Caller, stateBytesMax: number): void {
   checkAlarm(state)
   const quota = findQuota(state.settings, stateBytesMax)

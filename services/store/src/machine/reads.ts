@@ -1,5 +1,6 @@
-// Reads of ranges, at the current revision and at past ones. They run on one node, on a state that never changes, and
-// never in a reducer. Each is a generator that pauses after some work, so that the node can serve others meanwhile.
+// Reads of ranges, at the current revision and at past ones. They run on one node, on a state that never
+// changes, and never in a reducer. Each is a generator that pauses after some work, so that the node can
+// serve others meanwhile.
 
 import { sizeOfChange } from './changes.ts'
 import {
@@ -22,7 +23,10 @@ export type Pausable<Result> = Generator<undefined, Result, void>
 /** Rows that a read looks at between two pauses. */
 const rowsPerPause = 500
 
-/** A request may read each row of the store this often, which suffices for any single range, and these rows besides. */
+/**
+ * A request may read each row of the store this often, which suffices for any single range, and these rows
+ * besides.
+ */
 const passesMax = 5
 const spareRows = 250_000
 
@@ -91,8 +95,8 @@ export function* readHistory(state: StoreState, key: Key): Generator<Version, vo
 }
 
 /**
- * Yields the keys of a range as they were before the change at `before`. Between them, yields `undefined` for each
- * further entry that it looks at.
+ * Yields the keys of a range as they were before the change at `before`. Between them, yields `undefined` for
+ * each further entry that it looks at.
  */
 export function* scan(
   state: StoreState,
@@ -126,7 +130,10 @@ function* merge(first: Iterable<Pair>, second: Iterator<Pair, void>, reverse: bo
   for (; !other.done; other = second.next()) yield other.value
 }
 
-/** Counts the keys of a range before a change. The time grows with the later changes or the keys, whichever are fewer. */
+/**
+ * Counts the keys of a range before a change. The time grows with the later changes or the keys, whichever
+ * are fewer.
+ */
 function* count(
   state: StoreState,
   { from, below }: KeyRange,
@@ -226,8 +233,8 @@ export class ReadBudget {
 }
 
 /**
- * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted. A page in the
- * order of the keys ends early if the response is full.
+ * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted. A
+ * page in the order of the keys ends early if the response is full.
  *
  * @throws {Rejection} `too-large`: the budget is used up, or there are too many keys to sort
  */

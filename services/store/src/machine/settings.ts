@@ -12,8 +12,8 @@ const mebibyte = 1024 * 1024
 export const requestBytesLimit = 8 * mebibyte
 
 /**
- * Bytes of stored values that one request may copy or compare, and that one step of a compaction drops. It must be at
- * least `requestBytesLimit`, so that any single value fits.
+ * Bytes of stored values that one request may copy or compare, and that one step of a compaction drops. It
+ * must be at least `requestBytesLimit`, so that any single value fits.
  */
 export const touchedBytesMax = 8 * mebibyte
 

@@ -21,7 +21,10 @@ export interface RenewInput extends DeleteInput {
 
 export interface PutInput extends DeleteInput {
   readonly value: Uint8Array
-  /** Time until the key expires, unless it is put or renewed before; `null` keeps it forever. `keep` keeps its lease. */
+  /**
+   * Time until the key expires, unless it is put or renewed before; `null` keeps it forever. `keep` keeps its
+   * lease.
+   */
   readonly ttlMs: number | null | 'keep'
 }
 
@@ -86,7 +89,8 @@ function check(state: StoreState, { key, condition }: DeleteInput, ctx: Timers):
   const [expiry] = found.lease === null ? [] : ctx.timesOf(leaseTimer(found.lease))
   const until =
     expiry === undefined ? 'it is deleted' : `${new Date(expiry).toISOString()} unless it is renewed`
-  // The key may be a lock. So the message does not suggest If-Match, with which a client could take it from its holder.
+  // The key may be a lock. So the message does not suggest If-Match, with which a client could take it from
+  // its holder.
   return fail(`${showKey(key)} exists until ${until}: wait until it is gone`)
 }
 

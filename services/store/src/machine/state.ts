@@ -1,12 +1,16 @@
-// The state of the store: a multi-version map with the model of etcd v3 (https://etcd.io/docs/v3.5/learning/data_model/).
+// The state of the store: a multi-version map with the model of etcd v3
+// (https://etcd.io/docs/v3.5/learning/data_model/).
 //
-// Each change is stored once, in `changes`, at its position. Watches read this table in order. `keys` and `deleted`
-// point to the last change of each key, and each change points to the one before it. Reads of the past follow these.
+// Each change is stored once, in `changes`, at its position. Watches read this table in order. `keys` and
+// `deleted` point to the last change of each key, and each change points to the one before it. Reads of the
+// past follow these.
 
 import { type ReadonlyState, Rejection, Table, type WithSettings } from '@quorate/core'
 import type { settings } from './settings.ts'
 
-/** The bytes of a key, with one character for each (Latin-1). Such strings have the same order as the bytes. */
+/**
+ * The bytes of a key, with one character for each (Latin-1). Such strings have the same order as the bytes.
+ */
 export type Key = string
 
 /** Returns the key with these bytes, or with this text in UTF-8. */
@@ -113,7 +117,10 @@ export const leaseTimer = (id: bigint): string => `lease ${leaseKey(id)}`
 
 export function initialState() {
   return {
-    /** Rises by one with each transaction that changes something. It jumps at an import, a force and a restore. */
+    /**
+     * Rises by one with each transaction that changes something. It jumps at an import, a force and a
+     * restore.
+     */
     revision: 1,
     /** Clients can no longer ask for revisions below this one. */
     compacted: 0,

@@ -1,8 +1,8 @@
 // Transactions: comparisons choose a branch, whose operations then run in one revision.
 //
-// The reducer reads no range, and returns no value: it only says which branches ran, and how many keys each operation
-// changed. The node that responds to the client reads the rest from the history. So a large range stalls no other
-// replica, and values do not pile up in the replicated outcomes of commands.
+// The reducer reads no range, and returns no value: it only says which branches ran, and how many keys each
+// operation changed. The node that responds to the client reads the rest from the history. So a large range
+// stalls no other replica, and values do not pile up in the replicated outcomes of commands.
 
 import type { Context } from '@quorate/core'
 import { findKey, Revision } from './changes.ts'
@@ -68,7 +68,10 @@ export interface Transaction {
   readonly failure: readonly TransactionStep[]
 }
 
-/** The branch that ran. For each of its operations: the number of changed keys, or the branch of a nested transaction. */
+/**
+ * The branch that ran. For each of its operations: the number of changed keys, or the branch of a nested
+ * transaction.
+ */
 export interface Branch {
   readonly succeeded: boolean
   readonly operations: readonly (number | Branch)[]

@@ -1,4 +1,5 @@
-// A node stops a long read when its client has disconnected, or has lost its token, whatever interface it has used.
+// A node stops a long read when its client has disconnected, or has lost its token, whatever interface it has
+// used.
 
 import { EventEmitter, once } from 'node:events'
 import { request } from 'node:http'

@@ -1,5 +1,6 @@
-// The watch `changes`: a client receives the current keys with a prefix, and then each change. The keys are read from the
-// history, as of the revision at which the stream started. So the node keeps no old state in memory for a slow client.
+// The watch `changes`: a client receives the current keys with a prefix, and then each change. The keys are
+// read from the history, as of the revision at which the stream started. So the node keeps no old state in
+// memory for a slow client.
 
 import type { KeyChange } from '@quorate/client'
 import type { Feed, WatchCall } from '@quorate/server'
@@ -13,7 +14,10 @@ import type { KeyValueStore } from './key-value-store.ts'
 import { type KeySelection, scanKeys } from './pages.ts'
 import type { Watches } from './watches.ts'
 
-/** A part of the current keys gets no further key after this many bytes, or after this many entries were scanned. */
+/**
+ * A part of the current keys gets no further key after this many bytes, or after this many entries were
+ * scanned.
+ */
 const part = { bytes: 65_536, steps: 2_000 }
 
 /** The stream closes if a compaction overtakes it. The client then starts over. */
@@ -21,7 +25,8 @@ export async function openChanges(
   { prefix, after }: { readonly prefix: string; readonly after?: number | undefined },
   call: WatchCall<typeof store, KeyValueStore>,
 ): Promise<Feed<readonly KeyChange[]>> {
-  // Without this read, a client that comes from another node could receive older values than it has already seen.
+  // Without this read, a client that comes from another node could receive older values than it has already
+  // seen.
   await call.read((state) => checkAfter(state, after))
   const { watches } = call.context
   const ranges = new KeyScope(call.identity).narrow(encodeKey(prefix))
@@ -56,7 +61,10 @@ export async function openChanges(
   }
 }
 
-/** The item that was last sent on each node. A change wakes its watchers one after the other, so they share this item. */
+/**
+ * The item that was last sent on each node. A change wakes its watchers one after the other, so they share
+ * this item.
+ */
 const lastItems = new WeakMap<
   Watches,
   {

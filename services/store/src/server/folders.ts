@@ -48,7 +48,10 @@ export function* listFolder(
   }
 }
 
-/** Returns the subfolder that contains a key. A name that is not UTF-8 is no folder, because no client could open it. */
+/**
+ * Returns the subfolder that contains a key. A name that is not UTF-8 is no folder, because no client could
+ * open it.
+ */
 function findFolder(key: Key, prefix: Key): Key | null {
   const folder = key.slice(0, key.indexOf('/', prefix.length) + 1)
   return folder !== '' && isUtf8(keyBytes(folder)) ? folder : null

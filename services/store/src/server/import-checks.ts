@@ -62,7 +62,10 @@ export function* checkGrowth(
   check({ bytesMax: memory.bytesMax, setting: 'limits.stateBytesMax' }, keptMemory)
 }
 
-/** Returns an upper bound. It assumes that as many values as possible are long, and that all keys are leased if one is. */
+/**
+ * Returns an upper bound. It assumes that as many values as possible are long, and that all keys are leased
+ * if one is.
+ */
 function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: string): number {
   const lease = leases === 0 ? null : 1n
   const put = {
@@ -87,7 +90,10 @@ function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: strin
   )
 }
 
-/** As long as the position of an imported key. A put has a shorter one, but may also point to an earlier change. */
+/**
+ * As long as the position of an imported key. A put has a shorter one, but may also point to an earlier
+ * change.
+ */
 const importedPosition = '0'.repeat(32)
 
 const estimateKeyBytes = (position: Position, change: KeyWrite): number =>

@@ -1,5 +1,5 @@
-// The store as all interfaces of a node use it. It checks the names of keys, decides what needs the log, and reads the
-// responses.
+// The store as all interfaces of a node use it. It checks the names of keys, decides what needs the log, and
+// reads the responses.
 
 import { type Commands, QuorateError } from '@quorate/core'
 import { type Identity, RequestError, type ServiceNode } from '@quorate/server'
@@ -56,13 +56,15 @@ export interface LeaseInfo {
   readonly keys: readonly Key[]
 }
 
-/** A command is large if it may change or compare more keys than this, or copy more bytes of stored values. */
+/**
+ * A command is large if it may change or compare more keys than this, or copy more bytes of stored values.
+ */
 const fewKeys = 256
 const fewBytes = 64 * 1024
 
 /**
- * All methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and the errors of
- * `node.submit` and `node.read`.
+ * All methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and
+ * the errors of `node.submit` and `node.read`.
  */
 export class KeyValueStore {
   readonly node: StoreNode
@@ -75,7 +77,9 @@ export class KeyValueStore {
     this.watches = new Watches(node)
   }
 
-  /** Runs a transaction. One without puts and deletions in any branch is a read, and does not enter the log. */
+  /**
+   * Runs a transaction. One without puts and deletions in any branch is a read, and does not enter the log.
+   */
   async transact(
     call: StoreCall,
     transaction: Transaction,
@@ -159,8 +163,8 @@ export class KeyValueStore {
   }
 
   /**
-   * A node submits its large commands one after the other. They are short, so thousands would fit into one log entry,
-   * and every replica would stall for all of them.
+   * A node submits its large commands one after the other. They are short, so thousands would fit into one
+   * log entry, and every replica would stall for all of them.
    */
   #submit<Result>(isLarge: boolean, submit: () => Promise<Result>): Promise<Result> {
     if (!isLarge) return submit()

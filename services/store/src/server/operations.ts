@@ -48,7 +48,10 @@ import {
 
 const define = operationsOf<typeof store, KeyValueStore>()
 
-/** Cuts a list after its first invalid item. zod would describe each one, which takes a kilobyte for two characters. */
+/**
+ * Cuts a list after its first invalid item. zod would describe each one, which takes a kilobyte for two
+ * characters.
+ */
 const untilInvalid =
   <Item>(schema: z.ZodType) =>
   (items: readonly Item[]): readonly Item[] => {

@@ -18,7 +18,10 @@ import {
 } from '../machine/state.ts'
 import { showName, showValue } from './encoding.ts'
 
-/** Returns the cluster time at which a lease expires unless the group stalls; `null` if there is no such lease. */
+/**
+ * Returns the cluster time at which a lease expires unless the group stalls; `null` if there is no such
+ * lease.
+ */
 export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
   const [timeOfDay] = lease === null ? [] : replica.timesOf(leaseTimer(lease))
   return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs

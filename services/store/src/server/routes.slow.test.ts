@@ -1,4 +1,5 @@
-// The HTTP interface for clients, with three replicas on the in-memory network. Some tests let the network fail.
+// The HTTP interface for clients, with three replicas on the in-memory network. Some tests let the network
+// fail.
 
 import { once } from 'node:events'
 import { request } from 'node:http'

@@ -1,4 +1,5 @@
-// The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's conditions.
+// The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's
+// conditions.
 
 import { RequestError } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'

@@ -1,5 +1,5 @@
-// Schemas that the store's routes and operations share. Those with a title are also types of `@quorate/client`.
-// Keys and values are bytes, and appear as strings if they are UTF-8.
+// Schemas that the store's routes and operations share. Those with a title are also types of
+// `@quorate/client`. Keys and values are bytes, and appear as strings if they are UTF-8.
 
 import { pageOf } from '@quorate/server'
 import { condition, strict } from '@quorate/server/conventions'

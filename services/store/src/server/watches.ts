@@ -1,8 +1,8 @@
-// Watches. Each reads the table of changes from its own revision on, and only when its client can take more. So a slow
-// client costs no memory, and misses nothing unless a compaction overtakes it.
+// Watches. Each reads the table of changes from its own revision on, and only when its client can take more.
+// So a slow client costs no memory, and misses nothing unless a compaction overtakes it.
 //
-// A watch that has read everything is idle. It waits for a change of its ranges in the tables of keys, as any call that
-// has read them does. So the changes of other keys cost it nothing.
+// A watch that has read everything is idle. It waits for a change of its ranges in the tables of keys, as any
+// call that has read them does. So the changes of other keys cost it nothing.
 
 import type { ServiceNode } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
@@ -22,7 +22,10 @@ import {
 
 /** A put, or a deletion if `value` is `null`. */
 export interface KeyEvent extends Version {
-  /** The key before the change; `undefined` if it did not exist, was compacted, or the watch has not asked for it. */
+  /**
+   * The key before the change; `undefined` if it did not exist, was compacted, or the watch has not asked for
+   * it.
+   */
   readonly before: KeyValue | undefined
 }
 
@@ -38,7 +41,10 @@ export interface WatchOptions {
 }
 
 export type WatchNews =
-  /** All events of one or more revisions, in order. After a fragment, the next events belong to the same revision. */
+  /**
+   * All events of one or more revisions, in order. After a fragment, the next events belong to the same
+   * revision.
+   */
   | { readonly type: 'events'; readonly events: readonly KeyEvent[]; readonly isFragment: boolean }
   /** The watch has ended, because it needs revisions below `compacted`. */
   | { readonly type: 'compacted'; readonly compacted: number }
@@ -78,7 +84,9 @@ export class Watches {
     )
   }
 
-  /** The state from which watches read. Unlike the replica's, it stays readable while the replica starts over. */
+  /**
+   * The state from which watches read. Unlike the replica's, it stays readable while the replica starts over.
+   */
   get state(): StoreState {
     return this.#state ?? this.#node.replica.state
   }
@@ -117,14 +125,18 @@ export class Watches {
     return group
   }
 
-  /** The watches skip the revisions that did not concern them. Otherwise, a compaction of these would cancel them. */
+  /**
+   * The watches skip the revisions that did not concern them. Otherwise, a compaction of these would cancel
+   * them.
+   */
   #wake({ watches, wait }: IdleGroup): void {
     const unchanged = wait === null ? undefined : this.#node.replica.history.at(wait.index)
     for (const watch of [...watches]) watch.wakeAfter(unchanged?.revision ?? 0)
   }
 
   #advance(state: StoreState): void {
-    // After an import, a force or a restore, each watch must find that it was compacted, even if its keys are unchanged.
+    // After an import, a force or a restore, each watch must find that it was compacted, even if its keys are
+    // unchanged.
     const hasJumped = state.intact > this.state.revision + 1
     this.#state = state
     const groups = hasJumped ? [...this.#idle.values()] : [this.#idle.get(anyChange)]
@@ -154,8 +166,8 @@ export class Watch {
   }
 
   /**
-   * The store's revision if `next` has returned all events up to it; otherwise `null`. Only then may the client be told
-   * of progress.
+   * The store's revision if `next` has returned all events up to it; otherwise `null`. Only then may the
+   * client be told of progress.
    */
   get progress(): number | null {
     const isIdle = typeof this.#status === 'object' && this.#status.wait?.isOver !== true
@@ -163,15 +175,17 @@ export class Watch {
   }
 
   /**
-   * Returns the next events; `null` if there are none at present. Call it again after each result, and after each call
-   * of `wake`. Call it once at the start.
+   * Returns the next events; `null` if there are none at present. Call it again after each result, and after
+   * each call of `wake`. Call it once at the start.
    *
-   * @param bytesMax a larger revision is returned in fragments, each with at least one event. See `sizeOfChange`
+   * @param bytesMax a larger revision is returned in fragments, each with at least one event. See
+   * `sizeOfChange`
    */
   next(bytesMax = Number.POSITIVE_INFINITY): WatchNews | null {
     if (this.#status !== 'reading') return null
     const { state } = this.#watches
-    // A watch that already runs continues until the sweep, so that it survives a compaction of its own latest events.
+    // A watch that already runs continues until the sweep, so that it survives a compaction of its own latest
+    // events.
     const oldest = Math.max(this.#compacted, state.intact)
     if (this.#next < oldest) {
       this.close()
@@ -192,7 +206,10 @@ export class Watch {
     return this.#options.ranges.some((range) => contains(range, key))
   }
 
-  /** Only `Watches` calls this. No revision since the watch became idle concerns it, up to and including this one. */
+  /**
+   * Only `Watches` calls this. No revision since the watch became idle concerns it, up to and including this
+   * one.
+   */
   wakeAfter(revision: number): void {
     if (typeof this.#status !== 'object') return
     this.#next = Math.max(this.#next, revision + 1)
@@ -217,7 +234,8 @@ export class Watch {
       if (isFirst) complete = events.length
       totals.changes += 1
       if (!this.#concerns(change.key) || (change.value === null ? skips?.deletions : skips?.puts)) continue
-      // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the key first.
+      // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the
+      // key first.
       const hasPrevious = withPrevious && modRevision > oldest && change.createRevision !== modRevision
       const before = hasPrevious ? readBefore(state, change, position, befores) : undefined
       totals.memory += sizeOfChange(change) + (before === undefined ? 0 : sizeOfChange(before))

@@ -1,6 +1,6 @@
-// A key can be written with an operation (over HTTP or a WebSocket), with `/keys`, with gRPC and with etcd's gateway. All
-// these ways must have the same roles, limits and audit. The sweep takes its calls from the OpenAPI document and from
-// etcd's protocol, and learns from the log which of them write.
+// A key can be written with an operation (over HTTP or a WebSocket), with `/keys`, with gRPC and with etcd's
+// gateway. All these ways must have the same roles, limits and audit. The sweep takes its calls from the
+// OpenAPI document and from etcd's protocol, and learns from the log which of them write.
 // Needs its own process: it wraps a method of `CommandWindow` for good.
 
 import { MemoryNetwork } from '@quorate/core'
@@ -110,7 +110,10 @@ test.before(async () => {
 })
 test.after(() => node.close())
 
-/** Returns a new token, which is also its name. The audit omits the rejections of an identity that has had many. */
+/**
+ * Returns a new token, which is also its name. The audit omits the rejections of an identity that has had
+ * many.
+ */
 async function createToken(role: 'reader' | 'client' | 'fencer', place: number): Promise<string> {
   await node.service.identities.addToken(`${role}${place}`, `${role}${place}`, { role })
   return `${role}${place}`

@@ -1,5 +1,6 @@
-// One attempt to get a response from a node. A call may be slow, but its node must not be silent: while the response takes
-// long, the attempt checks that the node still responds to probes (C2.1 of docs/internals/calls.md).
+// One attempt to get a response from a node. A call may be slow, but its node must not be silent: while the
+// response takes long, the attempt checks that the node still responds to probes (C2.1 of
+// docs/internals/calls.md).
 
 import { allowManyListeners, type TransientMap } from '@quorate/util'
 import type { CurrentCredentials } from '../credentials.ts'
@@ -10,11 +11,16 @@ import { NoResponse } from './transport.ts'
 export interface Channel {
   /** Time at which the node last sent anything, from `performance.now()`. */
   readonly heardAtMs: number
-  /** True if the requests of this channel reach different nodes. A probe then says nothing about any of them. */
+  /**
+   * True if the requests of this channel reach different nodes. A probe then says nothing about any of them.
+   */
   readonly isBalanced: boolean
   /** Asks the node for a sign of life. */
   probe(): void
-  /** Lets later requests use another connection. Only this one may be broken, or a balancer may choose another node. */
+  /**
+   * Lets later requests use another connection. Only this one may be broken, or a balancer may choose another
+   * node.
+   */
   retire(): void
 }
 
@@ -42,7 +48,10 @@ export interface Timeouts {
   readonly kind?: AttemptKind
   /** How long the node may be silent. */
   readonly responseTimeoutMs: number
-  /** How long the response of a living node may take, and then each further part. The request's `holdMs` is added. */
+  /**
+   * How long the response of a living node may take, and then each further part. The request's `holdMs` is
+   * added.
+   */
   readonly limitMs: number
   /** How long a stream may be silent. */
   readonly silenceMs: number
@@ -51,10 +60,14 @@ export interface Timeouts {
 /** The outcome of an attempt whose node has fallen silent. The attempt continues until it is aborted. */
 export class Silence extends NoResponse {}
 
-/** The outcome of an attempt that a healthy node has cancelled, because it must check the credential again. */
+/**
+ * The outcome of an attempt that a healthy node has cancelled, because it must check the credential again.
+ */
 export class Interruption extends NoResponse {}
 
-/** A call with `holdMs` waits up to this much longer between two probes. Thousands of clients may be waiting. */
+/**
+ * A call with `holdMs` waits up to this much longer between two probes. Thousands of clients may be waiting.
+ */
 const holdProbeMs = 5_000
 
 /** The attempts at a node that have not ended. */

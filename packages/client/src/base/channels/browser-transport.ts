@@ -1,4 +1,5 @@
-// Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
+// Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have
+// arrived.
 
 import { reasonOf } from '@quorate/util'
 import { webSocketPath } from './messages.ts'
@@ -14,7 +15,11 @@ import {
 /** A browser does not tell the name of its host. */
 export const describeApplication = (_file?: string): string | undefined => undefined
 
-/** @param url may be relative to the page, such as `/api` @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
+/**
+ * @param url may be relative to the page, such as `/api`
+ *
+ * @throws {TypeError} `url` is not a URL of HTTP or HTTPS
+ */
 export function openTransport(url: string): Transport {
   const { protocol, origin, pathname } = new URL(url, (globalThis as { location?: URL }).location?.href)
   if (!['http:', 'https:'].includes(protocol)) {
@@ -73,7 +78,8 @@ function send(
     cache: 'no-store',
     redirect: 'manual',
   } as const
-  // This throws immediately if a header is not valid. Such a request must not count as one without a response.
+  // This throws immediately if a header is not valid. Such a request must not count as one without a
+  // response.
   const request = new Request(root + path, options)
   return fetch(request).then(
     ({ status, headers, body }) => ({

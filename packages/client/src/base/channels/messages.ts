@@ -1,7 +1,7 @@
 // The messages on a WebSocket, for both of its ends. docs/internals/websocket.md describes the protocol.
 //
-// A frame has one or more messages. Each is a head in JSON, a line feed, and a body. A node can thus check a call before it
-// parses the input.
+// A frame has one or more messages. Each is a head in JSON, a line feed, and a body. A node can thus check a
+// call before it parses the input.
 
 /** Path of the handshake. Without an upgrade, a node just responds, as a sign of life. */
 export const webSocketPath = '/websocket'
@@ -15,7 +15,9 @@ export const frameLimits = { messagesMax: 256, bytesMax: 131_072 } as const
 /** A node sends no further part of a stream while the client's caller has not read this many bytes of it. */
 export const streamWindowBytes: number = 256 * 1024
 
-/** Maximum `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
+/**
+ * Maximum `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s.
+ */
 export const holdMsMax = 50_000
 
 /** The options of a call. Over HTTP, they are headers and query parameters. */

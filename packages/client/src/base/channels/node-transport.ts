@@ -1,5 +1,5 @@
-// Sends requests in Node.js. Unlike `fetch`, `node:http` reaches socket files, accepts other certificate authorities,
-// and tells whether a request that failed was sent at all.
+// Sends requests in Node.js. Unlike `fetch`, `node:http` reaches socket files, accepts other certificate
+// authorities, and tells whether a request that failed was sent at all.
 
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
@@ -20,15 +20,15 @@ import {
 } from './transport.ts'
 
 /**
- * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time, Node.js closes
- * them a second before the server does. So no request is sent on a connection that the server is closing. Without
- * `idleMs`, Node.js would ignore the time that the server announces.
+ * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time,
+ * Node.js closes them a second before the server does. So no request is sent on a connection that the server
+ * is closing. Without `idleMs`, Node.js would ignore the time that the server announces.
  */
 const idleMs = 60_000
 
 /**
- * Describes this process to people, as in `backup.js on web1 (pid 42)`. The arguments are left out, because they may
- * contain secrets.
+ * Describes this process to people, as in `backup.js on web1 (pid 42)`. The arguments are left out, because
+ * they may contain secrets.
  *
  * @param file the program. Default: the script that Node.js runs
  */
@@ -42,7 +42,9 @@ function findScript(): string {
   return isAbsolute(script) ? script : 'node'
 }
 
-/** @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together */
+/**
+ * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together
+ */
 export function openTransport(url: string, tls: TlsOptions): Transport {
   const { protocol, hostname, port, path: root } = urlToHttpOptions(new URL(url))
   const isSecure = protocol === 'https:'
@@ -80,8 +82,8 @@ function followRequest(sent: ClientRequest, ready: 'connect' | 'secureConnect'):
     socket.once('connect', () => {
       isAccepted = true
     })
-    // Node.js removes its own `error` listener once a response is complete. Without this one, an abort at that moment
-    // would end the process.
+    // Node.js removes its own `error` listener once a response is complete. Without this one, an abort at
+    // that moment would end the process.
     socket.on('error', () => {})
   })
   const reply = new Promise<Reply | NoResponse>((resolve) => {

@@ -1,4 +1,5 @@
-// Tests our end of a WebSocket against the server of the package ws, which rejects frames that break RFC 6455.
+// Tests our end of a WebSocket against the server of the package ws, which rejects frames that break
+// RFC 6455.
 
 import { EventEmitter, on, once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'

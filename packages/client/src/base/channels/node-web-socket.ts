@@ -1,5 +1,6 @@
-// The client's end of a WebSocket (RFC 6455) in Node.js. The built-in one takes neither a CA nor a socket file. The package
-// ws breaks in the bundles of Next.js and esbuild, unless each application configures its bundler for it.
+// The client's end of a WebSocket (RFC 6455) in Node.js. The built-in one takes neither a CA nor a socket
+// file. The package ws breaks in the bundles of Next.js and esbuild, unless each application configures its
+// bundler for it.
 
 import { createHash, randomBytes } from 'node:crypto'
 import type { ClientRequest, IncomingHttpHeaders } from 'node:http'
@@ -54,7 +55,9 @@ function findWrongHeader(headers: IncomingHttpHeaders, key: string): string | nu
   return null
 }
 
-/** Sends a close frame, but does not wait for the peer's: a node that hangs would keep the connection open. */
+/**
+ * Sends a close frame, but does not wait for the peer's: a node that hangs would keep the connection open.
+ */
 function close(socket: Socket, code: number, error?: Error): void {
   if (socket.writable) socket.write(encodeFrame(opcodes.close, Uint8Array.of(code >> 8, code & 0xff)))
   socket.destroy(error)

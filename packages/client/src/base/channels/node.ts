@@ -1,5 +1,5 @@
-// Talks to one URL: a node, or a proxy in front of one or several. Calls share a WebSocket. Other requests use HTTP, and so
-// do calls if a proxy rejects the upgrade. Nothing is sent twice here.
+// Talks to one URL: a node, or a proxy in front of one or several. Calls share a WebSocket. Other requests
+// use HTTP, and so do calls if a proxy rejects the upgrade. Nothing is sent twice here.
 
 import { reasonOf, TransientMap } from '@quorate/util'
 import { openTransport } from '#transport'
@@ -13,9 +13,15 @@ import { NoResponse, type TlsOptions } from './transport.ts'
 import { fitsFrame, WebSocketChannel, type WebSocketOwner } from './web-socket-channel.ts'
 
 export interface NodeOptions extends CredentialOptions {
-  /** False: each call is an HTTP request. This saves the handshake in a process that makes few calls. Default: true. */
+  /**
+   * False: each call is an HTTP request. This saves the handshake in a process that makes few calls. Default:
+   * true.
+   */
   readonly webSocket?: boolean | undefined
-  /** Receives warnings, such as that a URL accepts no WebSocket. Default: a process warning, or `console.warn`. */
+  /**
+   * Receives warnings, such as that a URL accepts no WebSocket. Default: a process warning, or
+   * `console.warn`.
+   */
   readonly warn?: ((message: string) => void) | undefined
 }
 
@@ -32,7 +38,10 @@ export interface NodeRequest extends Request {
 /** Three times the interval of a stream's heartbeats. */
 export const defaultSilenceMs = 15_000
 
-/** While calls use HTTP, the client tries to open a WebSocket at an interval that doubles from `least` to `most`. */
+/**
+ * While calls use HTTP, the client tries to open a WebSocket at an interval that doubles from `least` to
+ * `most`.
+ */
 const upgradeRetryMs = { least: 1_000, most: 60_000 }
 
 export class Node {
@@ -51,7 +60,8 @@ export class Node {
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
-   * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together
+   * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong
+   * together
    */
   constructor(url: string, options: NodeOptions = {}, credentials: Credentials = new Credentials(options)) {
     this.url = url
@@ -155,7 +165,10 @@ export class Node {
     return this.#webSocket
   }
 
-  /** Browsers do not tell why a handshake has failed. An HTTP request shows whether only the upgrade is the problem. */
+  /**
+   * Browsers do not tell why a handshake has failed. An HTTP request shows whether only the upgrade is the
+   * problem.
+   */
   async #fallBack(channel: WebSocketChannel): Promise<void> {
     const http = this.#http
     const timer = setTimeout(() => http.retire(), defaultSilenceMs)

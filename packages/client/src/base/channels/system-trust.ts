@@ -1,5 +1,5 @@
-// The certificate authorities that this host trusts. By default, Node.js trusts only a list that was compiled into it,
-// and so rejects the servers of a company that has its own CA.
+// The certificate authorities that this host trusts. By default, Node.js trusts only a list that was compiled
+// into it, and so rejects the servers of a company that has its own CA.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
@@ -32,9 +32,9 @@ const contexts = new WeakMap<SecureContextOptions, SecureContext>()
 
 /**
  * Returns a TLS context that trusts the same CAs as `curl`: those in the system's file and folder of
- * certificates. `SSL_CERT_FILE` replaces the file, `SSL_CERT_DIR` the folder, and `NODE_EXTRA_CA_CERTS` adds a file. On
- * a system without certificates, the list of Node.js applies. Each call notices changes, such as those of
- * `update-ca-certificates`.
+ * certificates. `SSL_CERT_FILE` replaces the file, `SSL_CERT_DIR` the folder, and `NODE_EXTRA_CA_CERTS` adds
+ * a file. On a system without certificates, the list of Node.js applies. Each call notices changes, such as
+ * those of `update-ca-certificates`.
  *
  * @throws {Error} `SSL_CERT_FILE` names a file that does not exist, or a file cannot be read
  */
@@ -72,8 +72,8 @@ export function createClientContext({ ca, cert, key }: TlsOptions): SecureContex
 }
 
 /**
- * Like `createSecureContext`, but also rejects a key of another type than the certificate. OpenSSL would keep that key
- * for a second certificate, and fail each handshake.
+ * Like `createSecureContext`, but also rejects a key of another type than the certificate. OpenSSL would keep
+ * that key for a second certificate, and fail each handshake.
  */
 export function createPairContext(
   options: SecureContextOptions & { readonly cert: Buffer; readonly key: Buffer },

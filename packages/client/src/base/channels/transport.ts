@@ -2,7 +2,9 @@
 // `#transport` leads to node-transport.ts or browser-transport.ts, by the conditions in package.json.
 
 export interface TlsOptions {
-  /** Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. Browsers ignore it. */
+  /**
+   * Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. Browsers ignore it.
+   */
   readonly ca?: string | Uint8Array | undefined
   /** Client certificate in PEM, which proves who the client is. It needs `key`. Browsers ignore both. */
   readonly cert?: string | Uint8Array | undefined
@@ -49,7 +51,10 @@ export interface Exchange {
   abort(reason: Error): void
 }
 
-/** A response that has started. Read its body in one of the two ways. Both throw if the connection closes too early. */
+/**
+ * A response that has started. Read its body in one of the two ways. Both throw if the connection closes too
+ * early.
+ */
 export interface Reply {
   readonly status: number
   /** The content type; empty if there is none. */
@@ -66,7 +71,10 @@ export class NoResponse {
   readonly message: string
   /** Whether the node may have received the request. */
   readonly mayHaveApplied: boolean
-  /** Whether the host has accepted the connection. Something listens there, even if the TLS handshake has failed. */
+  /**
+   * Whether the host has accepted the connection. Something listens there, even if the TLS handshake has
+   * failed.
+   */
   readonly isAccepted: boolean
 
   constructor(message: string, mayHaveApplied: boolean, isAccepted: boolean = mayHaveApplied) {

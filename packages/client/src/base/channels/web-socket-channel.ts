@@ -20,14 +20,18 @@ export interface WebSocketOwner {
   readonly url: string
   /** Called when the node's first message has arrived. */
   opened(): void
-  /** Called if the handshake fails, or takes long. The owner may then take the calls back: see `takeUnsent`. */
+  /**
+   * Called if the handshake fails, or takes long. The owner may then take the calls back: see `takeUnsent`.
+   */
   doubted(channel: WebSocketChannel): void
 }
 
 /** A character has at most three bytes. */
 const frameLengthMax = frameLimits.bytesMax / 3
 
-/** Returns whether a request is a call that fits into a frame. The rest of the frame suffices for its options. */
+/**
+ * Returns whether a request is a call that fits into a frame. The rest of the frame suffices for its options.
+ */
 export const fitsFrame = ({ call, path, body }: Request): boolean =>
   call !== undefined && path.length + (body as string).length <= 32 * 1024
 

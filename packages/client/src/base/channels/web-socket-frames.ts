@@ -1,4 +1,5 @@
-// The frames of a WebSocket, as a client without extensions writes and reads them. Sections are those of RFC 6455.
+// The frames of a WebSocket, as a client without extensions writes and reads them. Sections are those of
+// RFC 6455.
 
 import { isUtf8 } from 'node:buffer'
 import { randomBytes } from 'node:crypto'
@@ -21,7 +22,10 @@ const controlBytesMax = 125
 
 const noBytes: Buffer = Buffer.alloc(0)
 
-/** A whole message, or a control frame. Only `violation` does not come from the peer: it says which rule the peer broke. */
+/**
+ * A whole message, or a control frame. Only `violation` does not come from the peer: it says which rule the
+ * peer broke.
+ */
 export type Received =
   | { readonly type: 'message'; readonly text: string }
   | { readonly type: 'ping' | 'pong'; readonly payload: Buffer }
@@ -33,7 +37,9 @@ const violation = (reason: string, code: number = closeCodes.protocolError): Rec
   reason,
 })
 
-/** Returns how many bytes follow the first two of a frame to give this length of its payload (section 5.2). */
+/**
+ * Returns how many bytes follow the first two of a frame to give this length of its payload (section 5.2).
+ */
 const countLengthBytes = (length: number): number => (length < 126 ? 0 : length < 65_536 ? 2 : 8)
 
 /** Returns a final, masked frame. */
@@ -79,7 +85,10 @@ function parseHead(bytes: Buffer): Head | null {
   }
 }
 
-/** Collects bytes in one buffer that doubles. So time and memory are linear in the bytes, however small the pieces are. */
+/**
+ * Collects bytes in one buffer that doubles. So time and memory are linear in the bytes, however small the
+ * pieces are.
+ */
 class ByteQueue {
   /** The bytes so far. */
   bytes = noBytes
@@ -136,7 +145,10 @@ export class FrameReader {
     }
   }
 
-  /** Checks the rules of sections 5.1 to 5.5. They need only the head, so the client never waits for a bad payload. */
+  /**
+   * Checks the rules of sections 5.1 to 5.5. They need only the head, so the client never waits for a bad
+   * payload.
+   */
   #findViolation({
     isFinal,
     hasReservedBit,

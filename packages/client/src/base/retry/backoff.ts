@@ -16,5 +16,8 @@ export const backoffs: Readonly<Record<'failing' | 'searching', Backoff>> = {
 export const backoffMs = ({ firstMs, msMax }: Backoff, failures: number): number =>
   Math.min(firstMs * 2 ** (failures - 1), msMax)
 
-/** Shortens a pause by up to a quarter, so that the clients of a failed node do not all return at the same moment. */
+/**
+ * Shortens a pause by up to a quarter, so that the clients of a failed node do not all return at the same
+ * moment.
+ */
 export const withJitter = (ms: number): number => ms * (1 - Math.random() / 4)

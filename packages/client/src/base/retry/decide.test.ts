@@ -1,4 +1,5 @@
-// Each row plays one call: the replies to its attempts with their times, and what the call must do after each.
+// Each row plays one call: the replies to its attempts with their times, and what the call must do after
+// each.
 
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
@@ -31,7 +32,10 @@ const soldOut = fromNode(409, 'sold-out', 'unapplied')
 const expired = fromNode(409, 'command-expired', 'unapplied')
 const full = fromNode(429, 'too-many-streams')
 
-/** The defaults: a plain call with one URL, of a client that has met a node before, and whose credentials are fixed. */
+/**
+ * The defaults: a plain call with one URL, of a client that has met a node before, and whose credentials are
+ * fixed.
+ */
 interface Setting extends Partial<CallTerms> {
   readonly urls?: number
   readonly hasMetNode?: false

@@ -1,5 +1,6 @@
-// Decides what a call does after each attempt. This is a pure state machine: it reads no clock, and touches no
-// connection. `Nodes.ask` carries its decisions out. The rules, such as C3.1, are those of docs/internals/calls.md.
+// Decides what a call does after each attempt. This is a pure state machine: it reads no clock, and touches
+// no connection. `Nodes.ask` carries its decisions out. The rules, such as C3.1, are those of
+// docs/internals/calls.md.
 
 import { Interruption, Silence } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'
@@ -13,7 +14,10 @@ import { isStalled, noStall, type Stall, type StallSign, updateStall } from './s
 /** The facts of a call that never change. Times are on the clock of `performance.now()`. */
 export interface CallTerms {
   readonly policy: Policy
-  /** How the group recognizes the copies of a command: by the caller's key, by the client's number, or not at all. */
+  /**
+   * How the group recognizes the copies of a command: by the caller's key, by the client's number, or not at
+   * all.
+   */
   readonly idempotency: 'key' | 'number' | 'none'
   /** The deadline. */
   readonly untilMs: number
@@ -29,7 +33,10 @@ export interface RetryState {
   readonly outcome: Outcome
   readonly route: Route
   readonly stall: Stall
-  /** The first URL at which a renewal was overdue. The client leaves it only if another URL serves the renewal (C2.4). */
+  /**
+   * The first URL at which a renewal was overdue. The client leaves it only if another URL serves the renewal
+   * (C2.4).
+   */
   readonly suspect: Node | null
   /** `renewed` from a renewal of the credentials until the next decision. A second one would not help. */
   readonly credentials: 'kept' | 'renewed'
@@ -64,9 +71,15 @@ export type Decision = { readonly state: RetryState } & (
   | /** The caller gets the reply, which is a result or a rejection. */ { readonly action: 'return' }
   /** Ask again immediately, on the same connection. */
   | { readonly action: 'repeat' }
-  /** Look for new credentials, and repeat. If there are none, call `decide` again with the new state and the same result. */
+  /**
+   * Look for new credentials, and repeat. If there are none, call `decide` again with the new state and the
+   * same result.
+   */
   | { readonly action: 'renew-credentials'; readonly isDenied: boolean }
-  /** Ask the next URL of the route after a pause. With `leavesNode`, all calls of the client switch to the next URL. */
+  /**
+   * Ask the next URL of the route after a pause. With `leavesNode`, all calls of the client switch to the
+   * next URL.
+   */
   | { readonly action: 'move-on'; readonly leavesNode: boolean; readonly pauseMs: number }
   /** The caller gets `response` as its error, or else `unavailable`. */
   | { readonly action: 'give-up'; readonly leavesNode: boolean; readonly response: NodeResponse | null }
@@ -149,7 +162,9 @@ export function decide(before: RetryState, result: AttemptResult, nowMs: number)
   }
 }
 
-/** Returns the reply if a working node has served or rejected the call; `null` if the URL has failed (C3.4). */
+/**
+ * Returns the reply if a working node has served or rejected the call; `null` if the URL has failed (C3.4).
+ */
 export function findResponse({ reply, isFallback }: AttemptResult): NodeResponse | null {
   if (reply instanceof NoResponse || !isFromNode(reply) || isUnavailable(reply.status)) return null
   // The credential of a fallback may expire, or permit less. That is no reason to give up the other nodes.
@@ -177,7 +192,8 @@ function moveOn(
   nowMs: number,
 ): Decision {
   const { node, reply } = result
-  // All nodes may be slow. Leaving would then abandon the client's waiting commands at each renewal, before any can commit.
+  // All nodes may be slow. Leaving would then abandon the client's waiting commands at each renewal, before
+  // any can commit.
   const isOverdue =
     before.terms.policy.kind === 'renewal' && reply instanceof Silence && before.route.name !== 'pinned'
   const alone: RetryState = { ...before, route: { name: 'searching', node }, suspect: before.suspect ?? node }
@@ -211,7 +227,9 @@ function recordFailure(
   return { ...state, stall: updateStall(state.stall, node, readStallSign(state, result), nowMs) }
 }
 
-/** Returns how often the call has asked each of its URLs in vain. It has a fraction in the middle of a round. */
+/**
+ * Returns how often the call has asked each of its URLs in vain. It has a fraction in the middle of a round.
+ */
 const countRounds = ({ failures, route }: RetryState, { client }: AttemptResult): number =>
   failures / (route.name === 'pinned' ? 1 : client.all.length)
 
@@ -220,7 +238,8 @@ function readStallSign(state: RetryState, result: AttemptResult): StallSign {
   const { node, reply, client } = result
   const unexplained = state.cause === null ? 'unrelated' : 'inconclusive'
   if (reply instanceof NoResponse) {
-    // A first or an abandoned attempt may end before the node can say why it waits. A node that stays silent hangs.
+    // A first or an abandoned attempt may end before the node can say why it waits. A node that stays silent
+    // hangs.
     const isFirstRound = countRounds(state, result) <= 1
     const isAbandoned = state.terms.policy.kind === 'wait' && node !== client.current
     return reply.mayHaveApplied && (isFirstRound || isAbandoned) ? 'waiting' : unexplained
@@ -241,7 +260,9 @@ function isOver(state: RetryState, result: AttemptResult, nowMs: number): boolea
   return nowMs >= (isStalled(state.stall) ? terms.stalledUntilMs : terms.untilMs)
 }
 
-/** Returns the response of another server, if it explains the failure better than `unavailable` does (C3.8). */
+/**
+ * Returns the response of another server, if it explains the failure better than `unavailable` does (C3.8).
+ */
 function findForeignError({ foreign }: RetryState, { client }: AttemptResult): NodeResponse | null {
   const [first] = foreign.values()
   return first !== undefined && (!client.hasMetNode || isDenial(first)) ? first : null

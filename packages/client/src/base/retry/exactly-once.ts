@@ -1,5 +1,6 @@
-// Sends a command so that the group applies it only once, although the client repeats it until a node responds. Each
-// command gets a client id with its next sequence number, and a deadline in cluster time (R10.12 of docs/protocol).
+// Sends a command so that the group applies it only once, although the client repeats it until a node
+// responds. Each command gets a client id with its next sequence number, and a deadline in cluster time
+// (R10.12 of docs/protocol).
 
 import { rejectField } from '../encode.ts'
 import { resultOf, ServiceError } from '../errors.ts'
@@ -13,16 +14,17 @@ export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Names the command, in 1 to 255 ASCII characters without spaces. A later call with this key gets the first outcome,
-   * even in another process, for as long as the group remembers the key: by default for an hour. Default: a sequence
-   * number, which protects only the attempts of this call.
+   * Names the command, in 1 to 255 ASCII characters without spaces. A later call with this key gets the first
+   * outcome, even in another process, for as long as the group remembers the key: by default for an hour.
+   * Default: a sequence number, which protects only the attempts of this call.
    */
   readonly idempotencyKey?: string | undefined
 }
 
 /**
- * Range of the time from a call to its deadline, in milliseconds. Each node is asked at least once, even by an impatient
- * client. The upper limit keeps the ids of very patient clients from filling their share of the group's memory.
+ * Range of the time from a call to its deadline, in milliseconds. Each node is asked at least once, even by
+ * an impatient client. The upper limit keeps the ids of very patient clients from filling their share of the
+ * group's memory.
  */
 const commandTtlMs = { least: 10_000, most: 600_000 }
 
@@ -32,10 +34,14 @@ const deadlineStepMs = 1_000
 /** A reading of the cluster time is used for this long, in milliseconds. */
 const readingMs = 60_000
 
-/** A reading is also dropped if the host has slept for this long, or if its clock was set. In milliseconds. */
+/**
+ * A reading is also dropped if the host has slept for this long, or if its clock was set. In milliseconds.
+ */
 const sleepMsMax = 1_000
 
-/** Returns a value that grows by the time for which the host sleeps, because `performance.now()` stops then. */
+/**
+ * Returns a value that grows by the time for which the host sleeps, because `performance.now()` stops then.
+ */
 const readSleepMs = (): number => Date.now() - performance.now()
 
 const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} }
@@ -51,7 +57,9 @@ export class ExactlyOnce {
   readonly #nodes: Nodes
   /** The last one is used first, so that the group forgets those that the client no longer needs. */
   readonly #freeSlots: Slot[] = []
-  /** Cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command. */
+  /**
+   * Cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command.
+   */
   #aheadMs = 0
   #readAtMs = Number.NEGATIVE_INFINITY
   /** Result of `readSleepMs` before the last reading. */
@@ -80,7 +88,8 @@ export class ExactlyOnce {
     let numbered: Promise<Request> | undefined
     const next: NextRequest = (previous) => {
       if (previous?.correction) {
-        // Cluster time has moved otherwise than both clocks of this host, as when a virtual machine is paused (C4.5).
+        // Cluster time has moved otherwise than both clocks of this host, as when a virtual machine is paused
+        // (C4.5).
         this.#readAtMs = Number.NEGATIVE_INFINITY
         numbered = undefined
       }
@@ -88,14 +97,15 @@ export class ExactlyOnce {
       return numbered
     }
     const response = await this.#nodes.ask(next, { signal, responseTimeoutMs, untilMs }, policies.numbered)
-    // The slot of an abandoned call is never used again: its command could still run after a later one (R10.12).
+    // The slot of an abandoned call is never used again: its command could still run after a later one
+    // (R10.12).
     this.#freeSlots.push(slot)
     return response
   }
 
   /**
-   * A sleep must be noticed before the command is sent. The connection is probably lost, so the first attempt would leave
-   * the command in doubt. It could then get no new number and deadline.
+   * A sleep must be noticed before the command is sent. The connection is probably lost, so the first attempt
+   * would leave the command in doubt. It could then get no new number and deadline.
    */
   get #needsTime(): boolean {
     const hasSlept = Math.abs(readSleepMs() - this.#sleepMs) > sleepMsMax

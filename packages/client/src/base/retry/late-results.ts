@@ -1,4 +1,5 @@
-// A node that has fallen silent may only be slow. So its attempt continues while the call asks others (C3.5 of docs/internals/calls.md).
+// A node that has fallen silent may only be slow. So its attempt continues while the call asks others (C3.5
+// of docs/internals/calls.md).
 
 import type { Attempt } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'

@@ -1,4 +1,5 @@
-// The one loop that repeats requests. It makes the attempts of a call, and carries out what `decide` says after each.
+// The one loop that repeats requests. It makes the attempts of a call, and carries out what `decide` says
+// after each.
 
 import { pause } from '@quorate/util'
 import { type Channel, Silence, type Timeouts } from '../channels/attempt.ts'
@@ -33,8 +34,8 @@ export interface RetryOptions {
   /** Aborts the attempts. The call then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Time after which a failed attempt is not repeated, on the clock of `performance.now()`. Each node is asked at least
-   * once, even if that takes longer. Default: `deadlineMs` from now.
+   * Time after which a failed attempt is not repeated, on the clock of `performance.now()`. Each node is
+   * asked at least once, even if that takes longer. Default: `deadlineMs` from now.
    */
   readonly untilMs?: number | undefined
   /** Replaces the client's `responseTimeoutMs`. */
@@ -57,14 +58,20 @@ export interface PreviousAttempt {
   readonly hasMovedOn: boolean
   /** The outcome of that attempt alone. */
   readonly outcome: Outcome
-  /** The rejection that the next request must correct, if the policy's reaction to it is `repeat` or `renumber`. */
+  /**
+   * The rejection that the next request must correct, if the policy's reaction to it is `repeat` or
+   * `renumber`.
+   */
   readonly correction: Failure | null
 }
 
 /** Returns the request for an attempt. A late result counts only while the request stays the same object. */
 export type NextRequest = (previous: PreviousAttempt | null) => Request | Promise<Request>
 
-/** A node may be silent for one `responseTimeoutMs` at first, and in each further round for one more, up to this factor. */
+/**
+ * A node may be silent for one `responseTimeoutMs` at first, and in each further round for one more, up to
+ * this factor.
+ */
 const timeoutFactorMax = 5
 
 export class RetryLoop {
@@ -221,7 +228,10 @@ export class RetryLoop {
     return this.#finish(ended)
   }
 
-  /** Behind a balancer, only a new connection can reach another node. An attempt retires a silent connection itself. */
+  /**
+   * Behind a balancer, only a new connection can reach another node. An attempt retires a silent connection
+   * itself.
+   */
   #leave({ node, attempt, reply }: EndedAttempt, leavesNode: boolean): void {
     if (!(reply instanceof NoResponse)) attempt.flight?.channel.retire()
     if (leavesNode) this.#nodes.leave(node, reply instanceof NoResponse ? reply.message : describe(reply))

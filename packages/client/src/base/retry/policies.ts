@@ -1,4 +1,5 @@
-// The ways in which calls differ when an attempt fails. Section 3 of docs/internals/calls.md has them in a table.
+// The ways in which calls differ when an attempt fails. Section 3 of docs/internals/calls.md has them in a
+// table.
 
 import type { AttemptKind } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'
@@ -40,11 +41,16 @@ export interface Policy {
   readonly kind: AttemptKind
   readonly reactions: Reactions
   readonly firstRoute: Route
-  /** When the lease expires that the call renews, on the clock of `performance.now()`. Otherwise `Infinity`. */
+  /**
+   * When the lease expires that the call renews, on the clock of `performance.now()`. Otherwise `Infinity`.
+   */
   readonly leaseEndMs: number
 }
 
-/** An attempt of a renewal, and a pause, get this part of the rest of its lease. The attempt gets at least `msMin`. */
+/**
+ * An attempt of a renewal, and a pause, get this part of the rest of its lease. The attempt gets at least
+ * `msMin`.
+ */
 export const leaseShare = { part: 0.25, msMin: 250 } as const
 
 const plain: Policy = {
@@ -62,14 +68,16 @@ interface Policies {
   /** For a request that a node holds until it has news. */
   wait(reactions?: Reactions): Policy
   /**
-   * For the renewal of a lease. Any rejection but one may be a single node's error, such as from a wrong clock.
+   * For the renewal of a lease. Any rejection but one may be a single node's error, such as from a wrong
+   * clock.
    *
    * @param endedCode the error code which says that the lease no longer exists
    * @param node the only URL that knows the lease
    */
   renewal(endedCode: string, leaseEndMs: number, node?: Node): Policy
   /**
-   * For the request that opens a stream. Another node may have room for it, or the entries after its position.
+   * For the request that opens a stream. Another node may have room for it, or the entries after its
+   * position.
    *
    * @param stage a stream that is `resumed` waits for room, instead of searching for it (C5.5)
    * @param avoided the URL that has just failed to serve the stream

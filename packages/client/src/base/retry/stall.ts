@@ -1,9 +1,10 @@
 // Tells a stalled group from one that is down (C3.7 of docs/internals/calls.md).
 //
-// When a host dies, Corosync delivers nothing until it has excluded that host, by default for about eight seconds. The
-// other nodes hold their calls meanwhile. Then they run a handshake, during which they reject calls with `no-quorum`, and
-// then the group works again. A call should wait for all of that. But a node that is cut off for good also says
-// `no-quorum`, and its callers should fail soon. The difference is what came before: only a stall starts with waiting.
+// When a host dies, Corosync delivers nothing until it has excluded that host, by default for about eight
+// seconds. The other nodes hold their calls meanwhile. Then they run a handshake, during which they reject
+// calls with `no-quorum`, and then the group works again. A call should wait for all of that. But a node that
+// is cut off for good also says `no-quorum`, and its callers should fail soon. The difference is what came
+// before: only a stall starts with waiting.
 
 import type { Node } from '../channels/node.ts'
 
@@ -19,7 +20,9 @@ export type StallSign =
   | 'unrelated'
 
 export interface Stall {
-  /** `handshake` starts when a node that was waiting says `no-quorum`. A call allows for only one handshake. */
+  /**
+   * `handshake` starts when a node that was waiting says `no-quorum`. A call allows for only one handshake.
+   */
   readonly phase: 'detection' | 'handshake'
   /** The URLs that seem stalled. After its time, a URL needs a new sign of waiting to stay here. */
   readonly creditedUntilMs: ReadonlyMap<Node, number>

@@ -1,8 +1,10 @@
-// Follows the events of a service. If a stream ends, continues on another node. Changes that happen between two streams
-// can be missed. The events `current` and `missed` tell the caller to check the state for such changes.
+// Follows the events of a service. If a stream ends, continues on another node. Changes that happen between
+// two streams can be missed. The events `current` and `missed` tell the caller to check the state for such
+// changes.
 //
-// Most streams start with an event. If a stream ends without any event, a proxy may have held its events back. The
-// caller then gets `missed`, whose data is `{}`. It also gets this event repeatedly while no node has room for the stream.
+// Most streams start with an event. If a stream ends without any event, a proxy may have held its events
+// back. The caller then gets `missed`, whose data is `{}`. It also gets this event repeatedly while no node
+// has room for the stream.
 
 import { pause } from '@quorate/util'
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
@@ -24,7 +26,10 @@ export interface ServiceEvent {
   readonly node: Node
 }
 
-/** `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or dies. */
+/**
+ * `untilMs` applies to the start. Once there was a stream, a caller must not fail because a node restarts or
+ * dies.
+ */
 export interface FollowOptions extends Pick<RetryOptions, 'signal' | 'untilMs'> {
   /** With `wait`, the stream moves whenever the client switches to another URL. Default: `call`. */
   readonly kind?: 'call' | 'wait'
@@ -38,22 +43,25 @@ export interface FollowOptions extends Pick<RetryOptions, 'signal' | 'untilMs'> 
 const backoff: Backoff = { firstMs: 200, msMax: 1_000 }
 
 /**
- * A node counts the streams of a lost connection until it notices the loss. So a stream that has started waits for room,
- * and asks again at each multiple of this time. All waiting streams then share one new connection. In milliseconds.
+ * A node counts the streams of a lost connection until it notices the loss. So a stream that has started
+ * waits for room, and asks again at each multiple of this time. All waiting streams then share one new
+ * connection. In milliseconds.
  */
 const roomRetryMs = 2_000
 
 /**
- * Behind a balancer, only a new connection can reach a node with room. But the old one stays open for the streams that it
- * carries. So a waiting stream asks for a new connection only once in this many milliseconds.
+ * Behind a balancer, only a new connection can reach a node with room. But the old one stays open for the
+ * streams that it carries. So a waiting stream asks for a new connection only once in this many milliseconds.
  */
 const roomMoveMs = 30_000
 
 /**
- * Yields events until the signal fires. Each stream starts with the event `open`. Section 5 of docs/internals/calls.md has the rules.
+ * Yields events until the signal fires. Each stream starts with the event `open`. Section 5 of
+ * docs/internals/calls.md has the rules.
  *
  * @param next creates the request for each attempt to open a stream
- * @throws {ServiceError} the service rejects the stream, no node responds at the start, or the client was closed
+ * @throws {ServiceError} the service rejects the stream, no node responds at the start, or the client was
+ * closed
  * @throws the signal's reason
  */
 export async function* follow(
@@ -93,7 +101,8 @@ export async function* follow(
     const { reason, wasEmpty } = yield* readStream(stream, node)
     throwIfAborted(signal)
     throwIfAborted(nodes.closed)
-    // The node and the connection are healthy. The next request refreshes the token if the node rejects it (C5.6).
+    // The node and the connection are healthy. The next request refreshes the token if the node rejects it
+    // (C5.6).
     if (reason === 'reauthenticate') continue
 
     onFailure?.()
@@ -137,7 +146,8 @@ function failedStream(data: unknown): ServiceError {
 async function* parseEvents(stream: AsyncIterable<Uint8Array | string>): AsyncGenerator<EventSourceMessage> {
   // Jest's jsdom has no decoder, and only HTTP needs one.
   let decoder: InstanceType<typeof TextDecoder> | undefined
-  // A node sends something immediately. A caller that stops at `open` is thus within the loop, which closes the stream.
+  // A node sends something immediately. A caller that stops at `open` is thus within the loop, which closes
+  // the stream.
   const events: EventSourceMessage[] = [{ event: 'open', data: '{}' }]
   const parser = createParser({ onEvent: (event) => events.push(event) })
   try {

@@ -13,8 +13,8 @@ import { type Batch, type Change, hasRows, readBatches } from './watches.ts'
 /** The current result of a watch. Its three functions are the arguments of React's `useSyncExternalStore`. */
 export interface Live<Value> {
   /**
-   * Calls `listener` after each change of the snapshot, until the returned function is called. The first subscriber
-   * opens the stream. After the last one, the stream closes, and the value is forgotten.
+   * Calls `listener` after each change of the snapshot, until the returned function is called. The first
+   * subscriber opens the stream. After the last one, the stream closes, and the value is forgotten.
    */
   readonly subscribe: (listener: () => void) => () => void
   /** Returns the same object until something changes. */
@@ -25,12 +25,14 @@ export interface Live<Value> {
 
 /** The state of a live value at one moment. Do not change it: all subscribers share it. */
 export interface LiveSnapshot<Value> {
-  /** `undefined` until the first result has arrived, and while there is an `error`. For a feed, its last item. */
+  /**
+   * `undefined` until the first result has arrived, and while there is an `error`. For a feed, its last item.
+   */
   readonly value: Value | undefined
   /**
-   * True while a node sends the changes. False if the connection is lost or has been silent for `silenceMs`, or if the
-   * node has no majority. `value` is then the last known one. It stays true while the token is refreshed, for at most
-   * `silenceMs`.
+   * True while a node sends the changes. False if the connection is lost or has been silent for `silenceMs`,
+   * or if the node has no majority. `value` is then the last known one. It stays true while the token is
+   * refreshed, for at most `silenceMs`.
    */
   readonly isLive: boolean
   /** The reason why the service has rejected the watch. The client tries again, at least every 30 s. */
@@ -39,7 +41,9 @@ export interface LiveSnapshot<Value> {
   readonly url: string | undefined
 }
 
-/** The `value` for a watch that yields `Yielded`. The rows of a table are a map in the order of their keys. */
+/**
+ * The `value` for a watch that yields `Yielded`. The rows of a table are a map in the order of their keys.
+ */
 export type LiveResult<Yielded> = [Yielded] extends [readonly Change<infer Row>[]]
   ? readonly Change<Row>[] extends Yielded
     ? ReadonlyMap<string, Row>
@@ -134,8 +138,8 @@ interface LiveSource {
 }
 
 /**
- * A stream's first position includes every command that was confirmed before its request. So `sync` only opens the
- * stream again, from its last position.
+ * A stream's first position includes every command that was confirmed before its request. So `sync` only
+ * opens the stream again, from its last position.
  */
 class LiveValue implements Live<unknown> {
   readonly #source: LiveSource
@@ -167,7 +171,8 @@ class LiveValue implements Live<unknown> {
     subscribed.add(this)
     return () => {
       this.#listeners.delete(notify)
-      // React unsubscribes and subscribes again within one task, in StrictMode and when a component replaces another.
+      // React unsubscribes and subscribes again within one task, in StrictMode and when a component replaces
+      // another.
       queueMicrotask(() => this.#listeners.size === 0 && this.#close())
     }
   }
@@ -211,7 +216,8 @@ class LiveValue implements Live<unknown> {
     let timer: ReturnType<typeof setTimeout> | undefined
     const next = (position: string | undefined): Request => {
       this.#served = [...(this.#served ?? []), ...this.#waiting.splice(0)]
-      // The value stays live while `sync` or a new token reopens its stream, but not for longer than a stream may be silent.
+      // The value stays live while `sync` or a new token reopens its stream, but not for longer than a stream
+      // may be silent.
       timer ??= setTimeout(markLost, nodes.silenceMs)
       return { ...request, call: { ...request.call, position } }
     }
@@ -281,7 +287,10 @@ class LiveValue implements Live<unknown> {
   }
 }
 
-/** Returns the value after a batch. An unchanged value or row keeps its identity, also if the watch starts over. */
+/**
+ * Returns the value after a batch. An unchanged value or row keeps its identity, also if the watch starts
+ * over.
+ */
 function applyBatch(before: unknown, batch: Batch, codec: Codec): unknown {
   const format = (value: unknown): string => JSON.stringify(codec.encode(value))
   const reuse = (old: unknown, value: unknown): unknown => (format(old) === format(value) ? old : value)

@@ -5,8 +5,8 @@ import { throwIfAborted } from '../abort.ts'
 const unreadMax = 10_000
 
 /**
- * Yields the items of a source, and reads further ones while the caller is busy. Otherwise, a slow caller would fall
- * behind. An item replaces an unread one with the same key, and takes its place in the order.
+ * Yields the items of a source, and reads further ones while the caller is busy. Otherwise, a slow caller
+ * would fall behind. An item replaces an unread one with the same key, and takes its place in the order.
  *
  * @param open returns the source, which ends when its signal fires
  * @throws what the source throws, or the signal's reason

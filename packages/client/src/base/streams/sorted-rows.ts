@@ -5,19 +5,25 @@ type Pair = [key: string, row: unknown]
 /**
  * An immutable map in the order of its keys.
  *
- * Each change of a live value needs a new snapshot. A copy of a `Map` hashes all keys again, which takes longer than a
- * frame of the screen for 50,000 rows. This class keeps a sorted array instead, so a copy only moves pointers.
+ * Each change of a live value needs a new snapshot. A copy of a `Map` hashes all keys again, which takes
+ * longer than a frame of the screen for 50,000 rows. This class keeps a sorted array instead, so a copy only
+ * moves pointers.
  */
 export class SortedRows implements ReadonlyMap<string, unknown> {
   static readonly empty: SortedRows = new SortedRows([])
-  /** This is an ordinary property, so that `console.log`, deep comparisons and the proxies of Vue can read it. */
+  /**
+   * This is an ordinary property, so that `console.log`, deep comparisons and the proxies of Vue can read it.
+   */
   private readonly pairs: readonly Pair[]
 
   private constructor(pairs: readonly Pair[]) {
     this.pairs = pairs
   }
 
-  /** Returns the rows after the changes, or the same object if no row differs. A row of `undefined` deletes its key. */
+  /**
+   * Returns the rows after the changes, or the same object if no row differs. A row of `undefined` deletes
+   * its key.
+   */
   with(changes: ReadonlyMap<string, unknown>): SortedRows {
     const keys = [...changes.keys()].filter((key) => !Object.is(changes.get(key), this.get(key)))
     if (keys.length === 0) return this

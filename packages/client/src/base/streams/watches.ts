@@ -9,7 +9,8 @@ import { type FollowOptions, follow } from './event-stream.ts'
 /** The values of a watch, or the events of a machine. It starts when it is first read. */
 export interface Stream<Value> extends AsyncIterableIterator<Value, void> {
   /**
-   * Starts the stream now. Once this has resolved, it reports each later command. Read it then, or call `return`.
+   * Starts the stream now. Once this has resolved, it reports each later command. Read it then, or call
+   * `return`.
    *
    * @throws {ServiceError} the service rejects the stream, or no node responds
    */
@@ -25,13 +26,14 @@ export interface StreamOptions {
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
   /**
-   * Called if the watch cannot continue from its position, or now selects other rows. It then yields the current state again.
-   * For rows, that list starts with the deletions that were missed, so a copy becomes right even without this function.
+   * Called if the watch cannot continue from its position, or now selects other rows. It then yields the
+   * current state again. For rows, that list starts with the deletions that were missed, so a copy becomes
+   * right even without this function.
    */
   onStartOver?(): void
   /**
-   * Returns the input with which a watch with a feed continues after a lost connection. Default: the first input.
-   * Watches of the state need none.
+   * Returns the input with which a watch with a feed continues after a lost connection. Default: the first
+   * input. Watches of the state need none.
    *
    * @param last the value that was yielded last
    */
@@ -155,7 +157,10 @@ async function* readWatch(
 export const hasRows = ({ items: [first], isWhole }: Batch): boolean =>
   first === undefined ? isWhole : first.name === 'change'
 
-/** Updates `keys`, and returns the changes. A whole table is preceded by the deletions that the caller has missed. */
+/**
+ * Updates `keys`, and returns the changes. A whole table is preceded by the deletions that the caller has
+ * missed.
+ */
 function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean): readonly Change[] {
   if (isWhole) for (const { key } of rows) keys.delete(key)
   const changes = isWhole ? [...Array.from(keys, (key) => ({ key, after: undefined })), ...rows] : rows
@@ -167,8 +172,8 @@ function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean)
 }
 
 /**
- * Yields `null` whenever a stream opens, and then its batches. After a lost connection, continues from the last position
- * (C5.2 and C5.3 of docs/internals/calls.md).
+ * Yields `null` whenever a stream opens, and then its batches. After a lost connection, continues from the
+ * last position (C5.2 and C5.3 of docs/internals/calls.md).
  *
  * @param request returns the request for each attempt to open a stream
  */

@@ -1,8 +1,8 @@
 // Timers that follow a cron expression.
 //
-// Nodes may have different versions of the time zone rules, so a replica must not compute the next time on its own. One
-// replica searches for the next few times (replica/cron/search.ts) and submits them as the command `$cron`. All
-// replicas use these times.
+// Nodes may have different versions of the time zone rules, so a replica must not compute the next time on
+// its own. One replica searches for the next few times (replica/cron/search.ts) and submits them as the
+// command `$cron`. All replicas use these times.
 
 import { badOption, messageOf } from '../../errors.ts'
 import type { CronTimer } from '../state/timers.ts'
@@ -22,7 +22,10 @@ export interface CronSchedule {
   readonly lastMs: number
   /** The next search finds only times after this one. Infinite if there are no more times. */
   readonly searchedMs: number
-  /** The timer never fires for a time up to this one, even if the clock is set back. `-Infinity` means no limit. */
+  /**
+   * The timer never fires for a time up to this one, even if the clock is set back. `-Infinity` means no
+   * limit.
+   */
   readonly notBeforeMs: number
 }
 
@@ -37,7 +40,9 @@ export interface CronTimes {
 
 /** A run that would be late by more than this is missed. So is a run that would start after the next time. */
 const lateMsMax = 60_000
-/** If the clock is set back by up to this much, no run repeats. If it is set back further, runs may repeat. */
+/**
+ * If the clock is set back by up to this much, no run repeats. If it is set back further, runs may repeat.
+ */
 const repeatMsMin = 3 * 3_600_000
 /** Maximum number of times that one search returns. */
 export const timesPerSearch = 5
@@ -53,8 +58,8 @@ export function newCron(
   nowMs: number,
 ): CronSchedule {
   // If `afterMs` is far ahead, it is a limit: the timer waits for it even if the clock is set back by days.
-  // If `afterMs` is slightly ahead, it is no limit. It may be the time of an earlier run, if the clock was set back.
-  // As a limit, it would silence the timer for days if the clock is later set back by days.
+  // If `afterMs` is slightly ahead, it is no limit. It may be the time of an earlier run, if the clock was
+  // set back. As a limit, it would silence the timer for days if the clock is later set back by days.
   const notBeforeMs = afterMs - nowMs > repeatMsMin ? afterMs : Number.NEGATIVE_INFINITY
   return { ...options, times: [], lastMs: afterMs, searchedMs: afterMs, notBeforeMs }
 }
@@ -89,8 +94,8 @@ export function restartCron(cron: CronSchedule, beforeMs: number, nowMs: number)
   const afterMs = Math.max(notBeforeMs, Math.min(doneUntilMs, nowMs))
   const mayRepeat = beforeMs - nowMs > repeatMsMin
   if (mayRepeat) return { ...cron, times: [], lastMs: Math.min(lastMs, afterMs), searchedMs: afterMs }
-  // With 'all', a search never skips missed times. So the known times are complete, and remain valid. Keeping them
-  // avoids a new search for each of perhaps thousands of timers.
+  // With 'all', a search never skips missed times. So the known times are complete, and remain valid. Keeping
+  // them avoids a new search for each of perhaps thousands of timers.
   return missed === 'all' ? cron : { ...cron, times: [], searchedMs: Math.max(lastMs, afterMs) }
 }
 
@@ -105,8 +110,8 @@ export function searchCron({ key, sequence, cron }: CronTimer): CronTimes {
 }
 
 /**
- * Returns the next times of a cron expression, in milliseconds since 1970. A timer with this expression fires at these
- * times. Do not call this function in a reducer.
+ * Returns the next times of a cron expression, in milliseconds since 1970. A timer with this expression fires
+ * at these times. Do not call this function in a reducer.
  *
  * ```ts
  * const [next] = nextCronTimes('0 2 * * *', { timeZone: 'Europe/Berlin' })

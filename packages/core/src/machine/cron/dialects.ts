@@ -1,6 +1,6 @@
-// Recognizes the schedules of other schedulers: AWS, Quartz, Spring, Jenkins and systemd. Some of them are valid here
-// too, but name other times. So an expression is rejected if it has two plausible meanings, and the rejection
-// translates it.
+// Recognizes the schedules of other schedulers: AWS, Quartz, Spring, Jenkins and systemd. Some of them are
+// valid here too, but name other times. So an expression is rejected if it has two plausible meanings, and
+// the rejection translates it.
 
 /** The fields of a cron expression. */
 interface Fields {
@@ -27,7 +27,8 @@ const ranges: Readonly<Record<keyof Fields, readonly [number, number]>> = {
 }
 
 /**
- * Returns why an expression seems to be of another dialect, as the end of a sentence that starts with the expression.
+ * Returns why an expression seems to be of another dialect, as the end of a sentence that starts with the
+ * expression.
  */
 export function dialectProblem(expression: string, timeZone: string): Problem {
   const text = expression.trim()
@@ -78,7 +79,10 @@ function withWeekdayNames(fields: Fields, sunday: 0 | 1): Fields {
   return { ...fields, weekday }
 }
 
-/** Whether six fields, such as `0 2 * * * *`, name a time of each hour, but look like a time of day and any year. */
+/**
+ * Whether six fields, such as `0 2 * * * *`, name a time of each hour, but look like a time of day and any
+ * year.
+ */
 const mayEndWithYear = ([first, second, third, , , last]: readonly string[]): boolean =>
   /^[\d,-]+$/.test(`${first}`) &&
   /^(([01]?\d|2[0-3])([,-]|$))+$/.test(`${second}`) &&
@@ -130,8 +134,8 @@ const withoutHash = (text: string, [lowest]: readonly [number, number]): string 
     .replace(/\bH\b/g, `${lowest}`)
 
 /**
- * If an expression has a day and a weekday, one of them must match. But both must match in Spring, whose expressions
- * have seconds, and in Vixie cron if one of them starts with `*`.
+ * If an expression has a day and a weekday, one of them must match. But both must match in Spring, whose
+ * expressions have seconds, and in Vixie cron if one of them starts with `*`.
  */
 function dayProblem(fields: Fields, hasSeconds: boolean): Problem {
   const { day, weekday } = fields

@@ -1,5 +1,5 @@
-// Decodes a snapshot while its bytes arrive, in chunks that can end anywhere. Recursion could not pause at the end of a
-// chunk. So each open container is built by a generator, which waits for its next item.
+// Decodes a snapshot while its bytes arrive, in chunks that can end anywhere. Recursion could not pause at
+// the end of a chunk. So each open container is built by a generator, which waits for its next item.
 
 import { freeze } from 'immer'
 import { EntryHash, TableTree } from '../tables/table-tree.ts'
@@ -8,8 +8,8 @@ import { firstContainer, snapshotDepthMax, tag } from './format.ts'
 import { PackedValue, packedBytesMin } from './frozen-copy.ts'
 
 /**
- * How a container takes its next item: decoded (`plain`), decoded and frozen (`frozen`), or still encoded (`packed`).
- * If a `packed` item is short, or continues in the next chunk, it is taken as `frozen` instead.
+ * How a container takes its next item: decoded (`plain`), decoded and frozen (`frozen`), or still encoded
+ * (`packed`). If a `packed` item is short, or continues in the next chunk, it is taken as `frozen` instead.
  */
 type Taken = 'frozen' | 'plain' | 'packed'
 
@@ -24,7 +24,10 @@ interface OpenContainer {
 
 /** Decodes a value that can also contain tables, and freezes it like immer's `freeze(value, true)`. */
 export class ChunkDecoder {
-  /** Copy of the first bytes of a scalar, or of a container's head (kind and count). The rest has not arrived yet. */
+  /**
+   * Copy of the first bytes of a scalar, or of a container's head (kind and count). The rest has not arrived
+   * yet.
+   */
   #partial: Uint8Array[] = []
   /** At least this many bytes of the partial scalar or head are still missing. */
   #missing = 0
@@ -34,7 +37,9 @@ export class ChunkDecoder {
   #isComplete = false
   #error: unknown = null
 
-  /** Reads the next chunk. The caller can reuse its memory. After an error, all calls throw the same error. */
+  /**
+   * Reads the next chunk. The caller can reuse its memory. After an error, all calls throw the same error.
+   */
   add(chunk: Uint8Array): void {
     if (this.#error !== null) throw this.#error
     this.#missing -= chunk.length
@@ -85,7 +90,10 @@ export class ChunkDecoder {
     this.#put(undefined)
   }
 
-  /** Adds a value to the innermost container. If this container is then complete, adds it to the one around it. */
+  /**
+   * Adds a value to the innermost container. If this container is then complete, adds it to the one around
+   * it.
+   */
   #put(value: unknown): void {
     let complete = value
     while (this.#open.length > 0) {
@@ -103,7 +111,10 @@ export class ChunkDecoder {
   }
 }
 
-/** Like immer's `freeze`, but faster. Freezing does not affect a `TableTree`, because all its fields are private. */
+/**
+ * Like immer's `freeze`, but faster. Freezing does not affect a `TableTree`, because all its fields are
+ * private.
+ */
 const frozen = (value: object): object =>
   value instanceof Map || value instanceof Set ? freeze(value) : Object.freeze(value)
 
@@ -138,7 +149,9 @@ function* buildSet(count: number, takes: Taken): Builder {
   return set
 }
 
-/** Keys are not frozen, because immer does not freeze them either. Replicas must not differ in what is frozen. */
+/**
+ * Keys are not frozen, because immer does not freeze them either. Replicas must not differ in what is frozen.
+ */
 function* buildMap(count: number, takes: Taken): Builder {
   const map = new Map<unknown, unknown>()
   for (let left = count; left > 0; left--) map.set(yield 'plain', yield takes)

@@ -1,8 +1,8 @@
-// Encodes a value in chunks, so that a large one does not block the event loop. Together, the chunks are the bytes that
-// `encode` would return.
+// Encodes a value in chunks, so that a large one does not block the event loop. Together, the chunks are the
+// bytes that `encode` would return.
 //
-// Recursion could not pause between chunks. So each open container is a generator: it writes its own head and keys, and
-// yields the items for the encoder to write.
+// Recursion could not pause between chunks. So each open container is a generator: it writes its own head and
+// keys, and yields the items for the encoder to write.
 
 import { TableTree } from '../tables/table-tree.ts'
 import { Writer } from './encode.ts'
@@ -32,9 +32,9 @@ export class ChunkEncoder {
   }
 
   /**
-   * Returns the next chunk. It has `bytes` bytes, or fewer if it is the last one. The time depends on `bytes`, not on
-   * the size of the value. Only a long string or Uint8Array, or an object with very many keys, takes longer. After an
-   * error, later calls throw the same error.
+   * Returns the next chunk. It has `bytes` bytes, or fewer if it is the last one. The time depends on
+   * `bytes`, not on the size of the value. Only a long string or Uint8Array, or an object with very many
+   * keys, takes longer. After an error, later calls throw the same error.
    */
   next(bytes: number): Chunk {
     if (!Number.isSafeInteger(bytes) || bytes < 1) {

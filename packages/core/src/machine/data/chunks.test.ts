@@ -216,7 +216,8 @@ test('a damaged count or length takes no memory for bytes that have not arrived'
     ]) {
       decoder.add(Uint8Array.from(chunk))
     }
-    // Strings and bytes also receive some zeros. Containers do not, because an object would refuse zeros as keys.
+    // Strings and bytes also receive some zeros. Containers do not, because an object would refuse zeros as
+    // keys.
     if (kind < 0x8b) decoder.add(new Uint8Array(1000))
     const { heapUsed, arrayBuffers } = process.memoryUsage()
     assert.ok(arrayBuffers - before.arrayBuffers < 1 << 20, `${kind}: ${arrayBuffers - before.arrayBuffers}`)

@@ -1,7 +1,8 @@
-// Decodes values of the format in format.ts. Damaged bytes cause the error `Malformed`, or decode to another value.
+// Decodes values of the format in format.ts. Damaged bytes cause the error `Malformed`, or decode to another
+// value.
 //
-// `decode` reads a complete value by recursion, which is almost twice as fast as `ChunkDecoder`. `ChunkDecoder` decodes
-// a snapshot while its bytes arrive. Both use `Reader`.
+// `decode` reads a complete value by recursion, which is almost twice as fast as `ChunkDecoder`.
+// `ChunkDecoder` decodes a snapshot while its bytes arrive. Both use `Reader`.
 
 import { QuorateError } from '../../errors.ts'
 import { depthMax, firstContainer, firstTag, tag } from './format.ts'
@@ -60,7 +61,9 @@ function readObject(object: Record<string, unknown>, reader: Reader, depth: numb
   return object
 }
 
-/** Rejects a count that the remaining bytes cannot satisfy. Otherwise a damaged count could fill the memory. */
+/**
+ * Rejects a count that the remaining bytes cannot satisfy. Otherwise a damaged count could fill the memory.
+ */
 function readCount(reader: Reader, bytesPerItem: number, depth: number): number {
   checkDepth(depth)
   const count = reader.length()
@@ -96,7 +99,10 @@ export function checkDepth(depth: number, most: number = depthMax): void {
 /** Maximum length of a cached string. Names of commands, properties and clients recur in each command. */
 const cachedLengthMax = 32
 
-/** Recent ASCII strings, by a hash of their bytes. V8 sets a property faster if it has seen this very string as a name. */
+/**
+ * Recent ASCII strings, by a hash of their bytes. V8 sets a property faster if it has seen this very string
+ * as a name.
+ */
 const cachedStrings: string[] = new Array(1024).fill('')
 
 /** Reads scalars, and the beginnings of containers. The returned values share no memory with the bytes. */
@@ -134,7 +140,10 @@ export class Reader {
     return true
   }
 
-  /** Copy of all bytes, in shared memory. Ordinary buffers would make V8 collect all garbage after every 64 MB. */
+  /**
+   * Copy of all bytes, in shared memory. Ordinary buffers would make V8 collect all garbage after every 64
+   * MB.
+   */
   get copied(): Uint8Array {
     if (this.#copied === null) {
       this.#copied = new Uint8Array(new SharedArrayBuffer(this.#bytes.length))
@@ -143,7 +152,10 @@ export class Reader {
     return this.#copied
   }
 
-  /** Reads the first byte of a value. `scalar` reads the rest of a scalar, and `length` the count of a container. */
+  /**
+   * Reads the first byte of a value. `scalar` reads the rest of a scalar, and `length` the count of a
+   * container.
+   */
   kind(): number {
     return this.#bytes[this.#take(1)] as number
   }

@@ -143,7 +143,8 @@ test('valueEnd returns unknownEnd for what the decoder refuses', () => {
 })
 
 test('the cache of short strings changes no result', () => {
-  // More strings than the cache has slots, with equal lengths. The byte 0xe9 is not UTF-8, but is `é` in Latin-1.
+  // More strings than the cache has slots, with equal lengths. The byte 0xe9 is not UTF-8, but is `é` in
+  // Latin-1.
   const strings = Array.from({ length: 5000 }, (_, place) => `${place + 1000}`)
   assert.equal(decode(encode([strings, strings, 'é'])), [strings, strings, 'é'])
   assert.is(decode(Uint8Array.of(0x86, 1, 0xe9)), '\ufffd')

@@ -1,7 +1,7 @@
 // Encodes values in the format of format.ts. Rejects values that this format cannot contain.
 //
-// `encode` uses recursion, which is the fastest way for the small values of commands. `ChunkEncoder` uses the same
-// `Writer`, but can pause within a value.
+// `encode` uses recursion, which is the fastest way for the small values of commands. `ChunkEncoder` uses the
+// same `Writer`, but can pause within a value.
 
 import { QuorateError } from '../../errors.ts'
 import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
@@ -41,7 +41,9 @@ export class Writer {
     this.#position = room
   }
 
-  /** Returns what was written. Copies short results into Node's buffer pool, which is faster than new memory. */
+  /**
+   * Returns what was written. Copies short results into Node's buffer pool, which is faster than new memory.
+   */
   takeBytes(): Uint8Array {
     const buffer = this.#buffer
     if (buffer.length > reusedBytesMax) {
@@ -222,8 +224,8 @@ const describeStep = (step: unknown): string =>
 const writer = new Writer(depthMax)
 
 /**
- * Encodes a value: null, undefined, a boolean, number, bigint, string, Date or Uint8Array, or an array, plain object,
- * Map or Set of such values. For an immer draft, encodes its current content.
+ * Encodes a value: null, undefined, a boolean, number, bigint, string, Date or Uint8Array, or an array, plain
+ * object, Map or Set of such values. For an immer draft, encodes its current content.
  *
  * @throws {QuorateError} `Unserializable`: the message says what cannot be encoded, and where it is
  */

@@ -1,8 +1,9 @@
 // The fingerprint of a value is a number of 53 bits. If `encode` returns the same bytes for two values, their
 // fingerprints are equal on every node.
 //
-// Fingerprints of frozen objects are remembered. A new state shares most of its parts with the previous one, so only
-// the changed parts are visited. The entries of tables are not visited at all: each table maintains a hash of them.
+// Fingerprints of frozen objects are remembered. A new state shares most of its parts with the previous one,
+// so only the changed parts are visited. The entries of tables are not visited at all: each table maintains a
+// hash of them.
 
 import { digestOf, join53, mix } from '../../digest.ts'
 import { internalsOf, Table } from '../tables/table.ts'
@@ -69,7 +70,10 @@ function addText(kind: string, text: string): void {
   else for (let at = 0; at < text.length; at++) addWord(text.charCodeAt(at))
 }
 
-/** Returns the fingerprint of an object. Restores `low` and `high`, because the caller still needs their values. */
+/**
+ * Returns the fingerprint of an object. Restores `low` and `high`, because the caller still needs their
+ * values.
+ */
 function ofObject(value: object): number {
   const known = remembered.get(value)
   if (known !== undefined) return known

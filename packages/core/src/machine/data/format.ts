@@ -1,11 +1,11 @@
 // The binary format of values: the inputs and results of commands, and the states in snapshots.
 //
-// The first byte of a value is its kind. In a scalar, the content follows. In a container, a count and the items
-// follow.
+// The first byte of a value is its kind. In a scalar, the content follows. In a container, a count and the
+// items follow.
 //
-// Equal states must have equal bytes on every replica. So Quorate has its own format, which does not depend on the
-// version of a library. It preserves what JSON loses: Map and Set, -0, undefined, unpaired surrogates and the order of
-// keys.
+// Equal states must have equal bytes on every replica. So Quorate has its own format, which does not depend
+// on the version of a library. It preserves what JSON loses: Map and Set, -0, undefined, unpaired surrogates
+// and the order of keys.
 
 /** The lowest kind in `tag`. A lower byte is not a kind, but the value itself: an integer from 0 to 127. */
 export const firstTag = 0x80
@@ -43,8 +43,8 @@ export const tag = {
   /** Like `object`, for objects without a prototype. */
   bare: 0x8f,
   /**
-   * For a `Table` of the state. Only in snapshots. Four encoded numbers: the count, the two halves of the table's
-   * hash, and its estimated memory. Then alternating keys and values, sorted by key.
+   * For a `Table` of the state. Only in snapshots. Four encoded numbers: the count, the two halves of the
+   * table's hash, and its estimated memory. Then alternating keys and values, sorted by key.
    */
   table: 0x90,
 } as const
@@ -52,5 +52,8 @@ export const tag = {
 /** Maximum number of nested levels in a value. A value that exceeds it probably contains itself. */
 export const depthMax = 500
 
-/** The limit for snapshots, which have further levels around the application's state and the commands' results. */
+/**
+ * The limit for snapshots, which have further levels around the application's state and the commands'
+ * results.
+ */
 export const snapshotDepthMax: number = 2 * depthMax

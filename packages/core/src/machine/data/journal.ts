@@ -24,7 +24,9 @@ export class Journal {
   }
 }
 
-/** The journal of the state whose reducer is running. There is at most one, because reducers are synchronous. */
+/**
+ * The journal of the state whose reducer is running. There is at most one, because reducers are synchronous.
+ */
 let running: TableJournal | null = null
 let mayMakeTables = true
 

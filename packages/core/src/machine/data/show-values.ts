@@ -1,5 +1,5 @@
-// Converts values, such as a state or a command's input, to JSON and to text. In JSON, a value such as a Map becomes an
-// object with one key that starts with a dollar sign. The text is like that of `util.inspect`.
+// Converts values, such as a state or a command's input, to JSON and to text. In JSON, a value such as a Map
+// becomes an object with one key that starts with a dollar sign. The text is like that of `util.inspect`.
 
 import { inspect } from 'node:util'
 import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
@@ -16,8 +16,8 @@ export function isTable(value: object): value is TableLike {
 /**
  * Converts a value so that `JSON.stringify` loses nothing.
  *
- * @param lengthMax approximate limit for the characters of JSON. If the value needs more, long strings are cut and end
- * with `…`, and `{ $more: 5 }` stands for five parts that are left out
+ * @param lengthMax approximate limit for the characters of JSON. If the value needs more, long strings are
+ * cut and end with `…`, and `{ $more: 5 }` stands for five parts that are left out
  */
 export const asJson = (value: unknown, lengthMax: number = Number.POSITIVE_INFINITY): unknown =>
   new JsonConverter(lengthMax).convert(value)
@@ -48,7 +48,10 @@ class JsonConverter {
     return this.#object(value)
   }
 
-  /** Uses at most half of the characters that are left, so that one long text does not displace all later parts. */
+  /**
+   * Uses at most half of the characters that are left, so that one long text does not displace all later
+   * parts.
+   */
   #text(text: string): string {
     const shown = text.slice(0, Math.max(0, this.#left / 2))
     this.#left -= shown.length
@@ -100,7 +103,10 @@ function isPlain(value: unknown): boolean {
   return Object.values(value).every(isPlain)
 }
 
-/** Prepares a value for `util.inspect`. Tables become Maps. Byte arrays are shown up to `bytesMax`, in hexadecimal. */
+/**
+ * Prepares a value for `util.inspect`. Tables become Maps. Byte arrays are shown up to `bytesMax`, in
+ * hexadecimal.
+ */
 function shown(value: unknown, bytesMax: number): unknown {
   const inner = (each: unknown): unknown => shown(each, bytesMax)
   if (typeof value !== 'object' || value === null || isDate(value)) return value

@@ -1,10 +1,14 @@
-// Estimates the memory of values (R10.11). An estimate depends only on the value, so it is equal on all replicas. The
-// numbers follow V8 with 64 bits. They decide which commands are rejected, so they belong to the format of the state.
+// Estimates the memory of values (R10.11). An estimate depends only on the value, so it is equal on all
+// replicas. The numbers follow V8 with 64 bits. They decide which commands are rejected, so they belong to
+// the format of the state.
 
 /** A reference, and the number that it may point to. So no change of a number makes a state larger. */
 const slotBytes = 16
 
-/** A property without its name and value. It takes nothing if many objects have it, and about 130 bytes if only one has. */
+/**
+ * A property without its name and value. It takes nothing if many objects have it, and about 130 bytes if
+ * only one has.
+ */
 const propertyBytes = 28
 
 /** An entry of a hash table, besides its key and value. */

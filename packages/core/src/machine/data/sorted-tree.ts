@@ -1,7 +1,8 @@
 // The parts of the package sorted-btree that we use.
 //
-// The package is CommonJS that was compiled from ES modules. For its default import, Node.js gives the whole `exports`.
-// Vitest and most bundlers give `exports.default` instead. Import the package only here, where both work.
+// The package is CommonJS that was compiled from ES modules. For its default import, Node.js gives the whole
+// `exports`. Vitest and most bundlers give `exports.default` instead. Import the package only here, where
+// both work.
 
 import treeModule from 'sorted-btree'
 
@@ -19,8 +20,8 @@ interface TreeNode {
 }
 
 /**
- * Returns the number of keys below `key`, in logarithmic time. The package keeps the size of each node, but has no such
- * method. The random tests of tables fail if a new version of the package changes its nodes.
+ * Returns the number of keys below `key`, in logarithmic time. The package keeps the size of each node, but
+ * has no such method. The random tests of tables fail if a new version of the package changes its nodes.
  */
 export function countBelow(tree: BTree<string, unknown>, key: string): number {
   let count = 0
@@ -40,8 +41,8 @@ export function countBelow(tree: BTree<string, unknown>, key: string): number {
 export type Difference = [key: string, before: unknown, after: unknown]
 
 /**
- * Iterates over the differences of two trees in a range of keys, in order. Skips the nodes that both share. The package's
- * `diffAgainst` can neither start at a key nor pause.
+ * Iterates over the differences of two trees in a range of keys, in order. Skips the nodes that both share.
+ * The package's `diffAgainst` can neither start at a key nor pause.
  */
 export function* diffTrees(
   earlier: BTree<string, unknown>,

@@ -11,7 +11,9 @@ const lengthBytesMax = 5
 /** The length that `lengthEnd` read last; 0 if it was not complete. */
 let length = 0
 
-/** Returns the end of the value that starts at `start`. If it is not `unknownEnd`, `decode` accepts the value. */
+/**
+ * Returns the end of the value that starts at `start`. If it is not `unknownEnd`, `decode` accepts the value.
+ */
 export function valueEnd(bytes: Uint8Array, start: number, end: number, depth: number): number {
   if (start >= end) return unknownEnd
   const kind = bytes[start] as number

@@ -1,4 +1,5 @@
-// Checks, hashes, measures and copies a value in one pass. Encoding and decoding it would take several times as long.
+// Checks, hashes, measures and copies a value in one pass. Encoding and decoding it would take several times
+// as long.
 
 import { freeze } from 'immer'
 import { mix } from '../../digest.ts'
@@ -18,8 +19,9 @@ const shortStringMax = 256
 const scratch = new DataView(new ArrayBuffer(8))
 
 /**
- * Visits values, and sums up their hash and their memory. Values have the same hash if they have the same encoding. It
- * belongs to the format of the state, so it must not depend on the version of Node.js or on the host's byte order.
+ * Visits values, and sums up their hash and their memory. Values have the same hash if they have the same
+ * encoding. It belongs to the format of the state, so it must not depend on the version of Node.js or on the
+ * host's byte order.
  */
 export class Walk {
   /** The sum of `estimateBytes` for the values so far. */
@@ -34,7 +36,10 @@ export class Walk {
     this.#copies = copies
   }
 
-  /** The lower 32 bits of the hash. Both halves together are a bijection of the state, and each bit depends on all of it. */
+  /**
+   * The lower 32 bits of the hash. Both halves together are a bijection of the state, and each bit depends on
+   * all of it.
+   */
   get low(): number {
     return mix((this.#low + this.high) | 0)
   }
@@ -187,7 +192,10 @@ export class Walk {
     this.#high = high ^ (high >>> 13)
   }
 
-  /** The encoder's error names the fault and its place. Keeping track of the place here would slow down each walk. */
+  /**
+   * The encoder's error names the fault and its place. Keeping track of the place here would slow down each
+   * walk.
+   */
   #reject(): never {
     encode(this.#root)
     throw new QuorateError('Unserializable', 'The value changes while it is read: remove its getters')

@@ -139,7 +139,8 @@ test('readers see the initial state of a part that the group does not have yet',
   const old = await open(first, 2)
   const upgraded = await open(second, 1)
   const ofJobs = upgraded.part('jobs')
-  // These selectors run again after each entry. If one threw an error, the uncaught exception would end the process.
+  // These selectors run again after each entry. If one threw an error, the uncaught exception would end the
+  // process.
   ofJobs.subscribe(
     ({ done }) => done.size,
     () => unreachable(),

@@ -1,8 +1,8 @@
 // Combines several machines into one, so that one group replicates the state of several services.
 //
-// The combined state has one property for each part. The names of the parts' commands, timers and effects get the name
-// of the part as a prefix, as in `locks/acquire`. So do the keys of timers and effects. The functions of a part do not
-// see this prefix.
+// The combined state has one property for each part. The names of the parts' commands, timers and effects get
+// the name of the part as a prefix, as in `locks/acquire`. So do the keys of timers and effects. The
+// functions of a part do not see this prefix.
 
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
@@ -23,7 +23,10 @@ export interface Combination<All extends Parts, Previous = undefined> {
   readonly name: string
   /** A positive integer. Raise it by one if there is a new part, or if parts have their next versions. */
   readonly version: number
-  /** The combined machine with the version before this one. The group runs it until all voters have this version. */
+  /**
+   * The combined machine with the version before this one. The group runs it until all voters have this
+   * version.
+   */
   readonly previous?: Previous
   readonly parts: All
 }
@@ -59,7 +62,8 @@ type FullNames<All> = {
 }[keyof All & string]
 
 /**
- * Combines machines into one. A single replica then runs all of them, with one group, one log and one data directory.
+ * Combines machines into one. A single replica then runs all of them, with one group, one log and one data
+ * directory.
  *
  * ```ts
  * const first = combine({ name: 'services', version: 1, parts: { locks } })
@@ -68,8 +72,8 @@ type FullNames<All> = {
  * await replica.part('locks').submit.acquire('reports')
  * ```
  *
- * In this example, the group started with `locks` alone. Once all its replicas run this build, the group adopts version
- * 2, and `jobs` starts with its initial state.
+ * In this example, the group started with `locks` alone. Once all its replicas run this build, the group
+ * adopts version 2, and `jobs` starts with its initial state.
  *
  * @throws {QuorateError} `BadOption`: the parts do not fit `previous`; the message says what to change
  */
@@ -78,8 +82,8 @@ export function combine<const All extends Parts, Previous extends Machine | unde
 ): CombinedMachine<All, NoInfer<Previous>> {
   checkCombination(combination)
   const { name, version, previous, parts } = combination
-  // Sort the parts: builds may list them in different orders, but states, revisions and random numbers depend on the
-  // order.
+  // Sort the parts: builds may list them in different orders, but states, revisions and random numbers depend
+  // on the order.
   const all = Object.keys(parts)
     .toSorted()
     .map((part) => new Part(part, parts[part] as Machine))
@@ -139,7 +143,9 @@ class Part {
     return (state as Readonly<Record<string, unknown>>)[this.name]
   }
 
-  /** @param before this part in the previous version of the combined machine; `undefined` if the part is new */
+  /**
+   * @param before this part in the previous version of the combined machine; `undefined` if the part is new
+   */
   migrate(old: unknown, before: Machine | undefined, context: EntryContext): unknown {
     const { initial, migrate } = this.functions
     context.enterPart(this.name)
@@ -218,8 +224,8 @@ function checkSuccessor(part: string, before: Machine, now: Machine | undefined)
 }
 
 function checkPart(name: string, machine: unknown): void {
-  // Each part is a property of the state. So a part cannot have a name that already has a meaning on every object:
-  // `await` looks up `then`, and objects inherit names such as `constructor`.
+  // Each part is a property of the state. So a part cannot have a name that already has a meaning on every
+  // object: `await` looks up `then`, and objects inherit names such as `constructor`.
   if (!/^[a-z][\w-]*$/i.test(name) || name === 'then' || name in {}) {
     fail(`a part cannot have the name '${name}'. Use letters, digits, - and _, with a letter in front`)
   }

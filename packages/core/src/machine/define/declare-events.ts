@@ -1,5 +1,5 @@
-// The type of a machine's events. Only the compiler uses it: replicas may have different versions of a schema library,
-// so a check in `ctx.emit` could make them diverge.
+// The type of a machine's events. Only the compiler uses it: replicas may have different versions of a schema
+// library, so a check in `ctx.emit` could make them diverge.
 
 import { inspect } from 'node:util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'

@@ -1,5 +1,5 @@
-// Definitions, the types that follow from them, and upgrades. Each `@ts-expect-error` marks what the compiler must
-// refuse.
+// Definitions, the types that follow from them, and upgrades. Each `@ts-expect-error` marks what the compiler
+// must refuse.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

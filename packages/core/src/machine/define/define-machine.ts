@@ -169,7 +169,8 @@ export interface DefinedMachine<
   > {
   readonly previous: Previous
   /**
-   * The definition without `version`, `previous` and `migrate`. The next version can reuse what stays the same:
+   * The definition without `version`, `previous` and `migrate`. The next version can reuse what stays the
+   * same:
    *
    * ```ts
    * defineMachine({ ...v1.definition, version: 2, previous: v1, reducers: { ...v1.definition.reducers, double } })
@@ -193,7 +194,8 @@ export interface DefinedMachine<
 type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
 
 /**
- * The function behind one command. It changes `state` in place, as an immer draft, and returns the command's result.
+ * The function behind one command. It changes `state` in place, as an immer draft, and returns the command's
+ * result.
  *
  * ```ts
  * withdraw(state, amount: number, ctx) {
@@ -204,14 +206,16 @@ type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
  * }
  * ```
  *
- * If it throws, all its changes are undone. Throw a `Rejection` to reject a command; any other error counts as a bug.
+ * If it throws, all its changes are undone. Throw a `Rejection` to reject a command; any other error counts
+ * as a bug.
  *
  * Every replica runs the reducer and must get the same result. So a reducer
- * - is synchronous, and uses nothing but its arguments: no clock, no randomness, no I/O, no module variable that
- *   changes;
+ * - is synchronous, and uses nothing but its arguments: no clock, no randomness, no I/O, no module variable
+ *   that changes;
  * - replaces a Date or Uint8Array of the state instead of writing into it;
  * - copies an object of its module before it puts the object into the state: `state.form = { ...emptyForm }`;
- * - avoids or rounds what may differ between versions of Node.js: `Math.sin`, `Math.pow`, locales, time zones.
+ * - avoids or rounds what may differ between versions of Node.js: `Math.sin`, `Math.pow`, locales, time
+ *   zones.
  */
 export type Reducer<
   State,
@@ -247,8 +251,9 @@ export interface MachineDefinition<
   /** Identifies the machine for replicas and stored data. It must never change. */
   readonly name: string
   /**
-   * A positive integer. Raise it by one if a change makes the same commands lead to another state or other results.
-   * If this version does not fit `previous`, or the functions that it inherits, the compiler says so here.
+   * A positive integer. Raise it by one if a change makes the same commands lead to another state or other
+   * results. If this version does not fit `previous`, or the functions that it inherits, the compiler says so
+   * here.
    */
   readonly version: NoInfer<
     CheckedVersion<
@@ -264,22 +269,25 @@ export interface MachineDefinition<
     >
   >
   /**
-   * The machine with the version before this one, unchanged. The group runs it until all voters have this version.
-   * Timers and effects that are pending then continue with this version's functions of the same names.
+   * The machine with the version before this one, unchanged. The group runs it until all voters have this
+   * version. Timers and effects that are pending then continue with this version's functions of the same
+   * names.
    */
   readonly previous?: Previous
   /**
-   * Values that operators can change while the group runs. They appear in the state as the read-only field `settings`.
-   * Declare them with a Standard Schema of an object. Each is a number, a boolean or a string, and has a default.
+   * Values that operators can change while the group runs. They appear in the state as the read-only field
+   * `settings`. Declare them with a Standard Schema of an object. Each is a number, a boolean or a string,
+   * and has a default.
    *
    * ```ts
    * settings: z.object({ step: z.int().default(1) }),
    * reducers: { add: (state) => (state.value += state.settings.step) },
    * ```
    *
-   * The built-in command `$settings` changes them. `shareSettings` of `@quorate/cmap-config` submits it for each change in
-   * Corosync's map. Every replica runs the schema, so the rules for reducers apply to it, and a change of it needs a new
-   * version. The values survive the switch without code in `migrate`. See docs/guides/configuration.md.
+   * The built-in command `$settings` changes them. `shareSettings` of `@quorate/cmap-config` submits it for
+   * each change in Corosync's map. Every replica runs the schema, so the rules for reducers apply to it, and
+   * a change of it needs a new version. The values survive the switch without code in `migrate`. See
+   * docs/guides/configuration.md.
    */
   readonly settings?: Settings & Schema
   /** Returns the state in which a group starts. It must be the same on every node. */
@@ -290,13 +298,14 @@ export interface MachineDefinition<
    */
   readonly events?: EventDeclaration<Event>
   /**
-   * The codes with which reducers reject commands, such as `['not-found', 'pool-full']`. `ctx.rejection` accepts only
-   * these. If a reducer throws a `Rejection` with another code, the command fails with `CommandFailed`. Default: any code.
+   * The codes with which reducers reject commands, such as `['not-found', 'pool-full']`. `ctx.rejection`
+   * accepts only these. If a reducer throws a `Rejection` with another code, the command fails with
+   * `CommandFailed`. Default: any code.
    */
   readonly rejections?: readonly Code[]
   /**
-   * The functions that timers run (see `context.schedule`). If one throws, its changes are undone, and each replica
-   * emits the warning `machine-failed`.
+   * The functions that timers run (see `context.schedule`). If one throws, its changes are undone, and each
+   * replica emits the warning `machine-failed`.
    *
    * Write `timers` above `reducers`. Otherwise the compiler does not know the timers' inputs in reducers.
    */
@@ -312,8 +321,8 @@ export interface MachineDefinition<
     >
   }
   /**
-   * Work outside of the log, such as running a command or calling another service. `context.start` starts an effect,
-   * and one of the replicas that call `replica.perform` performs it.
+   * Work outside of the log, such as running a command or calling another service. `context.start` starts an
+   * effect, and one of the replicas that call `replica.perform` performs it.
    *
    * Write `effects` above `reducers`. Otherwise the compiler does not know the effects' inputs in reducers.
    */
@@ -324,9 +333,9 @@ export interface MachineDefinition<
     >
   }
   /**
-   * Schemas of the commands' inputs, from any library that implements [Standard Schema](https://standardschema.dev),
-   * such as zod. If an input does not fit its schema, `submit` fails with `InvalidInput`, and nothing reaches the log.
-   * The reducer gets the parsed input.
+   * Schemas of the commands' inputs, from any library that implements [Standard
+   * Schema](https://standardschema.dev), such as zod. If an input does not fit its schema, `submit` fails
+   * with `InvalidInput`, and nothing reaches the log. The reducer gets the parsed input.
    *
    * ```ts
    * inputs: { deposit: z.number().int().positive() },
@@ -358,8 +367,9 @@ export interface MachineDefinition<
       context: OwnContext<Timers, Effects, Event>,
     ) => void)
   /**
-   * Called within the command that has changed `state.settings`, for example to schedule a timer again. If it throws,
-   * the settings stay as they were. It is not called for the defaults of a new group, nor at a switch of versions.
+   * Called within the command that has changed `state.settings`, for example to schedule a timer again. If it
+   * throws, the settings stay as they were. It is not called for the defaults of a new group, nor at a switch
+   * of versions.
    */
   readonly onSettings?: OnSettings &
     ((
@@ -368,15 +378,16 @@ export interface MachineDefinition<
       context: OwnContext<Timers, Effects, Event>,
     ) => void)
   /**
-   * Returns the state with which this version continues that of `previous`. It is required unless the old state is a
-   * valid new one. It can pass a table on, or make a new one. All tables get the indexes that `initial` defines.
+   * Returns the state with which this version continues that of `previous`. It is required unless the old
+   * state is a valid new one. It can pass a table on, or make a new one. All tables get the indexes that
+   * `initial` defines.
    *
    * ```ts
    * migrate: (old) => ({ ...old, notes: new Table([...old.notes].map(([key, text]) => [key, { text }])) }),
    * ```
    *
-   * The group first tries it. If it throws, the group keeps its version, and the replicas emit `machine-failed`.
-   * `context.now` is the time at which this trial started.
+   * The group first tries it. If it throws, the group keeps its version, and the replicas emit
+   * `machine-failed`. `context.now` is the time at which this trial started.
    */
   readonly migrate?: (
     old: NoInfer<StateOf<Previous>>,

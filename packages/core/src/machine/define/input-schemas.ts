@@ -1,5 +1,5 @@
-// Schemas of the commands' inputs. `submit` checks an input before the command reaches the log. Replicas do not check
-// it again, because they may have different versions of the schema library.
+// Schemas of the commands' inputs. `submit` checks an input before the command reaches the log. Replicas do
+// not check it again, because they may have different versions of the schema library.
 
 import { types } from 'node:util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
@@ -40,7 +40,8 @@ export function inputParser(
  * Returns an input as its schema parses it.
  *
  * @param command name of the input's command, for messages
- * @throws {QuorateError} `InvalidInput`: the input does not fit; `BadOption`: the schema is asynchronous, or throws
+ * @throws {QuorateError} `InvalidInput`: the input does not fit; `BadOption`: the schema is asynchronous, or
+ * throws
  */
 export function parseInput(schema: Schema, command: string, input: unknown): unknown {
   const result = schema['~standard'].validate(input)

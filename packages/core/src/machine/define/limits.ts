@@ -8,7 +8,9 @@ import { badOption } from '../../errors.ts'
 export interface MachineLimits {
   /** A process that is absent for longer than this loses its session. Milliseconds of cluster time. */
   readonly sessionTimeoutMs: number
-  /** Maximum number of sessions. If there are more, the processes that have been absent longest lose theirs. */
+  /**
+   * Maximum number of sessions. If there are more, the processes that have been absent longest lose theirs.
+   */
   readonly sessionsMax: number
   /** Maximum number of commands that one process can have in flight. */
   readonly openCommandsMax: number
@@ -19,10 +21,13 @@ export interface MachineLimits {
   /** How long the group remembers an idempotency key without a deadline, in milliseconds of cluster time. */
   readonly idempotencyKeyMs: number
   /**
-   * Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are rejected.
+   * Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are
+   * rejected.
    */
   readonly idempotencyBytesMax: number
-  /** Maximum number of timers that fire in one entry. The others fire in the next entries. Default: no limit. */
+  /**
+   * Maximum number of timers that fire in one entry. The others fire in the next entries. Default: no limit.
+   */
   readonly timersPerEntryMax?: number
 }
 
@@ -37,8 +42,8 @@ export const defaultMachineLimits: MachineLimits = {
   idempotencyBytesMax: 128 * 1024 * 1024,
 }
 
-// `timersPerEntryMax` has no default. If a new build added one, its replicas would diverge from those of older builds,
-// which have no limit.
+// `timersPerEntryMax` has no default. If a new build added one, its replicas would diverge from those of
+// older builds, which have no limit.
 const limitNames = [...Object.keys(defaultMachineLimits), 'timersPerEntryMax']
 
 export function completeLimits(limits: Partial<MachineLimits>): MachineLimits {

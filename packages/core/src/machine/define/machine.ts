@@ -28,15 +28,18 @@ export interface Machine<
   /** Returns the input as the command's schema parses it. Throws `InvalidInput` if it does not fit. */
   parseInput(command: string, input: unknown): unknown
   readonly effects: ReadonlyMap<string, EffectRules>
-  /** The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any code. */
+  /**
+   * The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any
+   * code.
+   */
   readonly rejections: readonly Code[] | null
   /** `null` if the machine declares no settings. In a combined machine, only the parts have settings. */
   readonly settings: SettingsSchema | null
   /** Only Quorate calls these. */
   readonly functions: MachineFunctions
   /**
-   * Returns a new state, which is empty until `begin` or `restore` fills it. It comes from the same copy of this package
-   * as the machine's tables, even if a tool with another copy has loaded the machine.
+   * Returns a new state, which is empty until `begin` or `restore` fills it. It comes from the same copy of
+   * this package as the machine's tables, even if a tool with another copy has loaded the machine.
    */
   open(): ApplicationState
   // These fields only carry types. A user's declarations could not name symbols as their keys.
@@ -87,7 +90,10 @@ export type ReducerCommands<All, Inputs = unknown> = {
 export type DraftState<State> =
   TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
 
-/** The type of a state for readers: `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass theirs. */
+/**
+ * The type of a state for readers: `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass
+ * theirs.
+ */
 export type ReadonlyState<State> =
   TableNames<State> extends never
     ? Immutable<State>

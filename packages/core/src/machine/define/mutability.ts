@@ -1,5 +1,5 @@
-// Mutable and read-only forms of a type. immer has equal types, but a user's declarations cannot name those: under pnpm,
-// a package can import only its direct dependencies.
+// Mutable and read-only forms of a type. immer has equal types, but a user's declarations cannot name those:
+// under pnpm, a package can import only its direct dependencies.
 
 // biome-ignore lint/complexity/noBannedTypes: any function or class
 type Atomic = number | string | boolean | Function | Promise<unknown> | Date | RegExp

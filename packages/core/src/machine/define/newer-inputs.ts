@@ -1,6 +1,7 @@
-// Recognizes an input that was written for a newer version of a command. Until an upgrade switches versions, the old
-// schema parses each input, and most schemas silently drop the fields that they do not know. The old reducer would then
-// run `put({ key, value, expect })` as an unconditional write, so such a call must fail instead.
+// Recognizes an input that was written for a newer version of a command. Until an upgrade switches versions,
+// the old schema parses each input, and most schemas silently drop the fields that they do not know. The old
+// reducer would then run `put({ key, value, expect })` as an unconditional write, so such a call must fail
+// instead.
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { QuorateError } from '../../errors.ts'

@@ -1,4 +1,5 @@
-// For machines that limit what each client stores. With these functions, a quota counts what the group counts (R10.11).
+// For machines that limit what each client stores. With these functions, a quota counts what the group counts
+// (R10.11).
 
 import { encode } from '../data/encode.ts'
 import { estimateBytes } from '../data/size.ts'
@@ -24,11 +25,14 @@ const timerBytes = entryBytes + estimateBytes(emptyTimer) + 32
 export const estimateTimerBytes = (key: string, input: unknown): number =>
   timerBytes + estimateBytes(key) + encode(input).length
 
-/** A lower limit is only of use to stop all growth. Quotas then stay usable for the work that must continue. */
+/**
+ * A lower limit is only of use to stop all growth. Quotas then stay usable for the work that must continue.
+ */
 const stateBytesMin = 2 * 1024 * 1024
 
 /**
- * Returns a part of the group's limit, in bytes. Cap a quota with it, so that the quota leaves room on any heap.
+ * Returns a part of the group's limit, in bytes. Cap a quota with it, so that the quota leaves room on any
+ * heap.
  *
  * @param stateBytesMax `ctx.stateBytesMax`, or `replica.status.memory.bytesMax`. It counts as at least 2 MiB
  * @param fraction from 0 to 1

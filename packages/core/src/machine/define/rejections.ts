@@ -1,5 +1,5 @@
-// The codes with which a machine rejects commands. The compiler checks `ctx.rejection`, but it cannot check what a
-// function throws. So each reducer is also checked when it runs.
+// The codes with which a machine rejects commands. The compiler checks `ctx.rejection`, but it cannot check
+// what a function throws. So each reducer is also checked when it runs.
 
 import { inspect } from 'node:util'
 import { failOnProblem, unknownName } from '../../check-options.ts'
@@ -14,12 +14,15 @@ export type ReservedRejectionCode = (typeof reservedCodes)[number]
 
 export const isReservedCode = (code: string): boolean => reservedCodes.some((each) => each === code)
 
-/** The codes that a machine declares in `rejections`, and the reserved ones. `string` if it has no `rejections`. */
+/**
+ * The codes that a machine declares in `rejections`, and the reserved ones. `string` if it has no
+ * `rejections`.
+ */
 export type RejectionCodeOf<M> = M extends Machine ? NonNullable<M['rejections']>[number] : never
 
 /**
- * Returns whether `error` is a `Rejection` with this code. A code that the machine does not declare does not compile.
- * Without `code`, any code of the machine matches, and `error.code` has their type.
+ * Returns whether `error` is a `Rejection` with this code. A code that the machine does not declare does not
+ * compile. Without `code`, any code of the machine matches, and `error.code` has their type.
  *
  * ```ts
  * try {

@@ -15,8 +15,8 @@ type MigratedPart<Part> =
   Part extends Table<infer Value, infer _Keys> ? Table<Value> | ReadonlyTable<Value> : Immutable<Part>
 
 /**
- * Functions whose `Context` has any timers and effects. The compiler checks reused functions before it knows those of
- * the new version.
+ * Functions whose `Context` has any timers and effects. The compiler checks reused functions before it knows
+ * those of the new version.
  */
 export type Reusable<Functions> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (...args: infer Args) => infer Result
@@ -32,7 +32,10 @@ type WithAnyContext<Args extends readonly unknown[]> = {
       : Args[Place]
 }
 
-/** The type of `version`. If a rule is broken, it is the message, so that the first line of the error quotes it. */
+/**
+ * The type of `version`. If a rule is broken, it is the message, so that the first line of the error quotes
+ * it.
+ */
 export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership, OnSettings> =
   NumberOr<
     | BrokenFunctions<'reducers', All[keyof All], State, Event, Code>
@@ -50,8 +53,9 @@ type NumberOr<Message> = [Message] extends [never] ? number : Message
 type DoneOf<Effect> = Effect extends { readonly done: infer Done } ? Done : never
 
 /**
- * The compiler lets a function for `{ text }[]` take `{ text, tags }[]`, although it would store rows without `tags`.
- * Likewise, it would let it emit old events. So the types for which a function was written are compared here.
+ * The compiler lets a function for `{ text }[]` take `{ text, tags }[]`, although it would store rows without
+ * `tags`. Likewise, it would let it emit old events. So the types for which a function was written are
+ * compared here.
  */
 type BrokenFunctions<Option extends string, Each, State, Event, Code> = Each extends (
   ...args: infer Args
@@ -71,7 +75,10 @@ type ChangedFields<Old, State> = unknown extends State | Old
         : Name
     }[keyof Old]
 
-/** `Table` checks its rows itself, and may get more indexes. A `readonly` field is a view, which may omit columns. */
+/**
+ * `Table` checks its rows itself, and may get more indexes. A `readonly` field is a view, which may omit
+ * columns.
+ */
 type Fits<Old, New, IsView> = [New] extends [Old]
   ? IsView | ([Old] extends [New | Immutable<New> | ReadonlyTable<unknown>] ? true : false)
   : false
@@ -114,7 +121,9 @@ type BrokenTimers<Old, New> = {
     : `timers.${Name} must accept the input of the previous version, or get another name`
 }[keyof Old & keyof New & string]
 
-/** The new build's handler performs the effect for both versions. So the old `done` must accept its result. */
+/**
+ * The new build's handler performs the effect for both versions. So the old `done` must accept its result.
+ */
 type BrokenEffects<Old, New> = {
   [Name in keyof Old & keyof New & string]: [Old[Name], New[Name]] extends [
     (...input: infer OldInput) => infer OldResult,

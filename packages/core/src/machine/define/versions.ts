@@ -1,5 +1,5 @@
-// The versions of a machine. Each definition names the one before it as `previous`, so a build has a chain of them.
-// The group runs one of these definitions at a time (docs/protocol/versions.md).
+// The versions of a machine. Each definition names the one before it as `previous`, so a build has a chain of
+// them. The group runs one of these definitions at a time (docs/protocol/versions.md).
 
 import { inspect } from 'node:util'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'

@@ -243,7 +243,10 @@ const machine = defineMachine({
   },
 })
 
-/** True if `gamble` fails in a group with this value of `guard`. The replica's own `guard` has the opposite value. */
+/**
+ * True if `gamble` fails in a group with this value of `guard`. The replica's own `guard` has the opposite
+ * value.
+ */
 function fails(guard: boolean): boolean {
   const replicated = new ReplicatedState(machine, { guard: !guard })
   replicated.apply(1, view({ participants: [member(1)], guard }), own)
@@ -341,7 +344,8 @@ test('outside of a machine, all functions work as before', async () => {
   assert.is(readFileSync(path).length, fs.statSync(path).size)
   assert.is((await fs.promises.stat(path)).size, fs.statSync(path).size)
   assert.is(randomBytes(3).length, 3)
-  // In a template string, Node.js replaces the function `os.hostname` by its result. The guard must not change that.
+  // In a template string, Node.js replaces the function `os.hostname` by its result. The guard must not
+  // change that.
   assert.is(`${os.hostname}`, os.hostname())
   assert.is(await timersPromises.setTimeout(1, 'late'), 'late')
   assert.ok(process.pid > 0 && performance.timeOrigin > 0 && process.stdout.writable)

@@ -1,5 +1,5 @@
-// The determinism guard, for development and tests. While a machine's functions run, calls throw if their result may
-// differ between replicas. traps.ts lists these calls.
+// The determinism guard, for development and tests. While a machine's functions run, calls throw if their
+// result may differ between replicas. traps.ts lists these calls.
 //
 // The guard does not notice
 // - functions of Node's modules, such as `fs`, unless `trapModules` was called;
@@ -40,7 +40,9 @@ export function runGuarded<T>(machine: () => T, explain: Explain = explainForMac
   }
 }
 
-/** Throws the first `Nondeterministic` error that `run` has caused, even if `run` has caught or replaced it. */
+/**
+ * Throws the first `Nondeterministic` error that `run` has caused, even if `run` has caught or replaced it.
+ */
 export function failOnViolation<T>(run: () => T): T {
   violation = null
   try {
@@ -56,7 +58,9 @@ export function failOnViolation<T>(run: () => T): T {
 
 export const isGuarded = (): boolean => isRunning
 
-/** Throws `Nondeterministic` if a machine runs with the guard on. Functions such as `submit` call this first. */
+/**
+ * Throws `Nondeterministic` if a machine runs with the guard on. Functions such as `submit` call this first.
+ */
 export function forbidInMachine(call: string, instead: string): void {
   if (isRunning) violate(call, instead)
 }
@@ -73,9 +77,9 @@ function disarm(): void {
 }
 
 /**
- * Lets the guard also notice calls of Node's modules, which it replaces for good. Call this only in a process that belongs
- * to Quorate and contains all replicas of its groups, before any of them runs. A replica without these traps would apply
- * the commands that fail on the others.
+ * Lets the guard also notice calls of Node's modules, which it replaces for good. Call this only in a process
+ * that belongs to Quorate and contains all replicas of its groups, before any of them runs. A replica without
+ * these traps would apply the commands that fail on the others.
  */
 export function trapModules(): void {
   if (hasPermanentTraps) return

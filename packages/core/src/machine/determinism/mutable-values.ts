@@ -1,15 +1,16 @@
-// While the determinism guard is on, a reducer fails if it writes into a Date or Uint8Array of the state. These objects
-// cannot be frozen. Without the guard, such a write is not undone if the command is rejected. The write can even happen
-// twice: if several commands share one draft of the state and one is rejected, those before it run again.
+// While the determinism guard is on, a reducer fails if it writes into a Date or Uint8Array of the state.
+// These objects cannot be frozen. Without the guard, such a write is not undone if the command is rejected.
+// The write can even happen twice: if several commands share one draft of the state and one is rejected,
+// those before it run again.
 //
-// To notice writes, the guard copies each such object before a reducer gets it, and compares it when the reducer ends.
-// It finds the objects in two ways:
-// - Immer looks up the symbol `immerable` on every object that it hands out. The dates and bytes of a state have a
-//   getter for this symbol. A reducer may write into any others, such as those in its input.
+// To notice writes, the guard copies each such object before a reducer gets it, and compares it when the
+// reducer ends. It finds the objects in two ways:
+// - Immer looks up the symbol `immerable` on every object that it hands out. The dates and bytes of a state
+//   have a getter for this symbol. A reducer may write into any others, such as those in its input.
 // - Tables call `lendMutables` for the values that they return.
 //
-// Objects that a reducer gets from immer's `original()`, instead of from the draft, are not checked. Nor is a Date
-// that was frozen before it entered the state, because it cannot get the getter.
+// Objects that a reducer gets from immer's `original()`, instead of from the draft, are not checked. Nor is a
+// Date that was frozen before it entered the state, because it cannot get the getter.
 
 import { immerable } from 'immer'
 

@@ -4,8 +4,8 @@ import { isMap, isSet, localPrototype } from '../../realms.ts'
 import { isTable } from '../data/show-values.ts'
 
 /**
- * Returns the arguments for a method of the console, with copies in place of drafts. Unlike immer's `current`, it finds
- * drafts inside other values, and accepts cycles. Instances of classes stay as they are.
+ * Returns the arguments for a method of the console, with copies in place of drafts. Unlike immer's
+ * `current`, it finds drafts inside other values, and accepts cycles. Instances of classes stay as they are.
  */
 export function toPrintable(method: string, given: readonly unknown[]): unknown[] {
   const copies = new Map<object, unknown>()

@@ -1,8 +1,8 @@
-// Notices a reducer in the style of Redux: `(state) => ({ ...state, n: state.n + 1 })`. Here, the returned value is only
-// the result of the command. Such a reducer would succeed, and change nothing.
+// Notices a reducer in the style of Redux: `(state) => ({ ...state, n: state.n + 1 })`. Here, the returned
+// value is only the result of the command. Such a reducer would succeed, and change nothing.
 //
-// The result alone does not show the mistake, because a query may return an object with the same names as the state. So
-// only reducers whose source spreads their first parameter are checked.
+// The result alone does not show the mistake, because a query may return an object with the same names as the
+// state. So only reducers whose source spreads their first parameter are checked.
 
 import type { ReducerFunction } from '../run/machine-functions.ts'
 import { isGuarded } from './guard.ts'

@@ -1,11 +1,11 @@
-// The calls that a machine must not make, and the traps that replace them. To forbid another call, add it to a list
-// below.
+// The calls that a machine must not make, and the traps that replace them. To forbid another call, add it to
+// a list below.
 //
-// - Temporary traps replace properties of global objects (Date, Math, Intl, process) while a machine runs. Reducers are
-//   synchronous, so no other code runs meanwhile.
-// - Permanent traps replace functions of Node's modules, such as `fs`. There are hundreds, too many to replace each
-//   time a machine runs. They allow every call unless a machine is running, and also affect functions that a module has
-//   imported by name. Only our own processes have them: see `trapModules`.
+// - Temporary traps replace properties of global objects (Date, Math, Intl, process) while a machine runs.
+//   Reducers are synchronous, so no other code runs meanwhile.
+// - Permanent traps replace functions of Node's modules, such as `fs`. There are hundreds, too many to
+//   replace each time a machine runs. They allow every call unless a machine is running, and also affect
+//   functions that a module has imported by name. Only our own processes have them: see `trapModules`.
 //
 // A machine can use the console, because console methods return nothing.
 
@@ -122,7 +122,10 @@ function functionTraps(
   })
 }
 
-/** Allows only `new Date(value)`. `new Date()` depends on the time, and `new Date(year, month)` on the time zone. */
+/**
+ * Allows only `new Date(value)`. `new Date()` depends on the time, and `new Date(year, month)` on the time
+ * zone.
+ */
 function dateTraps({ violate }: TrapActions): Trap[] {
   const trapped = new Proxy(RealDate, {
     construct(target, given, newTarget) {
@@ -142,13 +145,19 @@ function dateTraps({ violate }: TrapActions): Trap[] {
   ]
 }
 
-/** A test may have replaced the global by a fake when a machine first runs, and that fake must not outlive the test. */
+/**
+ * A test may have replaced the global by a fake when a machine first runs, and that fake must not outlive the
+ * test.
+ */
 const RealDate = Date
 const parseDate = Date.parse
 const dayOnly = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/
 const withTimeZone = /(Z|UTC?|GMT|[ECMP][SD]T|:\d\d(\.\d+)?\s*(UTC|GMT)?[+-]\d\d:?(\d\d)?)\s*(\(.*\)\s*)?$/i
 
-/** Returns whether a string is a date in local time. `2020-02-03` is in UTC, unless a space precedes or follows it. */
+/**
+ * Returns whether a string is a date in local time. `2020-02-03` is in UTC, unless a space precedes or
+ * follows it.
+ */
 function lacksTimeZone(text: unknown): boolean {
   return (
     typeof text === 'string' &&
@@ -158,7 +167,9 @@ function lacksTimeZone(text: unknown): boolean {
   )
 }
 
-/** Lets a function print without traps. For example, the console uses process.nextTick to write into a pipe. */
+/**
+ * Lets a function print without traps. For example, the console uses process.nextTick to write into a pipe.
+ */
 function harmlessTrap(object: object, property: string, { withoutTraps }: TrapActions): Trap {
   const holder = object as Holder
   const call: AnyFunction = (...given) =>
@@ -195,7 +206,10 @@ function holderOf(object: object, property: string): Holder | null {
 /** Throws if a machine is running. */
 type Forbid = (call: string, instead: string) => void
 
-/** Matches functions, but not classes. If a class were replaced, `object.constructor === Class` would be false. */
+/**
+ * Matches functions, but not classes. If a class were replaced, `object.constructor === Class` would be
+ * false.
+ */
 const functionNames = /^[a-z_]/
 
 const forbiddenExports: readonly (readonly [module: string, instead: string, which?: RegExp])[] = [

@@ -7,8 +7,8 @@ import { type EffectOutcome, isReserved, type Placement } from './effects.ts'
 import { checkLabels } from './labels.ts'
 
 /**
- * One effect of a machine. Declare the types of the parameters `input` and `outcome` of `done`. The type of `outcome`
- * is `EffectOutcome<Result>`, where `Result` is what workers return.
+ * One effect of a machine. Declare the types of the parameters `input` and `outcome` of `done`. The type of
+ * `outcome` is `EffectOutcome<Result>`, where `Result` is what workers return.
  *
  * ```ts
  * effects: {
@@ -21,8 +21,8 @@ import { checkLabels } from './labels.ts'
  * },
  * ```
  *
- * `done`, `labels` and `avoid` are part of the machine. You can change all other properties without a new version of
- * the machine.
+ * `done`, `labels` and `avoid` are part of the machine. You can change all other properties without a new
+ * version of the machine.
  */
 export interface EffectDefinition<State, Context> {
   /** An attempt is aborted after this time. Default: no limit. */
@@ -35,26 +35,26 @@ export interface EffectDefinition<State, Context> {
     readonly backoffMs?: number
   }
   /**
-   * Policy if the replica that performs the effect is closed or lost. `'retry'` (the default) starts the next attempt
-   * immediately, if possible on another replica. `'fail'` ends the effect, because the lost attempt may have done its
-   * work.
+   * Policy if the replica that performs the effect is closed or lost. `'retry'` (the default) starts the next
+   * attempt immediately, if possible on another replica. `'fail'` ends the effect, because the lost attempt
+   * may have done its work.
    */
   readonly whenLost?: 'retry' | 'fail'
   /**
-   * Policy if the node that performs the effect starts to drain. `'finish'` (the default) lets the attempt run to its
-   * end. `'move'` aborts it, and another replica starts it again. The aborted attempt does not count. Use `'move'` for
-   * effects that only wait, or that never end.
+   * Policy if the node that performs the effect starts to drain. `'finish'` (the default) lets the attempt
+   * run to its end. `'move'` aborts it, and another replica starts it again. The aborted attempt does not
+   * count. Use `'move'` for effects that only wait, or that never end.
    */
   readonly whenDraining?: 'finish' | 'move'
   /**
-   * Returns the labels that a replica needs to perform the effect (`replica.setLabels`). Like a reducer, this function
-   * must return the same on every replica. Default: no labels.
+   * Returns the labels that a replica needs to perform the effect (`replica.setLabels`). Like a reducer, this
+   * function must return the same on every replica. Default: no labels.
    */
   labels?(input: never): readonly string[]
   /**
-   * Returns the ids of nodes that get the effect only if no other node has room. The last of them is avoided the most.
-   * Retries need no such function: they avoid the nodes of earlier attempts. Like a reducer, this function must return
-   * the same on every replica. Default: no nodes.
+   * Returns the ids of nodes that get the effect only if no other node has room. The last of them is avoided
+   * the most. Retries need no such function: they avoid the nodes of earlier attempts. Like a reducer, this
+   * function must return the same on every replica. Default: no nodes.
    */
   avoid?(input: never): readonly number[]
   /** Called once for each effect, with its outcome. It works like a reducer. */

@@ -1,4 +1,5 @@
-// The replicated part of effects: which process performs each one, and which outcome its `done` function receives.
+// The replicated part of effects: which process performs each one, and which outcome its `done` function
+// receives.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -1,9 +1,9 @@
-// The replicated state of all effects. An effect is work outside of the log, performed by one replica at a time
-// (docs/protocol/effects.md).
+// The replicated state of all effects. An effect is work outside of the log, performed by one replica at a
+// time (docs/protocol/effects.md).
 //
-// Replicas offer to perform effects (`$offer`), and report how an attempt has ended (`$settle`). At the end of each
-// entry, waiting effects are assigned to replicas that have room. A replica with effects holds a lease. If it does not
-// renew the lease in time, it loses all its effects.
+// Replicas offer to perform effects (`$offer`), and report how an attempt has ended (`$settle`). At the end
+// of each entry, waiting effects are assigned to replicas that have room. A replica with effects holds a
+// lease. If it does not renew the lease in time, it loses all its effects.
 
 import type { Incarnation, Process } from '../../model/identity.ts'
 import { decode } from '../data/decode.ts'
@@ -34,7 +34,10 @@ export type EffectOutcome<Result = unknown> =
 export interface Placement {
   /** Sorted labels. The worker needs all of them. */
   readonly labels: readonly string[]
-  /** Nodes that get the effect only if no other has room, in this order. Each attempt moves its node to the end. */
+  /**
+   * Nodes that get the effect only if no other has room, in this order. Each attempt moves its node to the
+   * end.
+   */
   readonly avoid: readonly number[]
 }
 
@@ -43,7 +46,9 @@ export interface Effect extends Placement {
   readonly key: string
   readonly name: string
   readonly input: Uint8Array
-  /** Whether a user's command has started the effect, directly or through timers and other effects (R10.11). */
+  /**
+   * Whether a user's command has started the effect, directly or through timers and other effects (R10.11).
+   */
   readonly isByUser: boolean
   /** Number of effects that were started earlier. It orders effects with the same `waitsUntilMs`. */
   readonly sequence: number
@@ -66,15 +71,17 @@ export interface Effect extends Placement {
 type NewEffect = Pick<Effect, 'key' | 'name' | 'input' | 'isByUser' | keyof Placement>
 
 /**
- * An offer to perform one kind of effect. It contains `attemptsIfLost`, so that all replicas use the same number even
- * if their builds define different ones.
+ * An offer to perform one kind of effect. It contains `attemptsIfLost`, so that all replicas use the same
+ * number even if their builds define different ones.
  */
 export interface OfferedEffect extends Pick<Effect, 'attemptsIfLost'> {
   /** Maximum number of these effects that the process performs at the same time. */
   readonly concurrency: number
 }
 
-/** The input of `$offer`. An offer replaces the last one of the same process, and renews the process's lease. */
+/**
+ * The input of `$offer`. An offer replaces the last one of the same process, and renews the process's lease.
+ */
 export interface Offer {
   /** TTL of the lease. It does not shorten a lease that lasts longer. */
   readonly leaseMs: number
@@ -85,11 +92,13 @@ export interface Offer {
 /** The input of `$settle`: how an attempt has ended. */
 export interface Settlement extends Pick<Effect, 'key' | 'token'> {
   /**
-   * `null` if the process gives the effect back. The attempt then does not count, and another one follows immediately.
+   * `null` if the process gives the effect back. The attempt then does not count, and another one follows
+   * immediately.
    */
   readonly outcome: EffectOutcome | null
   /**
-   * Time until the next attempt; `null` if none follows. After the outcome `lost`, `attemptsIfLost` decides instead.
+   * Time until the next attempt; `null` if none follows. After the outcome `lost`, `attemptsIfLost` decides
+   * instead.
    */
   readonly retryAfterMs: number | null
 }
@@ -123,7 +132,10 @@ export interface SavedEffects {
 
 const noEffects: SavedEffects = { started: 0, effects: [], workers: [], nodes: noNodes }
 
-/** Names that start with `$` belong to Quorate. Effects with such names never end: they wait for the next worker. */
+/**
+ * Names that start with `$` belong to Quorate. Effects with such names never end: they wait for the next
+ * worker.
+ */
 export const isReserved = (name: string): boolean => name.startsWith('$')
 
 /** The only effect with a reserved name: leadership (replica/effects/leadership.ts). */
@@ -210,7 +222,9 @@ export class Effects {
     return this.#saveWith(this.all())
   }
 
-  /** Returns a copy. Unlike a restored one, it also has the effects whose `done` has yet to run in this entry. */
+  /**
+   * Returns a copy. Unlike a restored one, it also has the effects whose `done` has yet to run in this entry.
+   */
   copy(): Effects {
     const copy = new Effects(this.#saveWith([]))
     copy.#byKey.copyFrom(this.#byKey)
@@ -260,7 +274,8 @@ export class Effects {
     const effect = this.#byKey.get(key)
     if (effect === undefined || effect.isStopped || isReserved(effect.name)) return
     const hasEnded = effect.waitsUntilMs === null && effect.worker === null
-    // An effect that has ended only waits for `done`. It must stay the same object, because `remove` compares objects.
+    // An effect that has ended only waits for `done`. It must stay the same object, because `remove` compares
+    // objects.
     if (hasEnded) return
     const stopped = { ...effect, isStopped: true }
     this.#set(key, stopped)
@@ -322,7 +337,9 @@ export class Effects {
     }
   }
 
-  /** Returns the ended effects as commands that run `done`. The list grows if a `done` stops a waiting effect. */
+  /**
+   * Returns the ended effects as commands that run `done`. The list grows if a `done` stops a waiting effect.
+   */
   ended(): EndedEffects {
     return new EndedEffects(this, this.#ended)
   }
@@ -403,7 +420,10 @@ export class Effects {
     else this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
   }
 
-  /** Ends an effect. Its key stays in use until `done` starts. An effect of Quorate itself waits again instead. */
+  /**
+   * Ends an effect. Its key stays in use until `done` starts. An effect of Quorate itself waits again
+   * instead.
+   */
   #end(effect: Effect, outcome: EffectOutcome, nowMs: number): void {
     if (isReserved(effect.name)) {
       this.#retry(effect, outcome, nowMs)
@@ -425,7 +445,10 @@ export class Effects {
     return sortedEffects(firsts.filter((effect) => this.#chooseWorker(effect) !== undefined))
   }
 
-  /** Prefers nodes that the effect does not avoid, then the least busy workers. Equal ones take turns (R14.11). */
+  /**
+   * Prefers nodes that the effect does not avoid, then the least busy workers. Equal ones take turns
+   * (R14.11).
+   */
   #chooseWorker(effect: Effect): RegisteredWorker | undefined {
     const free = [...this.#workers.values()].filter(
       (worker) => this.#canPerform(worker, effect) && this.#hasRoom(worker, effect),
@@ -532,7 +555,9 @@ const argumentsOfDone = ({ effect, outcome }: Ended): readonly unknown[] => [
 
 const performedId = (worker: Incarnation, { name }: Effect): string => `${worker} ${name}`
 
-/** Returns a lease that starts now. The worker relies on the time that it was granted, so it keeps it (R14.7). */
+/**
+ * Returns a lease that starts now. The worker relies on the time that it was granted, so it keeps it (R14.7).
+ */
 function renewedLease(
   before: RegisteredWorker | undefined,
   leaseMs: number,

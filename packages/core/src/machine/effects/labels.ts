@@ -1,4 +1,5 @@
-// Labels describe what a replica can do. An effect is assigned only to replicas that have all labels that it needs.
+// Labels describe what a replica can do. An effect is assigned only to replicas that have all labels that it
+// needs.
 
 import { inspect } from 'node:util'
 import { badOption } from '../../errors.ts'

@@ -1,6 +1,6 @@
-// The effects that wait to be assigned, in one queue for each name and set of labels. A process that can perform one
-// effect of a queue can perform all of them. So assigning only looks at the first effect of each queue, and an effect
-// that nobody can perform delays no other queue.
+// The effects that wait to be assigned, in one queue for each name and set of labels. A process that can
+// perform one effect of a queue can perform all of them. So assigning only looks at the first effect of each
+// queue, and an effect that nobody can perform delays no other queue.
 
 import { BTree } from '../data/sorted-tree.ts'
 import type { Effect } from './effects.ts'

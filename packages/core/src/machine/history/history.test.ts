@@ -265,8 +265,8 @@ test('a result can be a Set with an object that cannot be converted to a string'
 })
 
 /**
- * Returns how many of 100 equal commands a history of 200 kB keeps. First stores `text` as the stock of 'nail' and as
- * the note, so that `touch` changes it and `read` returns it.
+ * Returns how many of 100 equal commands a history of 200 kB keeps. First stores `text` as the stock of
+ * 'nail' and as the note, so that `touch` changes it and `read` returns it.
  */
 function keptOf(text: string, ...sent: Submitted): number {
   const recorded = new Recorded(shop, { bytesMax: 200_000 })

@@ -1,7 +1,7 @@
 // `replica.history`: the last applied entries, what they did, and the machine's state after each.
 //
-// States are immutable and share unchanged parts. So an old state takes memory only for what has changed since.
-// Commands stay encoded until somebody reads them.
+// States are immutable and share unchanged parts. So an old state takes memory only for what has changed
+// since. Commands stay encoded until somebody reads them.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
@@ -29,7 +29,10 @@ export interface HistoryLimits {
   readonly bytesMax: number
 }
 
-/** The default limits of `replica.history`: 10,000 entries, and 64 MiB or an eighth of the heap, whichever is less. */
+/**
+ * The default limits of `replica.history`: 10,000 entries, and 64 MiB or an eighth of the heap, whichever is
+ * less.
+ */
 export const defaultHistoryLimits: HistoryLimits = {
   entriesMax: 10_000,
   bytesMax: Math.min(64 * 2 ** 20, Math.floor(getHeapStatistics().heap_size_limit / 8)),
@@ -44,8 +47,8 @@ export interface HistoryRecord {
   /** Name of the command, timer or effect; otherwise `onMembership` or `migrate`. */
   readonly name: string
   /**
-   * Input of a command or timer; `[input, outcome]` of an effect; the `MembershipChange`; or the versions of an
-   * upgrade, as `{ from, to }`.
+   * Input of a command or timer; `[input, outcome]` of an effect; the `MembershipChange`; or the versions of
+   * an upgrade, as `{ from, to }`.
    */
   readonly input: unknown
   /** The process that submitted the command; `null` for all other records. */
@@ -90,8 +93,8 @@ export interface HistoryBatch<State = unknown> {
   /** Oldest first. */
   readonly entries: readonly HistoryEntry<State>[]
   /**
-   * Number of earlier entries that were dropped before the listener could receive them. If the history has started
-   * over, this number includes only entries since then.
+   * Number of earlier entries that were dropped before the listener could receive them. If the history has
+   * started over, this number includes only entries since then.
    */
   readonly missed: number
   /** Whether the history has started over, so that entries of earlier batches are no longer part of it. */
@@ -99,11 +102,11 @@ export interface HistoryBatch<State = unknown> {
 }
 
 /**
- * The last entries that a replica has applied, and the state after each. Entries that did nothing are left out. The
- * first entry after a start has no records: it only holds the state with which the history started.
+ * The last entries that a replica has applied, and the state after each. Entries that did nothing are left
+ * out. The first entry after a start has no records: it only holds the state with which the history started.
  *
- * The history starts over when the replica receives a snapshot, emits `diverged`, or emits the warning `archived`. So
- * each of its states follows from the one before.
+ * The history starts over when the replica receives a snapshot, emits `diverged`, or emits the warning
+ * `archived`. So each of its states follows from the one before.
  */
 export class History<State> {
   readonly #log: HistoryLog
@@ -116,8 +119,8 @@ export class History<State> {
   }
 
   /**
-   * Identifies the log. Replicas with the same id have the same entry at each index. It changes when the group starts
-   * over, or is forced or restored. Empty before the first entry.
+   * Identifies the log. Replicas with the same id have the same entry at each index. It changes when the
+   * group starts over, or is forced or restored. Empty before the first entry.
    */
   get id(): string {
     const { groupId } = this.#log
@@ -137,16 +140,16 @@ export class History<State> {
   }
 
   /**
-   * Estimated bytes of all entries and states that this history has had. Its growth is the memory that somebody adds by
-   * keeping an old state. Starting over counts as writing the whole state.
+   * Estimated bytes of all entries and states that this history has had. Its growth is the memory that
+   * somebody adds by keeping an old state. Starting over counts as writing the whole state.
    */
   get writtenBytes(): number {
     return this.#log.writtenBytes
   }
 
   /**
-   * Returns the state after the entry `index`; `undefined` if the history does not contain it, or if the group ran a
-   * version with another shape at that time.
+   * Returns the state after the entry `index`; `undefined` if the history does not contain it, or if the
+   * group ran a version with another shape at that time.
    *
    * ```ts
    * const before = replica.history.at(index - 1)?.balance
@@ -173,8 +176,8 @@ export class History<State> {
   }
 
   /**
-   * Iterates over the entries that changed the selected value, the newest first. Lets other work of this process run in
-   * between. Leaves out the entries of versions with another shape.
+   * Iterates over the entries that changed the selected value, the newest first. Lets other work of this
+   * process run in between. Leaves out the entries of versions with another shape.
    *
    * ```ts
    * for await (const { entry, before, after } of replica.history.changes((state) => state.jobs.get('backup')))
@@ -202,8 +205,9 @@ export class History<State> {
   }
 
   /**
-   * Calls `listener` with the entries that are applied from now on. If the listener returns a promise, the next call
-   * waits for it, and brings all entries that were applied meanwhile. Returns a function that cancels the calls.
+   * Calls `listener` with the entries that are applied from now on. If the listener returns a promise, the
+   * next call waits for it, and brings all entries that were applied meanwhile. Returns a function that
+   * cancels the calls.
    *
    * ```ts
    * const stop = replica.history.follow(async ({ entries, missed }) => {
@@ -335,8 +339,8 @@ export class HistoryLog {
     responses: readonly CommandResponse[] = [undefined],
   ): void {
     const errors: string[] = []
-    // In a combined machine, `onMembership` runs for each part, but all these calls share one record. If several of
-    // them fail, the record keeps the last error.
+    // In a combined machine, `onMembership` runs for each part, but all these calls share one record. If
+    // several of them fail, the record keeps the last error.
     for (const { phase: failed, place, error } of failures) {
       if (failed === phase) errors[Math.min(place, responses.length - 1)] = explain(error)
     }
@@ -403,7 +407,9 @@ export class HistoryLog {
     }
   }
 
-  /** Waits until there are more than `seen` entries, or until `wake`. Returns false if the replica has ended. */
+  /**
+   * Waits until there are more than `seen` entries, or until `wake`. Returns false if the replica has ended.
+   */
   async hasMore(reader: object, seen: number): Promise<boolean> {
     if (this.count === seen && !this.#hasEnded) {
       await new Promise<void>((resolve) => this.#waiting.set(reader, resolve))
@@ -470,7 +476,10 @@ const kinds: Readonly<Record<Phase, HistoryRecord['kind']>> = {
   effects: 'effect',
 }
 
-/** A Date or Uint8Array in a response cannot be frozen. Without a copy, a reader could change the replicated state. */
+/**
+ * A Date or Uint8Array in a response cannot be frozen. Without a copy, a reader could change the replicated
+ * state.
+ */
 function outcomeOf(response: CommandResponse, error: string | undefined): RecordOutcome {
   if (error !== undefined) return { status: 'failed', error }
   if (!(response instanceof RejectedResponse)) {

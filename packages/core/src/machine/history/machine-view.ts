@@ -1,5 +1,6 @@
-// One version of a machine, or of one of its parts, as an application uses it. The group may run another version. A
-// view never shows a state of another shape, and never lets a reducer get an input that another version has parsed.
+// One version of a machine, or of one of its parts, as an application uses it. The group may run another
+// version. A view never shows a state of another shape, and never lets a reducer get an input that another
+// version has parsed.
 
 import { isDeepStrictEqual } from 'node:util'
 import { QuorateError } from '../../errors.ts'
@@ -20,11 +21,16 @@ export interface ParsedCommand {
   /** The input as the caller gave it. */
   readonly given: unknown
   readonly variants: readonly InputVariant[]
-  /** Returns the error if the group's version is not among those of `variants`. `null` if that cannot happen. */
+  /**
+   * Returns the error if the group's version is not among those of `variants`. `null` if that cannot happen.
+   */
   readonly rejection: ((groupVersion: number) => unknown) | null
 }
 
-/** In all methods, `groupVersion` is the version of the whole machine that the group runs, or 0 if it is unknown. */
+/**
+ * In all methods, `groupVersion` is the version of the whole machine that the group runs, or 0 if it is
+ * unknown.
+ */
 export class MachineView {
   readonly machine: Machine
   /** Name of the part that is shown; `null` for the whole machine. */
@@ -60,7 +66,10 @@ export class MachineView {
     return this.#initial
   }
 
-  /** Returns the version of this machine or part that the group runs; 0 if it is unknown, or the group lacks the part. */
+  /**
+   * Returns the version of this machine or part that the group runs; 0 if it is unknown, or the group lacks
+   * the part.
+   */
   version(groupVersion: number): number {
     return groupVersion === 0 ? 0 : (this.#running(groupVersion)?.version ?? 0)
   }
@@ -81,8 +90,8 @@ export class MachineView {
   }
 
   /**
-   * Returns the view's share of the group's state. The initial state is the true state before the first entry, and
-   * that of a part that the group does not have yet.
+   * Returns the view's share of the group's state. The initial state is the true state before the first
+   * entry, and that of a part that the group does not have yet.
    *
    * @throws {QuorateError} `VersionTooOld`, `VersionTooNew`: the state has another shape
    */
@@ -115,9 +124,11 @@ export class MachineView {
   }
 
   /**
-   * Parses an input for each version that may apply the command, because the group can switch while it is in flight.
+   * Parses an input for each version that may apply the command, because the group can switch while it is in
+   * flight.
    *
-   * @param isCurrent whether the group is known to run `groupVersion` now. Otherwise it may run a later version
+   * @param isCurrent whether the group is known to run `groupVersion` now. Otherwise it may run a later
+   * version
    * @param isParsed see `SubmitOptions.isParsed`
    * @throws {QuorateError} `InvalidInput`, `VersionTooOld`, `VersionTooNew`
    */
@@ -167,7 +178,10 @@ export class MachineView {
     return { name, given, variants, rejection }
   }
 
-  /** Returns the definition of this machine or part that the group runs; `undefined` if the group lacks the part. */
+  /**
+   * Returns the definition of this machine or part that the group runs; `undefined` if the group lacks the
+   * part.
+   */
   #running(groupVersion: number): Machine | undefined {
     const whole = findVersion(this.#latest, groupVersion)
     return this.part === null ? whole : partsOf(whole)[this.part]
@@ -185,7 +199,10 @@ export class MachineView {
     )
   }
 
-  /** A new setting needs no `migrate`. So before the switch, readers see its default beside the values in force. */
+  /**
+   * A new setting needs no `migrate`. So before the switch, readers see its default beside the values in
+   * force.
+   */
   #fitSettings(state: object): unknown {
     const { settings: schema } = this.machine
     if (schema === null) return state

@@ -52,7 +52,9 @@ export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt'
   readonly bytes: number
   /** Node that performs the effect; `null` while it waits. */
   readonly nodeid: number | null
-  /** Earliest time of the next attempt, in milliseconds since 1970; `null` while a node performs the effect. */
+  /**
+   * Earliest time of the next attempt, in milliseconds since 1970; `null` while a node performs the effect.
+   */
   readonly dueMs: number | null
 }
 

@@ -1,19 +1,21 @@
-// Holds the application's part of the replicated state, and calls the reducers and other machine functions that change
-// it. For each entry, `ReplicatedState` (../state/replicated-state.ts) passes the commands to `apply`, which runs their
-// reducers on an immer draft, checks the result and makes it the new state. A function that throws has its changes
-// undone, so a rejected or failed command leaves the state as it was. States are always frozen, even in production,
-// because otherwise readers could modify them and `Object.isFrozen` could give different results on different replicas.
+// Holds the application's part of the replicated state, and calls the reducers and other machine functions
+// that change it. For each entry, `ReplicatedState` (../state/replicated-state.ts) passes the commands to
+// `apply`, which runs their reducers on an immer draft, checks the result and makes it the new state. A
+// function that throws has its changes undone, so a rejected or failed command leaves the state as it was.
+// States are always frozen, even in production, because otherwise readers could modify them and
+// `Object.isFrozen` could give different results on different replicas.
 //
-// Creating and finishing a draft takes several times as long as a small command, so consecutive commands share a draft.
-// This has three consequences:
+// Creating and finishing a draft takes several times as long as a small command, so consecutive commands
+// share a draft. This has three consequences:
 //
-// - When a command is rejected or fails, the whole draft is discarded, and the commands before it run again on a new
-//   one. The state's tables are not covered by the draft, so their changes are recorded in a journal and rolled back.
-// - Once a command has put an object into the draft, the next command gets a new draft. Otherwise immer would let that
-//   command modify the object itself rather than a copy, and the change would show up wherever else the state or the
-//   application refers to the object.
-// - A draft stays open when the replica pauses at the end of its time slice, so that the timing of these pauses has no
-//   effect on which commands share a draft.
+// - When a command is rejected or fails, the whole draft is discarded, and the commands before it run again
+//   on a new one. The state's tables are not covered by the draft, so their changes are recorded in a journal
+//   and rolled back.
+// - Once a command has put an object into the draft, the next command gets a new draft. Otherwise immer would
+//   let that command modify the object itself rather than a copy, and the change would show up wherever else
+//   the state or the application refers to the object.
+// - A draft stays open when the replica pauses at the end of its time slice, so that the timing of these
+//   pauses has no effect on which commands share a draft.
 
 import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../../errors.ts'
@@ -88,7 +90,10 @@ export class ApplicationState {
     return this.#tables.readable(this.#state)
   }
 
-  /** Estimated size in bytes. Changes to tables count immediately, and other changes only after the next `finalize`. */
+  /**
+   * Estimated size in bytes. Changes to tables count immediately, and other changes only after the next
+   * `finalize`.
+   */
   get bytes(): number {
     let bytes = this.#finalBytes
     for (const tree of this.#trees) bytes += tree.bytes
@@ -101,9 +106,11 @@ export class ApplicationState {
   }
 
   /**
-   * Runs the commands in order and returns one response for each. A rejected or failed command changes nothing.
+   * Runs the commands in order and returns one response for each. A rejected or failed command changes
+   * nothing.
    *
-   * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then `rollback`
+   * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then
+   * `rollback`
    */
   *apply(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {
     const batch: Batch = { commands, context, pacer, responses: [] }
@@ -111,13 +118,16 @@ export class ApplicationState {
       place = yield* this.#applyWithOneDraft(batch, place, commands.count)
       if (batch.responses[place - 1] instanceof RejectedResponse) commands.noteRejection?.(place - 1)
     }
-    // The source may drop its remaining commands after a rejection. Some of them may already have run once and been
-    // undone, so their leftover responses are cut off.
+    // The source may drop its remaining commands after a rejection. Some of them may already have run once
+    // and been undone, so their leftover responses are cut off.
     batch.responses.length = commands.count
     return batch.responses
   }
 
-  /** Calls each `onMembership` handler. If one throws, its changes are undone and `context` records the failure. */
+  /**
+   * Calls each `onMembership` handler. If one throws, its changes are undone and `context` records the
+   * failure.
+   */
   *changeMembership(change: MembershipChange, context: EntryContext, pacer: Pacer): Steps<void> {
     for (const [place, onMembership] of this.functions.onMembership.entries()) {
       if (pacer.mustPause()) yield
@@ -131,7 +141,10 @@ export class ApplicationState {
     }
   }
 
-  /** Must be called when the determinism guard starts, so that it watches the dates and byte arrays in the state. */
+  /**
+   * Must be called when the determinism guard starts, so that it watches the dates and byte arrays in the
+   * state.
+   */
   startGuard(): void {
     registerMutables(this.#state)
   }
@@ -139,8 +152,8 @@ export class ApplicationState {
   /** Fills this empty state by migrating `old`, the state of the previous version as readers see it. */
   migrateFrom(old: unknown, context: EntryContext, report: (reset: ResetSetting) => void): void {
     const { migrate = () => old, carrySettings } = this.functions
-    // One entry can run several migrations. Using the version as the call's index gives each of them different random
-    // numbers.
+    // One entry can run several migrations. Using the version as the call's index gives each of them
+    // different random numbers.
     context.beginCall(this.#machine.version, 'migrate')
     const migrated = this.#guarded(() => carrySettings(old, migrate(old, context), report), true)
     context.endCall()
@@ -199,7 +212,10 @@ export class ApplicationState {
     return fingerprintOf(this.#state)
   }
 
-  /** Applies as many commands from `start` on as can share one draft, and returns the position of the next command. */
+  /**
+   * Applies as many commands from `start` on as can share one draft, and returns the position of the next
+   * command.
+   */
   *#applyWithOneDraft(batch: Batch, start: number, end: number): Steps<number> {
     let place = start
     let haveAllRun = false
@@ -215,7 +231,8 @@ export class ApplicationState {
     } catch (thrown) {
       const error = undo(thrown)
       if (!haveAllRun) return yield* this.#applyWithout(batch, start, place, error)
-      // Every reducer returned, but the resulting state is invalid. If only one command ran, it is the culprit.
+      // Every reducer returned, but the resulting state is invalid. If only one command ran, it is the
+      // culprit.
       if (place === start + 1) return yield* this.#applyWithout(batch, start, start, error)
       // Otherwise, apply the commands one at a time to find out which one is at fault.
       for (let each = start; each < place; each++) yield* this.#applyWithOneDraft(batch, each, each + 1)
@@ -224,8 +241,8 @@ export class ApplicationState {
   }
 
   /**
-   * Records the error response for the command at `failed`, and reapplies the commands from `start` up to it, whose
-   * changes were discarded with the shared draft. Returns the position of the next command to run.
+   * Records the error response for the command at `failed`, and reapplies the commands from `start` up to it,
+   * whose changes were discarded with the shared draft. Returns the position of the next command to run.
    */
   *#applyWithout(batch: Batch, start: number, failed: number, error: unknown): Steps<number> {
     const { failures } = batch.context
@@ -234,15 +251,15 @@ export class ApplicationState {
     const ownFailures = failures.length - failuresBefore
     for (let each = start; each < failed; ) each = yield* this.#applyWithOneDraft(batch, each, failed)
     if (failures.length === failuresBefore + ownFailures) return failed + 1
-    // One of the earlier commands has now failed too, because the state that it produced is invalid. The command at
-    // `failed` had seen that state, so forget its failure and let it run again.
+    // One of the earlier commands has now failed too, because the state that it produced is invalid. The
+    // command at `failed` had seen that state, so forget its failure and let it run again.
     failures.splice(failuresBefore, ownFailures)
     return failed
   }
 
   /**
-   * Sets a savepoint, and returns an error handler that undoes all changes made since and returns the error. If other
-   * replicas might not get the same error, the handler rethrows it instead.
+   * Sets a savepoint, and returns an error handler that undoes all changes made since and returns the error.
+   * If other replicas might not get the same error, the handler rethrows it instead.
    */
   #mark(context: EntryContext): (thrown: unknown) => unknown {
     const rollback = context.mark()
@@ -293,8 +310,8 @@ export class ApplicationState {
   }
 
   /**
-   * Measures the state before a command or timer runs, and returns a check that rejects the call if the state has grown
-   * since (R10.11).
+   * Measures the state before a command or timer runs, and returns a check that rejects the call if the state
+   * has grown since (R10.11).
    */
   #forbidGrowth(draft: object, context: EntryContext, freedBytes = 0): () => void {
     const measure = (): number => {
@@ -345,8 +362,8 @@ export class ApplicationState {
   }
 
   /**
-   * Validates and installs a state from `initial` or `migrate`. Restored states skip the validation, because they
-   * passed it before their snapshot was taken.
+   * Validates and installs a state from `initial` or `migrate`. Restored states skip the validation, because
+   * they passed it before their snapshot was taken.
    */
   #checkAndReplace(state: unknown): void {
     checkState(state, {}, this.functions.hasParts)
@@ -369,8 +386,9 @@ export function checkIsState(state: unknown): void {
 }
 
 /**
- * Returns whether an error is an ordinary rejection rather than a failure. Timers and an effect's `done` have no caller
- * to receive a rejection, so theirs count as failures, except for a rejection that postpones a timer.
+ * Returns whether an error is an ordinary rejection rather than a failure. Timers and an effect's `done` have
+ * no caller to receive a rejection, so theirs count as failures, except for a rejection that postpones a
+ * timer.
  */
 const isExpectedRejection = (error: unknown, { phase, mayPostpone }: EntryContext): error is Rejection =>
   error instanceof Rejection && (phase === 'commands' || (mayPostpone && isReservedCode(error.code)))

@@ -1,4 +1,5 @@
-// The caller of a command: the client for which a replica has submitted it. It travels in the log with the command.
+// The caller of a command: the client for which a replica has submitted it. It travels in the log with the
+// command.
 
 import type { Command, InputVariant } from './commands.ts'
 
@@ -13,8 +14,8 @@ export interface Caller {
 }
 
 /**
- * Facts about a user, such as its tenant. They must be JSON, and are stored in the log with each command. Declare them
- * once, for `authenticate`, reducers, queries and watches:
+ * Facts about a user, such as its tenant. They must be JSON, and are stored in the log with each command.
+ * Declare them once, for `authenticate`, reducers, queries and watches:
  *
  * ```ts
  * declare module '@quorate/core' {
@@ -27,14 +28,22 @@ export interface Caller {
 // biome-ignore lint/suspicious/noEmptyInterface: applications augment it.
 export interface Claims {}
 
-/** Returns whether a caller is one of a service's own users, and not an identity of the group such as a worker. */
+/**
+ * Returns whether a caller is one of a service's own users, and not an identity of the group such as a
+ * worker.
+ */
 export const isUser = (caller: Caller | null): caller is Caller & { readonly name: `user:${string}` } =>
   caller !== null && isUserName(caller.name)
 
-/** Returns whether a client is a user of a service. There can be any number of users, so they have common limits. */
+/**
+ * Returns whether a client is a user of a service. There can be any number of users, so they have common
+ * limits.
+ */
 export const isUserName = (name: string): boolean => name.startsWith('user:')
 
-/** Users can fill this part of the memory, the timers and the effects. The rest is reserved for other callers. */
+/**
+ * Users can fill this part of the memory, the timers and the effects. The rest is reserved for other callers.
+ */
 export const userShare = 0.8
 
 /** Name of the command that carries another command with its caller. Its input is `[caller, name, input]`. */

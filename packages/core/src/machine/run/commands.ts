@@ -1,8 +1,9 @@
-// PROPOSE messages and timers contain each command as its length (4 bytes), name and input. The lengths let a reader
-// jump back to earlier commands, which may have to run again when a command is rejected (application-state.ts).
+// PROPOSE messages and timers contain each command as its length (4 bytes), name and input. The lengths let a
+// reader jump back to earlier commands, which may have to run again when a command is rejected
+// (application-state.ts).
 //
-// If the build has several versions of its machine, the input is followed by the versions whose schemas parse it that
-// way. More such pairs can follow. A version that is not listed does not apply the command (R10.9).
+// If the build has several versions of its machine, the input is followed by the versions whose schemas parse
+// it that way. More such pairs can follow. A version that is not listed does not apply the command (R10.9).
 
 import { digestOf } from '../../digest.ts'
 import { QuorateError } from '../../errors.ts'
@@ -38,16 +39,22 @@ export interface CallCause {
   readonly dueMs?: number | null
   /** For timers, whether the timer runs again later if a limit rejects it (R10.11). */
   readonly mayPostpone?: boolean
-  /** For timers, the memory that the timer took; 0 if it stays scheduled. Its function may always reuse this room. */
+  /**
+   * For timers, the memory that the timer took; 0 if it stays scheduled. Its function may always reuse this
+   * room.
+   */
   readonly freedBytes?: number
 }
 
 /**
- * Commands to be applied in order: those of clients, timers that are due, or the `done` functions of ended effects. A
- * command may be read several times, each time with a new copy of its input.
+ * Commands to be applied in order: those of clients, timers that are due, or the `done` functions of ended
+ * effects. A command may be read several times, each time with a new copy of its input.
  */
 export interface CommandSource extends CallCause {
-  /** Number of commands. It can grow: if a `done` function stops another effect, the `done` of that effect is added. */
+  /**
+   * Number of commands. It can grow: if a `done` function stops another effect, the `done` of that effect is
+   * added.
+   */
   readonly count: number
   /** Name of the command that was read last; `null` if nothing must run, as for a cancelled timer. */
   readonly name: string | null
@@ -75,7 +82,9 @@ export function encodeVariants(name: string, variants: readonly InputVariant[]):
   return bytes
 }
 
-/** Returns a digest that is equal for copies of a command, even if their fields have another order (R10.8). */
+/**
+ * Returns a digest that is equal for copies of a command, even if their fields have another order (R10.8).
+ */
 export const digestCommand = (name: string, fingerprint: readonly unknown[]): number =>
   digestOf(encodeInput(name, () => encodeCanonical(fingerprint)))
 
@@ -101,7 +110,8 @@ export class CommandBatch implements CommandSource {
 
   /**
    * @param total number of commands in `bytes`. The batch starts at place `from`, and ends before place `to`
-   * @param version the version of the machine that applies the commands. With 0, each command has its first input
+   * @param version the version of the machine that applies the commands. With 0, each command has its first
+   * input
    */
   constructor(bytes: Uint8Array, total: number, from = 0, to: number = total, version = 0) {
     this.#version = version
@@ -159,8 +169,9 @@ export function* callsOf(
 }
 
 /**
- * Returns whether the machine can decode commands of a peer (R4.1). Damaged commands in the log would stop every
- * replica, and again after each restart. Checks only lengths and kinds, which is much faster than decoding.
+ * Returns whether the machine can decode commands of a peer (R4.1). Damaged commands in the log would stop
+ * every replica, and again after each restart. Checks only lengths and kinds, which is much faster than
+ * decoding.
  */
 export function isReadable({ commands, count }: CommandsBody): boolean {
   try {
@@ -179,7 +190,8 @@ function isCommand(bytes: Uint8Array, start: number, end: number): boolean {
   const inputStart = valueEnd(bytes, start, end, 0)
   if (inputStart === unknownEnd) return false
   if (valueEnd(bytes, inputStart, end, 0) === end) return true
-  // The input is damaged, contains a bigint, or is followed by versions. `read` throws only if something is damaged.
+  // The input is damaged, contains a bigint, or is followed by versions. `read` throws only if something is
+  // damaged.
   const reader = new Reader(bytes.subarray(inputStart, end))
   do {
     read(reader)
@@ -188,7 +200,9 @@ function isCommand(bytes: Uint8Array, start: number, end: number): boolean {
   return true
 }
 
-/** Returns the position of each command's name, and the position that the name of one more command would have. */
+/**
+ * Returns the position of each command's name, and the position that the name of one more command would have.
+ */
 function startsOf(bytes: Uint8Array, count: number): number[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const starts: number[] = [lengthBytes]

@@ -1,4 +1,5 @@
-// Calls each method that this version of Node.js has for maps, sets and arrays: in a reducer, and on a plain value.
+// Calls each method that this version of Node.js has for maps, sets and arrays: in a reducer, and on a plain
+// value.
 
 import { deepStrictEqual } from 'node:assert'
 import { serialize } from 'node:v8'

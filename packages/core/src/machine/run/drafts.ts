@@ -1,10 +1,14 @@
-// immer's draft of a Map or Set is an empty instance of a subclass, whose methods read the data from elsewhere. Native
-// code bypasses these methods, so `union` and `structuredClone` would see no data, and report no error. This module repairs
-// the drafts of our own `Immer` objects. The application may use the same copy of immer, and its drafts stay as they are.
+// immer's draft of a Map or Set is an empty instance of a subclass, whose methods read the data from
+// elsewhere. Native code bypasses these methods, so `union` and `structuredClone` would see no data, and
+// report no error. This module repairs the drafts of our own `Immer` objects. The application may use the
+// same copy of immer, and its drafts stay as they are.
 
 import { enableMapSet, Immer } from 'immer'
 
-/** Marks our `Immer` objects. It is registered, because two copies of this package may share one copy of immer. */
+/**
+ * Marks our `Immer` objects. It is registered, because two copies of this package may share one copy of
+ * immer.
+ */
 const isOurs = Symbol.for('quorate.immer')
 
 /** Returns an `Immer` whose drafts of maps and sets work like plain ones, or throw. */
@@ -40,11 +44,14 @@ const unsupported =
     )
   }
 
-/** The property that immer's constructors assign first. Its value leads to the `Immer` that creates the draft. */
+/**
+ * The property that immer's constructors assign first. Its value leads to the `Immer` that creates the draft.
+ */
 const draftRecord = Symbol.for('immer-state')
 
 /**
- * Lets our drafts of a class contain `marker`, and replaces each method that they would inherit from the native class.
+ * Lets our drafts of a class contain `marker`, and replaces each method that they would inherit from the
+ * native class.
  *
  * @param sample any draft of that class
  */

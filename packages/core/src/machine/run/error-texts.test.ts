@@ -1,4 +1,5 @@
-// The text of an error may differ between builds, and between versions of Node.js. It must decide nothing (R13.8).
+// The text of an error may differ between builds, and between versions of Node.js. It must decide nothing
+// (R13.8).
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

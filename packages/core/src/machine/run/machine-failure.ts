@@ -1,4 +1,5 @@
-// Errors that a machine's functions throw. Most undo one command. A few stop the replica: see `isDeterministic`.
+// Errors that a machine's functions throw. Most undo one command. A few stop the replica: see
+// `isDeterministic`.
 
 import { messageOf, QuorateError, Rejection } from '../../errors.ts'
 import { isError } from '../../realms.ts'
@@ -7,7 +8,9 @@ import { isError } from '../../realms.ts'
 export type Phase = 'timers' | 'migration' | 'membership' | 'commands' | 'effects'
 export const phases: readonly Phase[] = ['timers', 'migration', 'membership', 'commands', 'effects']
 
-/** An error that a function of the machine threw, except for a command's `Rejection`. The changes were undone. */
+/**
+ * An error that a function of the machine threw, except for a command's `Rejection`. The changes were undone.
+ */
 export interface MachineFailure {
   readonly phase: Phase
   /** Index of the command among those of its phase. */
@@ -24,7 +27,9 @@ export function describeFunction({ phase, name }: Pick<MachineFailure, 'phase' |
   return phase === 'effects' ? `The function 'done' of the effect '${name}'` : name
 }
 
-/** Returns whether every replica gets this error. Replicas may differ in stack, memory and reducers (R3.6). */
+/**
+ * Returns whether every replica gets this error. Replicas may differ in stack, memory and reducers (R3.6).
+ */
 export function isDeterministic(error: unknown): boolean {
   if (!isError(error)) return true
   const isUnknown = error instanceof QuorateError && error.code === 'UnknownReducer'
@@ -32,15 +37,18 @@ export function isDeterministic(error: unknown): boolean {
 }
 
 /**
- * Matches only whole messages, because some messages quote a client's input. Otherwise, a client could stop the
- * replicas by sending one of these messages.
+ * Matches only whole messages, because some messages quote a client's input. Otherwise, a client could stop
+ * the replicas by sending one of these messages.
  */
 const isExhaustion = (error: unknown): boolean =>
   isError(error) &&
   error.name === 'RangeError' &&
   /^(Maximum call stack size exceeded|Array buffer allocation failed)$/.test(error.message)
 
-/** Returns `thrown`, or a `TypeError` if `thrown` has properties that cannot be read, such as a getter that throws. */
+/**
+ * Returns `thrown`, or a `TypeError` if `thrown` has properties that cannot be read, such as a getter that
+ * throws.
+ */
 export function readable(thrown: unknown): unknown {
   try {
     messageOf(thrown)
@@ -57,7 +65,9 @@ const frozen =
 /** Matches errors about a draft that was used after its reducer or `Table.update` had ended. */
 const revoked = /a proxy that has been revoked/
 
-/** Returns the message of an error that a machine threw. For common mistakes, adds a hint on how to fix them. */
+/**
+ * Returns the message of an error that a machine threw. For common mistakes, adds a hint on how to fix them.
+ */
 export function explain(thrown: unknown): string {
   const message = messageOf(thrown)
   const hint = hintFor(thrown, message)

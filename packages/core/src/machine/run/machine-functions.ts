@@ -21,8 +21,13 @@ export interface MachineFunctions {
   initial(): unknown
   /** The `onMembership` of each part, or of the machine. If one throws, the others still take effect. */
   readonly onMembership: readonly MembershipFunction[]
-  /** Returns the state that replaces one of the previous version. Without this function, the state stays as it is. */
+  /**
+   * Returns the state that replaces one of the previous version. Without this function, the state stays as it
+   * is.
+   */
   readonly migrate: ((old: unknown, context: EntryContext) => unknown) | undefined
-  /** Returns `state` with the settings of `old`, as far as this version accepts them. It reports the others. */
+  /**
+   * Returns `state` with the settings of `old`, as far as this version accepts them. It reports the others.
+   */
   carrySettings(old: unknown, state: unknown, report: (reset: ResetSetting) => void): unknown
 }

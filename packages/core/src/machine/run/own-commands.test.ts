@@ -1,4 +1,5 @@
-// Malformed inputs of Quorate's own commands. No replica submits them, but every process that Corosync admits can.
+// Malformed inputs of Quorate's own commands. No replica submits them, but every process that Corosync admits
+// can.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -33,7 +34,9 @@ const machine = defineMachine({
 const run = { concurrency: 1, attemptsIfLost: 1 }
 const offer = { leaseMs: 10_000, effects: { run }, labels: new Set() }
 
-/** A group in which one effect is running, another one waits, and the times of a cron timer are not known yet. */
+/**
+ * A group in which one effect is running, another one waits, and the times of a cron timer are not known yet.
+ */
 class Group extends TestGroup<StateOf<typeof machine>> {
   constructor() {
     super(machine)

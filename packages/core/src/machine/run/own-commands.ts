@@ -1,5 +1,5 @@
-// The commands of Quorate itself. Every process that Corosync admits can submit them with any input. So their input is
-// checked: a malformed value in the state would stop every replica later (R14.10).
+// The commands of Quorate itself. Every process that Corosync admits can submit them with any input. So their
+// input is checked: a malformed value in the state would stop every replica later (R14.10).
 
 import { nodeidsProblem } from '../../check-options.ts'
 import { badOption, Rejection } from '../../errors.ts'

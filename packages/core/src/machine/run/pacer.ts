@@ -1,5 +1,5 @@
-// Measures the machine's work, and decides when it must pause for a turn of the event loop (R7.8). A pause never
-// changes a result, so replicas need not pause at the same places.
+// Measures the machine's work, and decides when it must pause for a turn of the event loop (R7.8). A pause
+// never changes a result, so replicas need not pause at the same places.
 
 import type { Phase } from './machine-failure.ts'
 
@@ -17,7 +17,10 @@ export function runSteps<Result>(steps: Steps<Result>): Result {
 /** The machine pauses after this much work. */
 const sliceMs = 50
 
-/** The first pause within an entry costs much more than one between entries. So only entries this long get one. */
+/**
+ * The first pause within an entry costs much more than one between entries. So only entries this long get
+ * one.
+ */
 const longEntryMs = 250
 
 /** A function that blocks for this long is reported. */
@@ -32,9 +35,14 @@ export interface SlowCall {
 }
 
 export class Pacer {
-  /** The last slow call, until the owner sets this to `null`. A pause or the end of the entry follows each one. */
+  /**
+   * The last slow call, until the owner sets this to `null`. A pause or the end of the entry follows each
+   * one.
+   */
   slowCall: SlowCall | null = null
-  /** The time that the commands of the last entry have taken, by their places. One that has not run has none. */
+  /**
+   * The time that the commands of the last entry have taken, by their places. One that has not run has none.
+   */
   commandsMs: number[] = []
   readonly #readMs: () => number
   #lastMs = 0
@@ -86,7 +94,10 @@ export class Pacer {
     this.#name = name
   }
 
-  /** To be asked before each call. At least one call lies between two pauses, so an entry always makes progress. */
+  /**
+   * To be asked before each call. At least one call lies between two pauses, so an entry always makes
+   * progress.
+   */
   mustPause(): boolean {
     if (this.#name === null) return false
     this.lap()

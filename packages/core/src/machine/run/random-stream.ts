@@ -1,5 +1,6 @@
-// Random numbers for reducers and the other functions of a machine. They are the same on every replica. They depend on
-// the group's seed, the index of the log entry, and the position of the function call within that entry.
+// Random numbers for reducers and the other functions of a machine. They are the same on every replica. They
+// depend on the group's seed, the index of the log entry, and the position of the function call within that
+// entry.
 
 import { mix } from '../../digest.ts'
 
@@ -11,8 +12,8 @@ export class RandomStream {
   #d = 0
 
   /**
-   * Starts the random numbers of one function call. Two calls get the same numbers with a probability of about 2^-127.
-   * `seed` has up to 53 bits.
+   * Starts the random numbers of one function call. Two calls get the same numbers with a probability of
+   * about 2^-127. `seed` has up to 53 bits.
    */
   seed(seed: number, index: number, place: number): void {
     this.#a = this.#b = this.#c = this.#d = 0

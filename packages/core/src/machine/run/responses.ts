@@ -1,5 +1,5 @@
-// The result of a command in two forms: a response, which the session keeps, and an outcome for the process that sent
-// the command.
+// The result of a command in two forms: a response, which the session keeps, and an outcome for the process
+// that sent the command.
 
 import { types } from 'node:util'
 import { Rejection } from '../../errors.ts'
@@ -24,12 +24,15 @@ export class RejectedResponse {
   }
 }
 
-/** The reducer threw an error that is no `Rejection`. Its text can differ between replicas, and is left out (R3.6). */
+/**
+ * The reducer threw an error that is no `Rejection`. Its text can differ between replicas, and is left out
+ * (R3.6).
+ */
 export const failedResponse: unique symbol = Symbol('failed')
 
 /**
- * The response of a timer that was due, but was cancelled, replaced or skipped before it ran. Also that of a command
- * that has no input for the version that the group runs.
+ * The response of a timer that was due, but was cancelled, replaced or skipped before it ran. Also that of a
+ * command that has no input for the version that the group runs.
  */
 export const notCalled: unique symbol = Symbol('not called')
 
@@ -60,8 +63,8 @@ export type CommandOutcome =
   | { readonly type: 'result'; readonly number: number; readonly result: unknown }
   | { readonly type: 'rejected'; readonly number: number; readonly rejection: Rejection }
   /**
-   * The reducer threw an error. `failure` is `null` if the entry only repeats a command that ran before, or if the
-   * response comes from a snapshot.
+   * The reducer threw an error. `failure` is `null` if the entry only repeats a command that ran before, or
+   * if the response comes from a snapshot.
    */
   | { readonly type: 'failed'; readonly number: number; readonly failure: MachineFailure | null }
   /** The command has no input for the version that the group ran. It was not applied. */
@@ -93,7 +96,8 @@ function outcomeOf(
   const response = session.respond(number)
   if (response === notCalled) return { type: 'other-version', number }
   if (response === failedResponse) return { type: 'failed', number, failure: failures.get(number) ?? null }
-  // A Date or Uint8Array cannot be frozen. Without a copy, the caller could change it in the replicated state.
+  // A Date or Uint8Array cannot be frozen. Without a copy, the caller could change it in the replicated
+  // state.
   if (!(response instanceof RejectedResponse)) {
     return { type: 'result', number, result: frozenCopy(response, 'A result') }
   }

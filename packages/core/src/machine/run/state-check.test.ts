@@ -1,4 +1,5 @@
-// A command fails if it puts a value into the state that no snapshot can hold. Otherwise the next snapshot would fail.
+// A command fails if it puts a value into the state that no snapshot can hold. Otherwise the next snapshot
+// would fail.
 
 import { createDraft } from 'immer'
 import { test } from 'uvu'

@@ -1,14 +1,14 @@
 // Checks what reducers have put into a state, in two steps:
 //
-// 1. `checkDraft` runs before immer finishes the draft. It rejects very long arrays with holes, and very deep objects.
-//    Immer visits every hole and recurses into every level. If a client can choose an index or a path, immer could be
-//    busy for minutes, or exhaust the stack, which stops the replica.
-// 2. `checkState` runs on the finished state. It rejects values that a snapshot cannot contain or would change. With a
-//    function in the state, no snapshot could be taken. A Buffer would become a Uint8Array, so that replicas would
-//    differ.
+// 1. `checkDraft` runs before immer finishes the draft. It rejects very long arrays with holes, and very deep
+//    objects. Immer visits every hole and recurses into every level. If a client can choose an index or a
+//    path, immer could be busy for minutes, or exhaust the stack, which stops the replica.
+// 2. `checkState` runs on the finished state. It rejects values that a snapshot cannot contain or would
+//    change. With a function in the state, no snapshot could be taken. A Buffer would become a Uint8Array, so
+//    that replicas would differ.
 //
-// The second check needs the finished state, because immer overlooks some mistakes. For example, it does not replace a
-// draft that a reducer has put into a frozen object.
+// The second check needs the finished state, because immer overlooks some mistakes. For example, it does not
+// replace a draft that a reducer has put into a frozen object.
 
 import { current, isDraft, isDraftable } from 'immer'
 import { badOption, QuorateError } from '../../errors.ts'
@@ -21,7 +21,10 @@ import { Table } from '../tables/table.ts'
 
 // ---- The draft
 
-/** Immer's own record of a draft. It is not part of immer's API, so package.json names one exact version of immer. */
+/**
+ * Immer's own record of a draft. It is not part of immer's API, so package.json names one exact version of
+ * immer.
+ */
 interface DraftRecord {
   /** One item for each part that immer has drafted, and one for each object that was put into the draft. */
   readonly callbacks_: readonly unknown[]
@@ -40,7 +43,10 @@ interface Draft {
 
 const record: unique symbol = Symbol.for('immer-state')
 
-/** A command can extend an array by this many items, even if they are holes. Immer visits them in a millisecond. */
+/**
+ * A command can extend an array by this many items, even if they are holes. Immer visits them in a
+ * millisecond.
+ */
 const holesMax = 10_000
 
 /** Returns false if an object was put into the draft. The next command then needs a new draft. */
@@ -137,7 +143,8 @@ function check(value: unknown, before: unknown): void {
 }
 
 function checkObject(value: object, before: unknown): void {
-  // If each command wraps the old value in a new object, the state gets ever deeper. `checkDraft` does not notice.
+  // If each command wraps the old value in a new object, the state gets ever deeper. `checkDraft` does not
+  // notice.
   if (path.length >= depthMax) fail(`it nests deeper than ${depthMax} levels, perhaps in a circle`)
   const prototype = localPrototype(value)
   if (!adopt(value) && prototype !== Array.prototype && prototype !== Object.prototype) {
@@ -156,8 +163,8 @@ function checkObject(value: object, before: unknown): void {
 }
 
 function checkArray(value: readonly unknown[], before: unknown): void {
-  // Arrays can have properties that are not items. In development, immer rejects most of them, but not `-1`. In
-  // production, it rejects none.
+  // Arrays can have properties that are not items. In development, immer rejects most of them, but not `-1`.
+  // In production, it rejects none.
   if (Object.keys(value).length !== value.length) fail(notDense)
   const partsBefore = Array.isArray(before) ? before : []
   for (let at = 0; at < value.length; at++) {
@@ -207,8 +214,8 @@ function checkPart(key: unknown, value: unknown, before: unknown): void {
 }
 
 /**
- * Rejects objects as keys of a Map and as items of a Set. An object equals only itself, so no command could find the
- * entry after a snapshot was restored.
+ * Rejects objects as keys of a Map and as items of a Set. An object equals only itself, so no command could
+ * find the entry after a snapshot was restored.
  */
 function checkKey(key: unknown, what: string): void {
   if (typeof key === 'object' && key !== null) fail(`it is ${what}. Use a string instead of the object`)

@@ -114,7 +114,10 @@ export function snapshotEncoder(
   return encoderOf(machine, state, { ...large, sessions }, application.save())
 }
 
-/** Returns an encoder of the bytes that a digest covers: those of a snapshot, with fingerprints for its large parts. */
+/**
+ * Returns an encoder of the bytes that a digest covers: those of a snapshot, with fingerprints for its large
+ * parts.
+ */
 export function digestEncoder(
   machine: Machine,
   state: GroupState,
@@ -122,7 +125,8 @@ export function digestEncoder(
 ): ChunkEncoder {
   const { keys, timers, effects } = state
   const large = { keys: keys.fingerprint(), timers: timers.fingerprint(), effects: effects.fingerprint() }
-  const sessions = state.sessions.all().map((session) => saveSession(session, { withMessages: false })) // R13.8
+  // R13.8
+  const sessions = state.sessions.all().map((session) => saveSession(session, { withMessages: false }))
   return encoderOf(machine, state, { ...large, sessions }, application.fingerprint())
 }
 

@@ -6,8 +6,8 @@ import { EntryHash } from '../tables/table-tree.ts'
 export const entryBytes = 100
 
 /**
- * A map of immutable values with a hash of all of them. A replica takes a digest every second (R13.6), so the hash must
- * cost time only for the values that have changed.
+ * A map of immutable values with a hash of all of them. A replica takes a digest every second (R13.6), so the
+ * hash must cost time only for the values that have changed.
  */
 export class HashedMap<Value> {
   readonly #values = new Map<string, Value>()

@@ -1,7 +1,7 @@
-// Idempotency keys (R10.8). A session protects a command between its replica and the group. A key extends this to the
-// remote client, which may send the command again, through any replica. The group remembers each key with the outcome
-// of its command, and responds to every copy with this outcome. With sequence numbers, one key serves a series of
-// commands, and only the last outcome stays (R10.12).
+// Idempotency keys (R10.8). A session protects a command between its replica and the group. A key extends
+// this to the remote client, which may send the command again, through any replica. The group remembers each
+// key with the outcome of its command, and responds to every copy with this outcome. With sequence numbers,
+// one key serves a series of commands, and only the last outcome stays (R10.12).
 
 import { QuorateError, type Rejection } from '../../errors.ts'
 import { Reader, read } from '../data/decode.ts'
@@ -20,33 +20,43 @@ export interface Idempotency {
   /** Names the command among those of its client, in at most 255 characters. A UUID will do. */
   readonly key: string
   /**
-   * Number of the command among those with this key, from 1 on. The key is then a client id, as in section 6.3 of Ongaro's
-   * dissertation, with one open command at a time. A higher number replaces the remembered outcome, and a lower one
-   * fails with `CommandExpired`. It needs `notAfterMs`. Default: the key names only one command.
+   * Number of the command among those with this key, from 1 on. The key is then a client id, as in section
+   * 6.3 of Ongaro's dissertation, with one open command at a time. A higher number replaces the remembered
+   * outcome, and a lower one fails with `CommandExpired`. It needs `notAfterMs`. Default: the key names only
+   * one command.
    */
   readonly sequence?: number | undefined
   /**
-   * Cluster time after which the group rejects the command, at most a day ahead. All copies must name the same time.
-   * The group keeps the key until shortly after it, so no copy can ever be applied as a new command.
+   * Cluster time after which the group rejects the command, at most a day ahead. All copies must name the
+   * same time. The group keeps the key until shortly after it, so no copy can ever be applied as a new
+   * command.
    *
-   * Default: none. The group then keeps the key for `limits.idempotencyKeyMs`, and takes a later copy for a new command.
+   * Default: none. The group then keeps the key for `limits.idempotencyKeyMs`, and takes a later copy for a
+   * new command.
    */
   readonly notAfterMs?: number | undefined
   /**
-   * Values that all copies share, such as the client's request. A command with the same key and another fingerprint
-   * fails with `KeyReused`. Default: the command's name and input.
+   * Values that all copies share, such as the client's request. A command with the same key and another
+   * fingerprint fails with `KeyReused`. Default: the command's name and input.
    */
   readonly fingerprint?: readonly unknown[] | undefined
-  /** Code of a rejection that the group does not remember, so that the next copy runs again. Default: none. */
+  /**
+   * Code of a rejection that the group does not remember, so that the next copy runs again. Default: none.
+   */
   readonly retryOn?: string | undefined
-  /** Whether the key uses the room that is reserved for operators, which other clients cannot fill. Default: false. */
+  /**
+   * Whether the key uses the room that is reserved for operators, which other clients cannot fill. Default:
+   * false.
+   */
   readonly isOperator?: boolean | undefined
 }
 
 /** Name of the command that carries another command with its key. */
 export const keyedCommand = '$once'
 
-/** Input of `keyedCommand`. `digest` stands for the command as its client gave it, before a schema parsed it. */
+/**
+ * Input of `keyedCommand`. `digest` stands for the command as its client gave it, before a schema parsed it.
+ */
 export type KeyedInput = readonly [
   client: string,
   key: string,
@@ -62,10 +72,15 @@ export type KeyedInput = readonly [
 /** Maximum length of a key, and of the name of its client. */
 export const idempotencyKeyLengthMax = 255
 
-/** A key outlives its `notAfterMs` by this time. Meanwhile, a missing key proves that the command was never applied. */
+/**
+ * A key outlives its `notAfterMs` by this time. Meanwhile, a missing key proves that the command was never
+ * applied.
+ */
 const graceMs = 10_000
 
-/** `notAfterMs` may be at most this far ahead. Otherwise, one mistake could use up a client's bytes for ever. */
+/**
+ * `notAfterMs` may be at most this far ahead. Otherwise, one mistake could use up a client's bytes for ever.
+ */
 const aheadMsMax = 86_400_000
 
 /** Memory of a remembered key without its text and its outcome, as measured on Node.js 20. */
@@ -77,7 +92,9 @@ const messageLengthMax = 400
 /** Each message counts with this size, because its real length may differ between replicas (R13.8). */
 const messageBytes = 2 * messageLengthMax
 
-/** The clients whose idempotency keys have a common limit: a service's users, its operators, and all others. */
+/**
+ * The clients whose idempotency keys have a common limit: a service's users, its operators, and all others.
+ */
 export type IdempotencyPool = 'users' | 'operators' | 'clients'
 
 /** A lower limit of the state does not shrink the pools. Deletions need keys, too. */
@@ -91,13 +108,19 @@ function poolOf(client: string, isOperator: boolean): IdempotencyPool {
   return isOperator ? 'operators' : 'clients'
 }
 
-/** An idle group drops expired keys after this delay, so that it needs at most one entry in this time for them. */
+/**
+ * An idle group drops expired keys after this delay, so that it needs at most one entry in this time for
+ * them.
+ */
 const sweepDelayMs = 10_000
 
 /** Each entry drops this many more expired keys than it adds. More would stall the replicas. */
 const sweptPerEntry = 1_000
 
-/** Maximum number and length of the outcomes that wait for the tree. Writing them all takes a few milliseconds. */
+/**
+ * Maximum number and length of the outcomes that wait for the tree. Writing them all takes a few
+ * milliseconds.
+ */
 const unwrittenMax = { count: 512, length: 1024 }
 
 /** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
@@ -135,7 +158,10 @@ export class IdempotencyKeys {
   readonly #tree: TableTree
   /** Messages of the remembered rejections. The fingerprint does not cover them (R13.8). */
   readonly #messages: TableTree
-  /** Outcomes that the tree does not have yet. A client id replaces its outcome many times between two digests (R10.12). */
+  /**
+   * Outcomes that the tree does not have yet. A client id replaces its outcome many times between two digests
+   * (R10.12).
+   */
   readonly #unwritten = new Map<string, Remembered>()
   readonly #bytesByClient: Record<IdempotencyPool, Map<string, number>> = {
     users: new Map(),
@@ -153,7 +179,9 @@ export class IdempotencyKeys {
     this.#firstExpiryMs = this.#findFirstExpiry()
   }
 
-  /** Cluster time at which an entry is needed to drop expired keys. Between two digests, it may be too early. */
+  /**
+   * Cluster time at which an entry is needed to drop expired keys. Between two digests, it may be too early.
+   */
   get nextMs(): number {
     return this.#firstExpiryMs + sweepDelayMs
   }
@@ -282,8 +310,8 @@ interface FirstCopy {
 type Verdict = 'runs' | { readonly copyOf: number } | { readonly response: CommandResponse }
 
 /**
- * The commands of an entry, as the machine sees them. It gets a command with a key like any other, but only the first
- * copy. `finish` then supplies the responses to the other copies.
+ * The commands of an entry, as the machine sees them. It gets a command with a key like any other, but only
+ * the first copy. `finish` then supplies the responses to the other copies.
  */
 export class KeyedCommands implements CommandSource {
   readonly count: number

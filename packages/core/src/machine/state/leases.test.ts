@@ -58,7 +58,10 @@ class Group extends TestGroup<StateOf<typeof machine>> {
     return this.submit('set', [key, when])
   }
 
-  /** Lets time pass in a healthy group. Each TICK comes `delayMs` after it is due, and after the previous entry. */
+  /**
+   * Lets time pass in a healthy group. Each TICK comes `delayMs` after it is due, and after the previous
+   * entry.
+   */
   advance(ms: number, delayMs = 0): void {
     const untilMs = this.nowMs + ms
     for (;;) {

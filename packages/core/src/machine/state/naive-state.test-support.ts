@@ -1,5 +1,5 @@
-// A naive model of the replicated state, with which the tests compare the real one. It copies the whole state for each
-// command, and keeps timers and sessions in plain lists.
+// A naive model of the replicated state, with which the tests compare the real one. It copies the whole state
+// for each command, and keeps timers and sessions in plain lists.
 
 import type { CommandsBody, EntryBody, ViewBody } from '../../model/entry.ts'
 import type { Incarnation } from '../../model/identity.ts'

@@ -1,6 +1,6 @@
 // Replicated facts about the nodes: how long their transports take to notice a failure, which of them are
-// draining, and how much state they can hold. The first determines the default TTL of all leases (R14.7). The second
-// keeps effects away (R14.12). The third limits the state (R10.11).
+// draining, and how much state they can hold. The first determines the default TTL of all leases (R14.7). The
+// second keeps effects away (R14.12). The third limits the state (R10.11).
 
 import type { Process } from '../../model/identity.ts'
 import type { Journal } from '../data/journal.ts'
@@ -10,8 +10,8 @@ import type { GroupMember } from './sessions.ts'
 export const waitMsMax = 3_600_000
 
 /**
- * Returns the default TTL of a lease. When a host dies, nobody can renew a lease until the transport has noticed
- * the failure, and a lease must survive that (R14.7).
+ * Returns the default TTL of a lease. When a host dies, nobody can renew a lease until the transport has
+ * noticed the failure, and a lease must survive that (R14.7).
  *
  * Holders stop up to 7 s and a tenth of the TTL early, and renew after a third of the rest. So one and a half
  * times `failureDetectionMs` is always left, less half a second.
@@ -19,7 +19,10 @@ export const waitMsMax = 3_600_000
 const defaultLeaseMs = (failureDetectionMs: number): number =>
   Math.min(Math.max(15_000, Math.ceil(7_000 + 2.5 * failureDetectionMs)), waitMsMax)
 
-/** The input of `$report`: what only the process itself knows. A report replaces the last one of the same process. */
+/**
+ * The input of `$report`: what only the process itself knows. A report replaces the last one of the same
+ * process.
+ */
 export interface ProcessReport {
   /** How long the transport on its node takes to notice that another node is lost; 0 if that is unknown. */
   readonly failureDetectionMs: number

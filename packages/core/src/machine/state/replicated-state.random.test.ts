@@ -1,5 +1,6 @@
 // Applies random logs to a replicated state, to a copy that pauses and is sometimes restored, and to a naive
-// model. All three must agree after each entry. A failure names its seed, and QUORATE_SEED=N repeats only that run.
+// model. All three must agree after each entry. A failure names its seed, and QUORATE_SEED=N repeats only
+// that run.
 
 import { isSample } from '@quorate/test-support/sample'
 import { test } from 'uvu'
@@ -45,7 +46,10 @@ const limit = 40
 
 type Input = { readonly key: string; readonly by: number; readonly box: Box; readonly atMs: number }
 
-/** The reducers of the machine, which the naive model uses as well. Some reject after they have changed the state. */
+/**
+ * The reducers of the machine, which the naive model uses as well. Some reject after they have changed the
+ * state.
+ */
 function sharedReducers(reject: (code: string) => never): { readonly [name: string]: NaiveCommand<State> } {
   return {
     add(state, input) {

@@ -174,7 +174,8 @@ test('a captured snapshot does not show entries that are applied while its chunk
     view({ participants: [process(2), process(3)] }),
     view({ participants: [process(3)], bystanders: [process(2, 4)] }),
   ]
-  // Before the state changes, take a part of each capture: nothing of the first, an eighth of the second, and so on.
+  // Before the state changes, take a part of each capture: nothing of the first, an eighth of the second, and
+  // so on.
   const begun = captures.map((capture, place) =>
     place === 0 ? [] : [capture.next((then.length * place) >> 3).bytes],
   )

@@ -1,11 +1,13 @@
-// The state that a group replicates: the application's state, sessions, timers, effects, members, versions and cluster
-// time. Equal logs lead to equal states, byte for byte. Only the messages of rejections may differ (R13.8).
+// The state that a group replicates: the application's state, sessions, timers, effects, members, versions
+// and cluster time. Equal logs lead to equal states, byte for byte. Only the messages of rejections may
+// differ (R13.8).
 //
-// If a reducer throws, only its command is undone. But an error that other replicas might not get, such as an exhausted
-// stack, undoes the whole entry and stops the replica (R3.6).
+// If a reducer throws, only its command is undone. But an error that other replicas might not get, such as an
+// exhausted stack, undoes the whole entry and stops the replica (R3.6).
 //
-// A long entry pauses between two calls (R7.8). Readers then see a checkpoint: the state before the entry. A checkpoint
-// for each entry would cost too much. So an entry that turns out to be long is undone, and starts again with one.
+// A long entry pauses between two calls (R7.8). Readers then see a checkpoint: the state before the entry. A
+// checkpoint for each entry would cost too much. So an entry that turns out to be long is undone, and starts
+// again with one.
 
 import { digestOf } from '../../digest.ts'
 import { QuorateError } from '../../errors.ts'
@@ -61,7 +63,9 @@ export interface Applied {
 export interface StateMemory {
   /** The machine's state, timers and effects. */
   readonly bytes: number
-  /** From this size on, commands cannot add to `bytes`. It is the lowest `limits.stateBytesMax` of a voter. */
+  /**
+   * From this size on, commands cannot add to `bytes`. It is the lowest `limits.stateBytesMax` of a voter.
+   */
   readonly bytesMax: number
   /** The idempotency keys, which have separate limits. */
   readonly idempotencyBytes: number
@@ -69,7 +73,9 @@ export interface StateMemory {
   readonly idempotencyPools: Readonly<Record<IdempotencyPool, number>>
 }
 
-/** Updates the group's state after an entry, and returns the outcomes of the commands that `own` submitted. */
+/**
+ * Updates the group's state after an entry, and returns the outcomes of the commands that `own` submitted.
+ */
 type Completion = (own: Incarnation) => readonly CommandOutcome[]
 
 const none: readonly never[] = []
@@ -91,7 +97,10 @@ export class ReplicatedState<State = unknown> {
     readonly memory: StateMemory
   } | null = null
 
-  /** @param options `guard`: initial setting of the determinism guard. The first VIEW entry or snapshot replaces it */
+  /**
+   * @param options `guard`: initial setting of the determinism guard. The first VIEW entry or snapshot
+   * replaces it
+   */
   constructor(
     machine: Machine<State>,
     {
@@ -145,8 +154,8 @@ export class ReplicatedState<State = unknown> {
   }
 
   /**
-   * Next cluster time at which a timer or a pulse (R11.12) is due, an effect's lease expires, an effect can be
-   * assigned, or idempotency keys must be dropped; `null` if there is none.
+   * Next cluster time at which a timer or a pulse (R11.12) is due, an effect's lease expires, an effect can
+   * be assigned, or idempotency keys must be dropped; `null` if there is none.
    */
   get nextTimerMs(): number | null {
     const { timers, effects, keys, timeMs } = this.#readableGroup
@@ -220,7 +229,10 @@ export class ReplicatedState<State = unknown> {
     return this.#group.sessions.get(incarnation)?.index ?? 0
   }
 
-  /** Returns the outcomes that a process has not confirmed. It needs them after it has restored a snapshot (R8.7). */
+  /**
+   * Returns the outcomes that a process has not confirmed. It needs them after it has restored a snapshot
+   * (R8.7).
+   */
   storedOutcomes(incarnation: Incarnation): readonly CommandOutcome[] {
     const session = this.#group.sessions.get(incarnation)
     if (session === undefined) return none
@@ -231,15 +243,17 @@ export class ReplicatedState<State = unknown> {
    * Applies the next committed entry. If it throws, the state is as before.
    *
    * @param own this replica's process. Only the outcomes of its commands are returned
-   * @throws {QuorateError} `MachineFailed`: `initial` or `migrate` failed, or a function threw an error that other
-   * replicas might not get; `UnknownReducer`: the machine lacks a function; `VersionTooNew`, `VersionTooOld`: the
-   * machine cannot run the group's version
+   * @throws {QuorateError} `MachineFailed`: `initial` or `migrate` failed, or a function threw an error that
+   * other replicas might not get; `UnknownReducer`: the machine lacks a function; `VersionTooNew`,
+   * `VersionTooOld`: the machine cannot run the group's version
    */
   apply(index: Index, body: EntryBody, own: Incarnation): Applied {
     return runSteps(this.applyInSteps(index, body, own, new Pacer()))
   }
 
-  /** Like `apply`, with pauses. During a pause, this state may only be read, and appears as before the entry. */
+  /**
+   * Like `apply`, with pauses. During a pause, this state may only be read, and appears as before the entry.
+   */
   *applyInSteps(index: Index, body: EntryBody, own: Incarnation, pacer: Pacer): Steps<Applied> {
     if (index !== this.#group.index + 1) {
       throw new RangeError(`Entry ${index} does not follow ${this.#group.index}, the last that was applied`)
@@ -319,8 +333,8 @@ export class ReplicatedState<State = unknown> {
   }
 
   /**
-   * Tries a migration, without changing this state. If the next entry switches to the version that the trial has
-   * reached, it reuses the result (R5.43).
+   * Tries a migration, without changing this state. If the next entry switches to the version that the trial
+   * has reached, it reuses the result (R5.43).
    */
   tryMigration(target: number = this.#machine.version): Pick<Migration, 'version' | 'failure'> {
     if (this.#group.versions.machine === 0) return { version: target, failure: null }
@@ -356,7 +370,9 @@ export class ReplicatedState<State = unknown> {
     this.#history?.restart(this)
   }
 
-  /** Returns 53 bits that are equal for equal states. The cost grows with the changes since the last digest. */
+  /**
+   * Returns 53 bits that are equal for equal states. The cost grows with the changes since the last digest.
+   */
   digest(): number {
     return digestOf(allOf(digestEncoder(this.#machine, this.#readableGroup, this.#readableApplication)))
   }
@@ -455,7 +471,8 @@ export class ReplicatedState<State = unknown> {
     effects.endLeases(context.now)
     const ended = effects.ended()
     if (ended.count > 0) yield* this.#call(ended, context, pacer)
-    // Each effect was removed before its `done` ran. But if `done` threw, the rollback has restored the effect.
+    // Each effect was removed before its `done` ran. But if `done` threw, the rollback has restored the
+    // effect.
     effects.removeEnded()
     effects.assign(context.now, () => context.takeRevision())
   }
@@ -475,7 +492,10 @@ export class ReplicatedState<State = unknown> {
     }
   }
 
-  /** Returns an entry's commands, except those that were already applied or come too early (R10.5); `null` for none. */
+  /**
+   * Returns an entry's commands, except those that were already applied or come too early (R10.5); `null` for
+   * none.
+   */
   #dueCommands(session: Session, body: CommandsBody, context: EntryContext): KeyedCommands | null {
     const { keys, limits, versions } = this.#group
     const { from, to } = session.due(body, limits.openCommandsMax)

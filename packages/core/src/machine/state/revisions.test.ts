@@ -21,7 +21,10 @@ const startMs = Date.UTC(2026, 0)
 const minuteMs = 60_000
 const yearMs = 365 * 24 * 60 * minuteMs
 
-/** Starts a group. `install` applies a VIEW entry `afterMs` of cluster time after the start, and returns its revision. */
+/**
+ * Starts a group. `install` applies a VIEW entry `afterMs` of cluster time after the start, and returns its
+ * revision.
+ */
 function start(State = ReplicatedState) {
   const replicated = new State(machine)
   const install = (generation: number, afterMs: number, aheadMs = 0): number => {

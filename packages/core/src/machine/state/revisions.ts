@@ -2,14 +2,18 @@
 
 import type { GroupState } from './group-state.ts'
 
-/** No group applies this many commands. So revisions stay behind the time, counted in microseconds since 1970. */
+/**
+ * No group applies this many commands. So revisions stay behind the time, counted in microseconds since 1970.
+ */
 const revisionsPerMs = 1000
 /** More commands than a group can plausibly lose. This many revisions are 72 minutes. */
 const lostRevisionsMax = 2 ** 32
 /** Right clocks do not set the time of day back by more than this. */
 const setBackMsMax = 1000
 
-/** Returns a number above all revisions that the predecessors of a group can have used, lost entries included. */
+/**
+ * Returns a number above all revisions that the predecessors of a group can have used, lost entries included.
+ */
 export function skipRevisions(before: GroupState, nowMs: number, timeOfDayMs: number): number {
   const byDate = Math.max(0, Math.floor(timeOfDayMs)) * revisionsPerMs
   if (before.id === null) return byDate

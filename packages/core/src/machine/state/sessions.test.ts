@@ -13,7 +13,8 @@ function newSession(): Session {
 
 const many = 1000
 
-// A command is open until the process that submitted it has received the result. `lowest` is the lowest open number.
+// A command is open until the process that submitted it has received the result. `lowest` is the lowest open
+// number.
 
 test('a session applies commands in the order of their numbers, without a gap', () => {
   const opened = newSession()

@@ -1,6 +1,6 @@
-// The members of the group, and their sessions (docs/protocol/sessions.md). Only VIEW entries add and remove them,
-// so they are the same on every replica. A session ensures that the commands of one process are applied in order, and
-// each only once.
+// The members of the group, and their sessions (docs/protocol/sessions.md). Only VIEW entries add and remove
+// them, so they are the same on every replica. A session ensures that the commands of one process are applied
+// in order, and each only once.
 
 import { freeze } from 'immer'
 import type { CommandsBody, Index, ViewBody } from '../../model/entry.ts'
@@ -22,8 +22,8 @@ export interface GroupMember extends Process {
 }
 
 /**
- * The second argument of `onMembership`: the processes that joined and left the group. Each list is sorted by node id,
- * then by process id.
+ * The second argument of `onMembership`: the processes that joined and left the group. Each list is sorted by
+ * node id, then by process id.
  *
  * ```ts
  * onMembership(state, { left }) {
@@ -43,8 +43,8 @@ export interface MembershipChange {
 }
 
 /**
- * A process becomes a member when a VIEW entry lists it in `participants`. It stays a member until it is missing from
- * the `members` of a VIEW entry.
+ * A process becomes a member when a VIEW entry lists it in `participants`. It stays a member until it is
+ * missing from the `members` of a VIEW entry.
  */
 export function membershipChange(before: readonly GroupMember[], view: ViewBody): MembershipChange {
   const stay = before.filter((member) => isInView(member, view)).map((member) => withRole(member, view))
@@ -77,8 +77,8 @@ function isInView({ nodeid, pid, incarnation }: Process, view: ViewBody): boolea
 }
 
 /**
- * Returns whether a process that is missing from the view counts as ended. It does if the view contains another process
- * of its node (R10.6).
+ * Returns whether a process that is missing from the view counts as ended. It does if the view contains
+ * another process of its node (R10.6).
  */
 const hasEnded = ({ nodeid }: Process, { members }: ViewBody): boolean =>
   members.some((member) => member.nodeid === nodeid)
@@ -122,8 +122,8 @@ export class Session {
   }
 
   /**
-   * Returns the numbers of the commands to apply now (R10.5), `to` excluded. There are none if an earlier command is
-   * missing.
+   * Returns the numbers of the commands to apply now (R10.5), `to` excluded. There are none if an earlier
+   * command is missing.
    */
   due(
     { first, count, lowest }: Pick<CommandsBody, 'first' | 'count' | 'lowest'>,
@@ -136,8 +136,8 @@ export class Session {
   }
 
   /**
-   * `'ignored'`: the response was confirmed already. `'passed-over'`: the command was not applied, and must be sent
-   * again (R10.5).
+   * `'ignored'`: the response was confirmed already. `'passed-over'`: the command was not applied, and must
+   * be sent again (R10.5).
    */
   statusOf(number: number): 'ignored' | 'completed' | 'passed-over' {
     if (number < this.lowest) return 'ignored'
@@ -168,7 +168,10 @@ export class SessionTable {
     return [...this.#byIncarnation.values()]
   }
 
-  /** Ends sessions, and then opens new ones. So a participant whose session ends gets a new one immediately (R10.6). */
+  /**
+   * Ends sessions, and then opens new ones. So a participant whose session ends gets a new one immediately
+   * (R10.6).
+   */
   applyView(index: Index, view: ViewBody, nowMs: number, limits: MachineLimits): void {
     for (const session of this.all()) this.#update(session, view, nowMs, limits.sessionTimeoutMs)
     for (const { nodeid, pid, incarnation } of view.participants) {

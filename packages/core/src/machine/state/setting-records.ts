@@ -1,5 +1,6 @@
-// The group counts the changes of each setting, and remembers where the last one came from. A change can name the count
-// that it expects, so that it applies at most once and never undoes a later change (docs/guides/configuration.md, rules 1 and 2).
+// The group counts the changes of each setting, and remembers where the last one came from. A change can name
+// the count that it expects, so that it applies at most once and never undoes a later change
+// (docs/guides/configuration.md, rules 1 and 2).
 
 import type { MetadataRecords } from './metadata.ts'
 
@@ -50,7 +51,8 @@ export function advanceRecords(
 }
 
 /**
- * Counts a change of these settings in the metadata. Returns false, and changes nothing, if one lacks its expected count.
+ * Counts a change of these settings in the metadata. Returns false, and changes nothing, if one lacks its
+ * expected count.
  *
  * @param prefix empty, or `PART.`
  */

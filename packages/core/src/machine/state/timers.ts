@@ -1,12 +1,14 @@
-// The timers of the machine. Every replica fires them in the same order: by time, then by order of scheduling.
+// The timers of the machine. Every replica fires them in the same order: by time, then by order of
+// scheduling.
 //
-// Timers fire only while an entry is applied. So when a timer is due, the coordinator proposes an entry: a TICK
-// (protocol/time.ts).
+// Timers fire only while an entry is applied. So when a timer is due, the coordinator proposes an entry: a
+// TICK (protocol/time.ts).
 //
-// A lease is a timer that runs on lease time: cluster time minus the time in which the group was stalled (R11.12).
+// A lease is a timer that runs on lease time: cluster time minus the time in which the group was stalled
+// (R11.12).
 //
-// A user's timer that exceeds the users' share is postponed (R10.11). It then waits in a separate queue, where it delays
-// no other timer.
+// A user's timer that exceeds the users' share is postponed (R10.11). It then waits in a separate queue,
+// where it delays no other timer.
 
 import { type CronSchedule, type CronTimes, fireCron, isSearchDue, restartCron } from '../cron/cron.ts'
 import { Journal } from '../data/journal.ts'
@@ -25,19 +27,30 @@ const lateMs = 500
 const countedMs = 500
 /** Once a timer was postponed, no postponed timer runs before the next multiple of this time. */
 const retryMs = 1_000
-/** Maximum number of postponed timers that run in one entry. While they all succeed, the next entry continues. */
+/**
+ * Maximum number of postponed timers that run in one entry. While they all succeed, the next entry continues.
+ */
 const retriesPerEntryMax = 100
 
 /** A function of the machine that waits for its time. */
 export interface Timer {
   readonly key: string
-  /** Time at which the timer fires, in milliseconds. Infinite while the next time of a cron expression is not known. */
+  /**
+   * Time at which the timer fires, in milliseconds. Infinite while the next time of a cron expression is not
+   * known.
+   */
   readonly atMs: number
-  /** Whether `atMs` is a time of day. Otherwise it is lease time for a lease, and cluster time for other timers. */
+  /**
+   * Whether `atMs` is a time of day. Otherwise it is lease time for a lease, and cluster time for other
+   * timers.
+   */
   readonly isTimeOfDay: boolean
   /** TTL of the last grant or renewal; `null` if the timer is not a lease. */
   readonly ttlMs: number | null
-  /** Number of the call that scheduled the timer, counted for the whole group. It orders timers with the same time. */
+  /**
+   * Number of the call that scheduled the timer, counted for the whole group. It orders timers with the same
+   * time.
+   */
   readonly sequence: number
   /** Name and input of the function, as `encodeCommand` returns them. */
   readonly command: Uint8Array
@@ -54,7 +67,10 @@ export type CronTimer = Timer & { readonly cron: CronSchedule }
 export class Timers {
   readonly journal: Journal = new Journal()
   readonly #byKey = new HashedMap(saveTimer)
-  /** The timers on cluster time, on the time of day, on lease time, and the postponed ones, each in the order of firing. */
+  /**
+   * The timers on cluster time, on the time of day, on lease time, and the postponed ones, each in the order
+   * of firing.
+   */
   #queues = {
     cluster: new BTree<Timer, undefined>(undefined, compareTimers),
     day: new BTree<Timer, undefined>(undefined, compareTimers),
@@ -67,8 +83,8 @@ export class Timers {
     (a, b) => watchStartOf(a) - watchStartOf(b) || a.sequence - b.sequence,
   )
   /**
-   * Keys of the cron timers whose list of next times must be extended. Normally, one replica searches for further times
-   * (cron/cron.ts).
+   * Keys of the cron timers whose list of next times must be extended. Normally, one replica searches for
+   * further times (cron/cron.ts).
    */
   readonly #searches = new Set<string>()
   /** Number of timers that were ever scheduled. */
@@ -95,7 +111,10 @@ export class Timers {
     return this.#queues.postponed.size
   }
 
-  /** Returns the cluster time of the next timer, or `Infinity`. `offsetMs` is the time of day minus cluster time. */
+  /**
+   * Returns the cluster time of the next timer, or `Infinity`. `offsetMs` is the time of day minus cluster
+   * time.
+   */
   nextMs(offsetMs: number): number {
     return Math.min(this.nextDueMs(offsetMs), this.#nextRetryMs)
   }
@@ -110,7 +129,10 @@ export class Timers {
     )
   }
 
-  /** Returns the cluster time at which the entry after one at `lastMs` is expected; `Infinity` if there is no lease. */
+  /**
+   * Returns the cluster time at which the entry after one at `lastMs` is expected; `Infinity` if there is no
+   * lease.
+   */
   nextPulseMs(lastMs: number): number {
     const first = this.#watches.minKey()
     if (first === undefined) return Number.POSITIVE_INFINITY
@@ -197,8 +219,8 @@ export class Timers {
   }
 
   /**
-   * Adds the times that a replica's search has found. Ignores an outdated result, for example if another replica has
-   * already submitted the same times.
+   * Adds the times that a replica's search has found. Ignores an outdated result, for example if another
+   * replica has already submitted the same times.
    */
   addCronTimes({ key, sequence, searchedMs, times }: CronTimes): void {
     const timer = this.#byKey.get(key)
@@ -212,7 +234,10 @@ export class Timers {
     }
   }
 
-  /** Starts all searches for cron times again, because the time of day was set back from `beforeMs` to `nowMs`. */
+  /**
+   * Starts all searches for cron times again, because the time of day was set back from `beforeMs` to
+   * `nowMs`.
+   */
   restartCrons(beforeMs: number, nowMs: number): void {
     const { day, postponed } = this.#queues
     for (const timer of [...day.keys(), ...postponed.keys()]) {
@@ -222,14 +247,20 @@ export class Timers {
     }
   }
 
-  /** Replaces a timer, or removes it if `next` is `undefined`. Returns false if `timer` is no longer scheduled. */
+  /**
+   * Replaces a timer, or removes it if `next` is `undefined`. Returns false if `timer` is no longer
+   * scheduled.
+   */
   replace(timer: Timer, next: Timer | undefined): boolean {
     const isScheduled = this.#byKey.get(timer.key) === timer
     if (isScheduled) this.#change(timer.key, next)
     return isScheduled
   }
 
-  /** Iterates over the postponed timers, and then the others in the order of firing. The caller must not change timers meanwhile. */
+  /**
+   * Iterates over the postponed timers, and then the others in the order of firing. The caller must not
+   * change timers meanwhile.
+   */
   *inOrder(offsetMs: number): Generator<Timer, undefined> {
     yield* this.#queues.postponed.keys()
     yield* this.#byDueTime(offsetMs)
@@ -337,7 +368,9 @@ export class DueTimers implements CommandSource {
     this.freedBytes = next === undefined ? bytes - this.#timers.bytes : 0
   }
 
-  /** Postponed timers come last, and stop at their first rejection, so that only one runs in vain (R10.11). */
+  /**
+   * Postponed timers come last, and stop at their first rejection, so that only one runs in vain (R10.11).
+   */
   noteRejection(place: number): void {
     if (this.#due[place]?.postponedMs !== null) this.#due = this.#due.slice(0, place + 1)
   }
@@ -347,8 +380,8 @@ export class DueTimers implements CommandSource {
   }
 
   /**
-   * If a timer's function fails, the rollback also undoes what `read` did to the timer. So this method removes or
-   * reschedules the timer again. It postpones a timer that was rejected.
+   * If a timer's function fails, the rollback also undoes what `read` did to the timer. So this method
+   * removes or reschedules the timer again. It postpones a timer that was rejected.
    */
   finish(responses: readonly CommandResponse[]): void {
     for (const [place, timer] of this.#due.entries()) {

@@ -1,4 +1,5 @@
-// The work that a user causes later stays within the users' share, and other timers stay within the limits (R10.11).
+// The work that a user causes later stays within the users' share, and other timers stay within the limits
+// (R10.11).
 
 import { test } from 'uvu'
 import { equal, is, not, ok } from 'uvu/assert'

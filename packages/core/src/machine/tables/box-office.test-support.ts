@@ -22,7 +22,10 @@ export interface Box {
   list: unknown[]
 }
 
-/** A function that the command `act` runs. Commands cannot contain functions, so `act` gets an index in `acts`. */
+/**
+ * A function that the command `act` runs. Commands cannot contain functions, so `act` gets an index in
+ * `acts`.
+ */
 export type Act = (state: DraftState<Box>, context: Context) => unknown
 export const acts: Act[] = []
 
@@ -70,8 +73,8 @@ export class BoxOffice extends TestGroup<StateOf<typeof box>> {
   }
 
   /**
-   * Applies one command that runs all these functions. Returns the result of the last function, or the outcome
-   * if the command is rejected. Throws an error if the command fails.
+   * Applies one command that runs all these functions. Returns the result of the last function, or the
+   * outcome if the command is rejected. Throws an error if the command fails.
    */
   act(...all: readonly Act[]): unknown {
     const place = acts.push((state, context) => all.map((act) => act(state, context)).at(-1)) - 1

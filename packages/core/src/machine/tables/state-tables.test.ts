@@ -1,5 +1,5 @@
-// Tables in the state of a machine: who can write into them, where they may be placed, and how their changes are
-// undone.
+// Tables in the state of a machine: who can write into them, where they may be placed, and how their changes
+// are undone.
 
 import { isDraft } from 'immer'
 import { suite } from 'uvu'
@@ -226,7 +226,8 @@ test('a command that changes a date in a table fails, whichever method returned 
   for (const act of reach) {
     const [office, restored] = [dated(), new BoxOffice()]
     restored.replicated.restore(office.replicated.snapshot())
-    // `restored` numbers its commands from 1 again. The snapshot already contains command 1, so this one is ignored.
+    // `restored` numbers its commands from 1 again. The snapshot already contains command 1, so this one is
+    // ignored.
     restored.act(() => 0)
     for (const each of [office, restored]) {
       assert.match(errorOf(() => each.act(act)).message, /A Date of the state was written into/)

@@ -1,6 +1,6 @@
-// The tables of a machine's state. Each is a property at the top level of the state or, in a combined machine, of a
-// part's state. Reducers write into the tables directly, and must leave them in their places. Readers and snapshots get
-// a copy of the state, in which the tables never change.
+// The tables of a machine's state. Each is a property at the top level of the state or, in a combined
+// machine, of a part's state. Reducers write into the tables directly, and must leave them in their places.
+// Readers and snapshots get a copy of the state, in which the tables never change.
 
 import { badOption } from '../../errors.ts'
 import { localPrototype } from '../../realms.ts'
@@ -12,8 +12,8 @@ import type { IndexFunctions } from './table-indexes.ts'
 import { TableTree } from './table-tree.ts'
 
 /**
- * The last copy for readers. It is up to date as long as `source` is the machine's state, and `changeCount` equals that
- * of the journal.
+ * The last copy for readers. It is up to date as long as `source` is the machine's state, and `changeCount`
+ * equals that of the journal.
  */
 interface ReadableState {
   readonly source: object
@@ -39,7 +39,10 @@ export class StateTables {
     return this.#owners.size === 0
   }
 
-  /** Returns a copy of a state that `initial` or `migrate` returned. Reducers can write into the copy's tables. */
+  /**
+   * Returns a copy of a state that `initial` or `migrate` returned. Reducers can write into the copy's
+   * tables.
+   */
   adopt(given: unknown, what: string): unknown {
     const copy = this.#hasParts
       ? mapProperties(given, (part, name) => copyOfState(part, `${what} of ${name}`))
@@ -57,7 +60,10 @@ export class StateTables {
     )
   }
 
-  /** Returns `state` with trees in place of its tables, for a snapshot. Later changes do not affect the result. */
+  /**
+   * Returns `state` with trees in place of its tables, for a snapshot. Later changes do not affect the
+   * result.
+   */
   save(state: object): object {
     if (this.isEmpty) return state
     return this.#mapTables(state, (table) => internalsOf(table).tree.snapshot())
@@ -126,7 +132,10 @@ export class StateTables {
     }
   }
 
-  /** Replaces the value at each place that can have a table, such as `jobs`, or `cron.jobs` in a combined machine. */
+  /**
+   * Replaces the value at each place that can have a table, such as `jobs`, or `cron.jobs` in a combined
+   * machine.
+   */
   #map<State>(state: State, change: (value: unknown, place: string) => unknown): State {
     if (!this.#hasParts) return mapProperties(state, change)
     return mapProperties(state, (part, name) =>
@@ -152,7 +161,9 @@ export class StateTables {
   }
 }
 
-/** Returns a frozen copy of the state of a machine that is not combined. The copy contains the same tables. */
+/**
+ * Returns a frozen copy of the state of a machine that is not combined. The copy contains the same tables.
+ */
 function copyOfState(given: unknown, what: string): unknown {
   const rest = mapProperties(given, (value) => (value instanceof Table ? null : value))
   const copy = frozenCopy(rest, what)
@@ -205,7 +216,9 @@ function mapProperties<State>(state: State, change: (part: unknown, name: string
   return Object.freeze(copy)
 }
 
-/** Returns the properties of a plain object. Other states cannot have tables, so the result is `{}` for them. */
+/**
+ * Returns the properties of a plain object. Other states cannot have tables, so the result is `{}` for them.
+ */
 function propertiesOf(state: unknown): Readonly<Record<string, unknown>> {
   if (typeof state !== 'object' || state === null) return {}
   const prototype = localPrototype(state)

@@ -17,8 +17,8 @@ export const scanProperty: unique symbol = Symbol('scan')
 export type CursorEntry = readonly [cursor: string, value: unknown, key: string]
 
 /**
- * Returns those entries of a table's iterator that come after a cursor; `null` for any other iterator. No cursor leads
- * out of the iterator's range.
+ * Returns those entries of a table's iterator that come after a cursor; `null` for any other iterator. No
+ * cursor leads out of the iterator's range.
  *
  * @param cursor `undefined` selects all entries
  * @throws {QuorateError} `InvalidInput`: the cursor is malformed; `BadOption`: the iterator has a `limit`

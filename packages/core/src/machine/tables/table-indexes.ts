@@ -1,8 +1,8 @@
-// The indexes of a table. Each index has a function that returns the index keys of a value, if any. The index sorts
-// the keys of the table by these index keys. It contains no values.
+// The indexes of a table. Each index has a function that returns the index keys of a value, if any. The index
+// sorts the keys of the table by these index keys. It contains no values.
 //
-// Snapshots do not contain indexes. Each replica computes its indexes from the entries, so equal entries lead to equal
-// indexes.
+// Snapshots do not contain indexes. Each replica computes its indexes from the entries, so equal entries lead
+// to equal indexes.
 
 import { badOption, messageOf } from '../../errors.ts'
 import { estimateBytes } from '../data/size.ts'

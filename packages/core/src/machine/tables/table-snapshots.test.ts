@@ -32,7 +32,9 @@ function decoded(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
   return decoder.finish() as TableTree
 }
 
-/** An encoded table: its kind, the count, the two halves of the hash, and then alternating keys and values. */
+/**
+ * An encoded table: its kind, the count, the two halves of the hash, and then alternating keys and values.
+ */
 const golden = '90038419096ac88453e4e50684c400000086000086026131028604f09f988002'
 /** A snapshot of a state without tables. */
 const tableless =

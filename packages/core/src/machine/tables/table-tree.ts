@@ -1,7 +1,8 @@
-// The entries of a table in a B+ tree, sorted by the UTF-16 code units of the keys, with a hash of all entries.
+// The entries of a table in a B+ tree, sorted by the UTF-16 code units of the keys, with a hash of all
+// entries.
 //
-// Taking a snapshot is fast for any number of entries: the snapshot shares the nodes of the tree, and the first change
-// to a shared node copies it. Values of a restored snapshot stay encoded until they are read.
+// Taking a snapshot is fast for any number of entries: the snapshot shares the nodes of the tree, and the
+// first change to a shared node copies it. Values of a restored snapshot stay encoded until they are read.
 
 import { encode } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
@@ -85,8 +86,8 @@ export class TableTree {
   }
 
   /**
-   * Estimated memory of all writes so far. Subtract an earlier snapshot's value to estimate the memory that this tree
-   * does not share with that snapshot.
+   * Estimated memory of all writes so far. Subtract an earlier snapshot's value to estimate the memory that
+   * this tree does not share with that snapshot.
    */
   get writtenBytes(): number {
     return this.#writtenBytes
@@ -167,7 +168,10 @@ export class TableTree {
     }
   }
 
-  /** Iterates over all entries for encoding, without decoding packed values. Each step overwrites the yielded array. */
+  /**
+   * Iterates over all entries for encoding, without decoding packed values. Each step overwrites the yielded
+   * array.
+   */
   *packedPairs(): IterableIterator<Pair> {
     for (const pair of this.#tree.entries(undefined, [])) {
       pair[1] = encodable(pair[1])
@@ -219,8 +223,8 @@ export class TableTree {
   }
 
   /**
-   * Iterates over the keys that were written since an earlier version, in order, even if their values are equal. The time
-   * depends on their number.
+   * Iterates over the keys that were written since an earlier version, in order, even if their values are
+   * equal. The time depends on their number.
    */
   *writtenSince(earlier: TableTree, { from, below }: Bounds = {}): IterableIterator<string> {
     for (const [key] of diffTrees(earlier.#tree, this.#tree, from, below)) yield key
@@ -244,7 +248,10 @@ export class TableTree {
     return this.#indexes.keysIn(index, this.get(key)).map((by) => ({ by, key }))
   }
 
-  /** Adds the next entry of a snapshot, without hashing it. Returns false if the tree has this key or a higher one. */
+  /**
+   * Adds the next entry of a snapshot, without hashing it. Returns false if the tree has this key or a higher
+   * one.
+   */
   append(key: string, value: unknown): boolean {
     const last = this.#tree.maxKey()
     if (last !== undefined && key <= last) return false
@@ -338,8 +345,8 @@ const emptyTree = (): Tree => new BTree(undefined, compareKeys)
 const compareKeys = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
 
 /**
- * The hash of all entries: the sum of their hashes, in two halves of 32 bits. It does not depend on their order, so
- * replicas with equal entries have equal hashes. `remove` subtracts the hash of the removed entry.
+ * The hash of all entries: the sum of their hashes, in two halves of 32 bits. It does not depend on their
+ * order, so replicas with equal entries have equal hashes. `remove` subtracts the hash of the removed entry.
  */
 export class EntryHash {
   low: number

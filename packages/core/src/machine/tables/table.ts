@@ -1,5 +1,5 @@
-// The class `Table`, a sorted map for large collections in a machine's state. The owner of a table accepts or rejects
-// writes:
+// The class `Table`, a sorted map for large collections in a machine's state. The owner of a table accepts or
+// rejects writes:
 // - A table that is not part of a state accepts all writes.
 // - A table of the current state accepts writes only from reducers, and can undo them.
 // - A table that a reader received accepts no writes.
@@ -36,8 +36,9 @@ export interface TablePart {
 }
 
 /**
- * Options of `Table.range` and `Table.whereRange`. `{ from: 'a', below: 'b' }` selects all keys that start with `a`.
- * For an open end, leave its bound out. A bound that is `undefined` is an error, so missing data cannot widen a range.
+ * Options of `Table.range` and `Table.whereRange`. `{ from: 'a', below: 'b' }` selects all keys that start
+ * with `a`. For an open end, leave its bound out. A bound that is `undefined` is an error, so missing data
+ * cannot widen a range.
  */
 export interface TableRange<Key = string> extends TablePart {
   /** Lowest key, included. Default: the first. */
@@ -53,7 +54,10 @@ const rangeNames = namesOf<TableRange>({ from: true, below: true, reverse: true,
 /** Entries of a table, in the order of their keys. The values are frozen. */
 export type TableEntries<Value> = IterableIterator<[key: string, value: Immutable<Value>]>
 
-/** The entries of `range`, `prefix`, `where` or `whereRange` without a `limit`. A watch of a service can return them. */
+/**
+ * The entries of `range`, `prefix`, `where` or `whereRange` without a `limit`. A watch of a service can
+ * return them.
+ */
 export interface TableSelection<Value> extends TableEntries<Value> {
   /** Only the compiler has this property. */
   readonly selects: Immutable<Value>
@@ -118,9 +122,9 @@ export let internalsOf: <Value>(table: Table<Value>) => TableInternals
 export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
 
 /**
- * A sorted map from strings to values, for large collections. Changing an entry takes the same time whether the table
- * has ten entries or a million. For a Map, array or object in a state, the time grows with the size, because immer
- * copies the whole collection.
+ * A sorted map from strings to values, for large collections. Changing an entry takes the same time whether
+ * the table has ten entries or a million. For a Map, array or object in a state, the time grows with the
+ * size, because immer copies the whole collection.
  *
  * ```ts
  * const box = defineMachine({
@@ -141,8 +145,8 @@ export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
  * - A table is a property at the top level of a machine's state. `initial` or `migrate` puts it there.
  * - Only reducers can write into it. If a command is rejected, its writes are undone.
  * - Keys have at most 1,024 UTF-16 code units and are sorted by them, so `'B'` comes before `'a'`.
- * - A value can be anything that a state can contain, except for a table. `set` stores a copy, and all methods return
- *   frozen values.
+ * - A value can be anything that a state can contain, except for a table. `set` stores a copy, and all
+ *   methods return frozen values.
  */
 export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<never, never>> {
   static {
@@ -188,8 +192,8 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   /**
    * Stores a copy of `value`.
    *
-   * @throws {QuorateError} `BadOption`: only a running reducer can write into this table, or the key is not valid;
-   * `Unserializable`: a state cannot hold the value
+   * @throws {QuorateError} `BadOption`: only a running reducer can write into this table, or the key is not
+   * valid; `Unserializable`: a state cannot hold the value
    */
   set(key: string, value: Immutable<Value>): this {
     this.#owner.assertWritable()
@@ -229,7 +233,9 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     return this.#tree.delete(key, this.#owner)
   }
 
-  /** Deletes all entries, which takes the same time for any number of them. Throws the same errors as `set`. */
+  /**
+   * Deletes all entries, which takes the same time for any number of them. Throws the same errors as `set`.
+   */
   clear(): void {
     this.#owner.assertWritable()
     if (this.size > 0) this.#tree.clear(this.#owner)
@@ -298,13 +304,16 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * })
    * ```
    *
-   * Each function gets a value of the table and returns its index key. It may return an array of several index keys, or
-   * `undefined` to leave the entry out of the index. If it throws, `set` throws the same error.
+   * Each function gets a value of the table and returns its index key. It may return an array of several
+   * index keys, or `undefined` to leave the entry out of the index. If it throws, `set` throws the same
+   * error.
    *
-   * The functions are part of the machine: raise its version when you change one. A migrated state gets the indexes
-   * that `initial` defines. A migration or a restart rebuilds them, in some seconds for a million entries.
+   * The functions are part of the machine: raise its version when you change one. A migrated state gets the
+   * indexes that `initial` defines. A migration or a restart rebuilds them, in some seconds for a million
+   * entries.
    *
-   * @throws {QuorateError} `BadOption`: a reducer calls it, or a function returned a value that is not an index key
+   * @throws {QuorateError} `BadOption`: a reducer calls it, or a function returned a value that is not an
+   * index key
    */
   indexedBy<NewKeys extends TableIndexKeys<NewKeys>>(
     indexes: TableIndexes<Value, NewKeys>,
@@ -329,7 +338,8 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * for (const [key, job] of state.jobs.where('status', 'failed')) …
    * ```
    *
-   * @throws {QuorateError} `BadOption`: the table has no such index, `key` is not an index key, or an option is not valid
+   * @throws {QuorateError} `BadOption`: the table has no such index, `key` is not an index key, or an option
+   * is not valid
    */
   where<Name extends keyof Keys>(
     index: Name,
@@ -346,8 +356,8 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   }
 
   /**
-   * Iterates over the entries in a range of index keys, by default over the whole index. Works like `range`, but sorts
-   * the entries by their index keys first, and then by their keys.
+   * Iterates over the entries in a range of index keys, by default over the whole index. Works like `range`,
+   * but sorts the entries by their index keys first, and then by their keys.
    *
    * ```ts
    * for (const [key, job] of state.jobs.whereRange('dueMs', { below: now, limit: 100 })) …
@@ -370,15 +380,15 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   }
 
   /**
-   * Returns the entries that were added, changed or removed since an earlier version of this table, in the order of
-   * their keys. Entries that were set to an equal value are left out.
+   * Returns the entries that were added, changed or removed since an earlier version of this table, in the
+   * order of their keys. Entries that were set to an equal value are left out.
    *
    * ```ts
    * replica.subscribe(({ jobs }) => jobs, (jobs, earlier) => save([...jobs.changesSince(earlier)]))
    * ```
    *
-   * The time depends on the number of changes, not on the size of the table. The exception is the first call after this
-   * replica has received a snapshot from another one: it compares all entries.
+   * The time depends on the number of changes, not on the size of the table. The exception is the first call
+   * after this replica has received a snapshot from another one: it compares all entries.
    */
   changesSince(earlier: ReadonlyTable<Value>): TableChange<Value>[] {
     if (!(earlier instanceof Table)) {

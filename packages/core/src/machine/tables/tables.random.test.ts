@@ -3,8 +3,8 @@
 // - a follower, which is sometimes restored from a snapshot of the first,
 // - a naive model with Maps.
 //
-// Readers and the follower's history keep earlier states. The test also checks that later entries do not change these
-// states. A failure names its seed, and QUORATE_SEED=N repeats only that run.
+// Readers and the follower's history keep earlier states. The test also checks that later entries do not
+// change these states. A failure names its seed, and QUORATE_SEED=N repeats only that run.
 
 import { isSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
@@ -52,8 +52,8 @@ const one = incarnation(1)
 
 type Value = { n: number; tags: unknown[] } | number | string | undefined
 /**
- * The state. Its tables have the type `Of`. That is `Table` in the machine, `Map` in the naive model, and `Rows` in the
- * shared reducers.
+ * The state. Its tables have the type `Of`. That is `Table` in the machine, `Map` in the naive model, and
+ * `Rows` in the shared reducers.
  */
 interface Parts<Of> {
   total: number
@@ -66,8 +66,8 @@ type State = Omit<Parts<Table<Value>>, 'left'> & {
 type NaiveParts = Parts<Map<string, Value>>
 
 /**
- * The functions of the indexes. `mixed` returns one index key, several or none, depending on the value. Its keys have
- * all types that are allowed. `size` throws an error for one certain value.
+ * The functions of the indexes. `mixed` returns one index key, several or none, depending on the value. Its
+ * keys have all types that are allowed. `size` throws an error for one certain value.
  */
 const indexes = {
   kind: (value: Immutable<Value>) => typeof value,
@@ -100,7 +100,10 @@ type SharedReducer = (
   schedule: NaiveSchedule,
 ) => unknown
 
-/** The reducers of the machine, which the naive model uses as well. Many reject some inputs after they have written. */
+/**
+ * The reducers of the machine, which the naive model uses as well. Many reject some inputs after they have
+ * written.
+ */
 const sharedReducers: { readonly [name: string]: SharedReducer } = {
   put(state, { side, key, value }, reject) {
     state.total += 1
@@ -150,8 +153,8 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
     return state.left.has(other) ? reject() : [a, b]
   },
   /**
-   * Clears a table that has entries, and sometimes clears it again while it is empty. An iteration that began earlier
-   * must still return the old entries.
+   * Clears a table that has entries, and sometimes clears it again while it is empty. An iteration that began
+   * earlier must still return the old entries.
    */
   renew(state, { side, key, other, count, value }, reject) {
     const rows = state[side]
@@ -334,7 +337,9 @@ const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] =>
 /** A snapshot that is encoded chunk by chunk, while further entries are applied. */
 interface Capture {
   readonly encoder: ChunkEncoder
-  /** The same snapshot, encoded as a whole, for a comparison with the chunks. Empty if there is no comparison. */
+  /**
+   * The same snapshot, encoded as a whole, for a comparison with the chunks. Empty if there is no comparison.
+   */
   readonly whole: Uint8Array
   readonly decoder: ChunkDecoder
   readonly chunks: Uint8Array[]
@@ -412,8 +417,9 @@ class Run {
   }
 
   /**
-   * Checks `changesSince` with the table from before the entry, and with the follower's table. The follower has not
-   * applied the entry yet. Its table shares no tree nodes with the new one, so `changesSince` must compare all entries.
+   * Checks `changesSince` with the table from before the entry, and with the follower's table. The follower
+   * has not applied the entry yet. Its table shares no tree nodes with the new one, so `changesSince` must
+   * compare all entries.
    */
   #checkChanges(before: ReadonlyState<State>): void {
     const { left } = this.#replicated.state

@@ -222,8 +222,8 @@ testRule(test, forgotten, 'forgotten-voters-not-awaited', (protocol) => {
 // Schedules that lose a confirmed entry if one rule is missing
 
 /**
- * Runs one round in a view of `ids`. The first of them coordinates, and only `adopters` receive its INSTALL. The round
- * that would end a change is held back.
+ * Runs one round in a view of `ids`. The first of them coordinates, and only `adopters` receive its INSTALL.
+ * The round that would end a change is held back.
  *
  * @param to the voters that the coordinator is ordered to install
  */

@@ -24,8 +24,9 @@ export function laggards({ from, to }: VoterChange, upToDate: readonly number[])
 }
 
 /**
- * Whether this replica must start a round now. It starts a change once the epoch's ACKs show that the round can carry
- * out its order (R5.39). It ends a change if it has installed the joint epoch, and that epoch is committed (R5.40).
+ * Whether this replica must start a round now. It starts a change once the epoch's ACKs show that the round
+ * can carry out its order (R5.39). It ends a change if it has installed the joint epoch, and that epoch is
+ * committed (R5.40).
  */
 export function isChangeDue(state: State): boolean {
   const { change, active, installed, round } = state

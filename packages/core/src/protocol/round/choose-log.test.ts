@@ -1,10 +1,11 @@
-// Compares `chooseLog` with a twin: a slow implementation that treats logs as words, and tries all sets of voters
-// instead of counting (docs/protocol, "Choosing the log").
+// Compares `chooseLog` with a twin: a slow implementation that treats logs as words, and tries all sets of
+// voters instead of counting (docs/protocol, "Choosing the log").
 //
-// The first comparison covers all combinations of three voters that are participants of the epoch. Each voter is
-// absent, has lost its store, or has a log. The logs have at most two entries, or three with `QUORATE_TEST_ALL=1`. Each
-// entry is `a` or `b`. Each log is tried with all indexes `commit` ≤ `certain` ≤ `possible` (R7.6). In the second
-// comparison, the third voter is not a participant, and there may be a learner with any log and commit.
+// The first comparison covers all combinations of three voters that are participants of the epoch. Each voter
+// is absent, has lost its store, or has a log. The logs have at most two entries, or three with
+// `QUORATE_TEST_ALL=1`. Each entry is `a` or `b`. Each log is tried with all indexes `commit` ≤ `certain` ≤
+// `possible` (R7.6). In the second comparison, the third voter is not a participant, and there may be a
+// learner with any log and commit.
 
 import { unlessSample } from '@quorate/test-support/sample'
 import { suite } from 'uvu'
@@ -101,9 +102,9 @@ function promiseOf(
 }
 
 /**
- * Returns the chosen log as a word. If several entries are possible at an index, and none is certain, returns `?` and
- * the index. If several are certain, or members show different entries at the highest `commit`, returns `!` and the
- * index.
+ * Returns the chosen log as a word. If several entries are possible at an index, and none is certain, returns
+ * `?` and the index. If several are certain, or members show different entries at the highest `commit`,
+ * returns `!` and the index.
  */
 function twin(voters: readonly Voter[], participants: readonly boolean[], learner: Voter | null): string {
   const logs = voters.flatMap(({ log }) => log ?? [])
@@ -260,7 +261,9 @@ test('only logs of the highest epoch are candidates', () => {
 
 // Voters that have lost their store (R2.2, R5.20, R6.2)
 
-/** Nodes 1, 2 and the learner 4 have committed a word that node 3 missed. Then nodes 1 and 2 lose their store. */
+/**
+ * Nodes 1, 2 and the learner 4 have committed a word that node 3 missed. Then nodes 1 and 2 lose their store.
+ */
 function withBlankMajority(protocol?: Protocol): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3, 4)
   ensemble.view([1, 2, 4], [3])

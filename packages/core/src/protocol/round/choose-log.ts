@@ -1,10 +1,11 @@
-// Chooses the log that the group continues after a round. The choice is a pure function of the members' PROMISEs, and
-// must keep every entry that may have been committed. As in Raft, only logs of the highest epoch are candidates, and
-// usually they differ only in length, so the longest one wins. Unlike in Raft, two logs of the same epoch can also
-// conflict, because Corosync may deliver different messages on the two sides of a partition. `chooseLog` then counts
-// how many voters could have acked each conflicting entry, and picks the entry that may have been committed, or makes
-// no choice if it cannot tell. Logs are compared by their chains, the running hashes of all entries up to an index.
-// docs/internals/safety.md works through an example, and "Choosing the log" in docs/protocol has the rules.
+// Chooses the log that the group continues after a round. The choice is a pure function of the members'
+// PROMISEs, and must keep every entry that may have been committed. As in Raft, only logs of the highest
+// epoch are candidates, and usually they differ only in length, so the longest one wins. Unlike in Raft, two
+// logs of the same epoch can also conflict, because Corosync may deliver different messages on the two sides
+// of a partition. `chooseLog` then counts how many voters could have acked each conflicting entry, and picks
+// the entry that may have been committed, or makes no choice if it cannot tell. Logs are compared by their
+// chains, the running hashes of all entries up to an index. docs/internals/safety.md works through an
+// example, and "Choosing the log" in docs/protocol has the rules.
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain, Index, Participant, Position } from '../../model/entry.ts'
@@ -21,13 +22,13 @@ export interface Promised {
 export type Choice =
   | { readonly choice: 'base'; readonly base: Position }
   /**
-   * The PROMISEs do not show which of the conflicting entries at this index was committed, if any. Only missing
-   * voters or an operator can decide.
+   * The PROMISEs do not show which of the conflicting entries at this index was committed, if any. Only
+   * missing voters or an operator can decide.
    */
   | { readonly choice: 'ambiguous'; readonly index: Index }
   /**
-   * Members have committed conflicting entries at this index, or are `certain` of them. This can only happen if the
-   * transport broke its ordering guarantees.
+   * Members have committed conflicting entries at this index, or are `certain` of them. This can only happen
+   * if the transport broke its ordering guarantees.
    */
   | { readonly choice: 'broken-order'; readonly index: Index }
 
@@ -42,14 +43,19 @@ export const endOf = (promise: PromiseMessage): Position => ({
 export const shownChain = ({ commit, chains }: PromiseMessage, index: Index): Chain | undefined =>
   chains[index - commit]
 
-/** Whether a participant of an epoch is among `voters` and still has the same store, so that it remembers its acks. */
+/**
+ * Whether a participant of an epoch is among `voters` and still has the same store, so that it remembers its
+ * acks.
+ */
 export const isHere = ({ nodeid, storeId }: Participant, voters: readonly Promised[]): boolean =>
   voters.some((voter) => voter.nodeid === nodeid && voter.promise.storeId === storeId)
 
 export const absentVoters = (set: VoterSet, voters: readonly Promised[]): number[] =>
   allVoters(set).filter((nodeid) => !voters.some((voter) => voter.nodeid === nodeid))
 
-/** Returns the highest epoch that any of these members has adopted, or `undefined` if all of them are blank. */
+/**
+ * Returns the highest epoch that any of these members has adopted, or `undefined` if all of them are blank.
+ */
 export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): EpochRecord | undefined {
   let highest: EpochRecord | undefined
   for (const { promise } of members) {
@@ -71,9 +77,9 @@ export function candidatesOf<T extends Pick<Promised, 'promise'>>(all: readonly 
 }
 
 /**
- * Whether a voter remembers everything that it ever acked, judging by the store id that the candidates' epoch,
- * `highest`, lists for its node. A blank voter qualifies only if it is listed with its current store: it took part in
- * that round but never adopted the epoch, so it has no acks to forget (R2.2).
+ * Whether a voter remembers everything that it ever acked, judging by the store id that the candidates'
+ * epoch, `highest`, lists for its node. A blank voter qualifies only if it is listed with its current store:
+ * it took part in that round but never adopted the epoch, so it has no acks to forget (R2.2).
  */
 export function isIntact({ nodeid, promise }: Promised, highest: EpochRecord | undefined): boolean {
   const listed = highest?.participants.find((each) => each.nodeid === nodeid && each.role === 'voter')
@@ -100,7 +106,10 @@ export function chooseLog(set: VoterSet, voters: readonly Promised[], all: reado
   return climb(followers, start, (ackers) => mayBeQuorum(set, voters, participants, ackers))
 }
 
-/** Returns the highest `commit` that any member shows; `null` if two members show different entries there (R6.2). */
+/**
+ * Returns the highest `commit` that any member shows; `null` if two members show different entries there
+ * (R6.2).
+ */
 function highestCommit(all: readonly Promised[]): Position | null {
   const index = Math.max(...all.map(({ promise }) => promise.commit))
   const chains = all.filter(({ promise }) => promise.commit === index).map(({ promise }) => promise.chains[0])
@@ -108,9 +117,9 @@ function highestCommit(all: readonly Promised[]): Position | null {
 }
 
 /**
- * Whether an entry may have been committed, given the nodes that may have acked it according to their PROMISEs (R6.4).
- * Voters of the epoch that are absent or have lost their stores cannot say what they acked, so they are assumed to have
- * acked the entry too.
+ * Whether an entry may have been committed, given the nodes that may have acked it according to their
+ * PROMISEs (R6.4). Voters of the epoch that are absent or have lost their stores cannot say what they acked,
+ * so they are assumed to have acked the entry too.
  */
 function mayBeQuorum(
   set: VoterSet,
@@ -120,8 +129,8 @@ function mayBeQuorum(
 ): boolean {
   const voting = participants.filter(({ role }) => role === 'voter')
   const unknown = voting.filter((each) => !isHere(each, voters)).map(({ nodeid }) => nodeid)
-  // Under the `votequorum` policy, a node of the voter set may have been a standby in the epoch, in which case its acks
-  // did not count (R5.44, R5.45).
+  // Under the `votequorum` policy, a node of the voter set may have been a standby in the epoch, in which
+  // case its acks did not count (R5.44, R5.45).
   const standbys = participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid)
   const counted = ackers.filter((nodeid) => !standbys.includes(nodeid))
 
@@ -137,9 +146,9 @@ function mayBeQuorum(
 type MayBeCommitted = (ackers: readonly number[]) => boolean
 
 /**
- * Walks the logs forward from `at`, one index at a time, and returns the position where the last of them ends. Where
- * they conflict, it continues with only the logs that have the winning entry, or gives up if there is no winner (R6.3
- * to R6.5).
+ * Walks the logs forward from `at`, one index at a time, and returns the position where the last of them
+ * ends. Where they conflict, it continues with only the logs that have the winning entry, or gives up if
+ * there is no winner (R6.3 to R6.5).
  */
 function climb(logs: readonly Promised[], at: Position, mayBeCommitted: MayBeCommitted): Choice {
   let followers = logs
@@ -169,9 +178,10 @@ function contentsAt(logs: readonly Promised[], index: Index): Map<Chain, Promise
 const onlyKey = (contents: ReadonlyMap<Chain, unknown>): Chain => contents.keys().next().value as Chain
 
 /**
- * Picks one of the conflicting entries at `index` (R6.4, R6.5). If only one of them may be committed, it wins, and if
- * none may be, any choice is safe. If several may be, `certain` breaks the tie: a voter whose own ack came back within
- * the epoch received its entry before any message was skipped, so the rival entries cannot be committed.
+ * Picks one of the conflicting entries at `index` (R6.4, R6.5). If only one of them may be committed, it
+ * wins, and if none may be, any choice is safe. If several may be, `certain` breaks the tie: a voter whose
+ * own ack came back within the epoch received its entry before any message was skipped, so the rival entries
+ * cannot be committed.
  */
 function decide(
   contents: ReadonlyMap<Chain, readonly Promised[]>,

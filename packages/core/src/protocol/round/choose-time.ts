@@ -1,5 +1,5 @@
-// The cluster time and the clocks with which an epoch starts (R11.3, R11.8). If clocks disagree, the earlier time wins,
-// so that leases expire late rather than early.
+// The cluster time and the clocks with which an epoch starts (R11.3, R11.8). If clocks disagree, the earlier
+// time wins, so that leases expire late rather than early.
 
 import { noBallot, sameBallot } from '../../model/ballot.ts'
 import { roleUnder } from '../../model/group.ts'
@@ -49,7 +49,8 @@ function agreedTime(voters: Install['voters'], readings: readonly Reading[]): nu
   const ofNewest = known.filter(({ promise }) => sameBallot(promise.epoch.ballot, newest))
   const lasting = ofNewest.filter(hasLasted)
   if (lasting.length > 0) return Math.min(lowMedian(lasting), agreedMax(estimates))
-  // The estimates now depend on wall clocks (R11.8). Only a forced epoch can lack a quorum: then all voters must agree.
+  // The estimates now depend on wall clocks (R11.8). Only a forced epoch can lack a quorum: then all voters
+  // must agree.
   const earliestMs = Math.min(...ofVoters.map(({ timeMs }) => timeMs))
   const confirmedMs = Math.max(agreedMin(estimates), earliestMs)
   return Math.min(confirmedMs, lowMedian(ofNewest), ...known.filter(hasLasted).map(({ timeMs }) => timeMs))
@@ -64,10 +65,14 @@ const inVoterSet = (voters: Install['voters'], readings: readonly Reading[]): Re
 const clocksOf = (readings: readonly Reading[], read: (reading: Reading) => number): Install['clocks'] =>
   readings.map((reading) => ({ nodeid: reading.from.nodeid, aheadMs: read(reading) }))
 
-/** False for a blank member and for a restored one. Neither has compared its clocks with those of this group. */
+/**
+ * False for a blank member and for a restored one. Neither has compared its clocks with those of this group.
+ */
 const hasEpoch = ({ blank, epoch }: PromiseMessage): boolean => !blank && !sameBallot(epoch.ballot, noBallot)
 
-/** True if the member has kept running since it adopted its epoch, so that its estimate needs no wall clock. */
+/**
+ * True if the member has kept running since it adopted its epoch, so that its estimate needs no wall clock.
+ */
 const hasLasted = ({ promise }: Reading): boolean => promise.adoptedHere
 
 /** Returns the readings of the voters; all readings if none is a voter's. */

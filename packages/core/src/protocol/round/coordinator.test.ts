@@ -1,4 +1,5 @@
-// How a round deals with slow disks, lost messages, dead coordinators and messages of other views (R5.4 to R5.14).
+// How a round deals with slow disks, lost messages, dead coordinators and messages of other views (R5.4 to
+// R5.14).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -99,7 +100,10 @@ test('a postponed round is cancelled when the coordinator promises a higher ball
   assert.is(state.delayedRoundMs, null)
 })
 
-/** Starts a view in which node 3 cannot catch up, and the first `lateRounds` rounds end without node 2's PROMISE. */
+/**
+ * Starts a view in which node 3 cannot catch up, and the first `lateRounds` rounds end without node 2's
+ * PROMISE.
+ */
 function withLateVoter(lateRounds: number): Ensemble {
   const ensemble = withNode3Behind()
   const late = new Set<number>()

@@ -1,10 +1,11 @@
-// The coordinator's side of a round, the Paxos-like exchange in which the members agree on one log after a membership
-// change. The coordinator multicasts PREPARE with a new ballot, and each member describes its log in a PROMISE
-// (promise.ts). Once all have responded or the collection timeout expires, the coordinator checks that the view is
-// primary, which normally means that a majority of the voters is present with their data (primary.ts). It then chooses
-// the log (choose-log.ts) and multicasts INSTALL to start the new epoch (install.ts). If it cannot, it reports the
-// obstacle and decides again when another PROMISE arrives. The ordinary path is `startRound`, `onPromise`, `decide`,
-// `install` and `sendInstall`. See "Rounds" in docs/protocol.
+// The coordinator's side of a round, the Paxos-like exchange in which the members agree on one log after a
+// membership change. The coordinator multicasts PREPARE with a new ballot, and each member describes its log
+// in a PROMISE (promise.ts). Once all have responded or the collection timeout expires, the coordinator
+// checks that the view is primary, which normally means that a majority of the voters is present with their
+// data (primary.ts). It then chooses the log (choose-log.ts) and multicasts INSTALL to start the new epoch
+// (install.ts). If it cannot, it reports the obstacle and decides again when another PROMISE arrives. The
+// ordinary path is `startRound`, `onPromise`, `decide`, `install` and `sendInstall`. See "Rounds" in
+// docs/protocol.
 
 import { sameBallot } from '../../model/ballot.ts'
 import { beginning, type Participant, type Position, type ViewMember } from '../../model/entry.ts'
@@ -36,20 +37,21 @@ import { awaitsVote, markStandbys } from './votequorum.ts'
 const causedRoundCollections = 10
 
 /**
- * Starts a round with this replica as coordinator. If an operator's `force` order is pending, the round carries it out
- * (R5.30).
+ * Starts a round with this replica as coordinator. If an operator's `force` order is pending, the round
+ * carries it out (R5.30).
  */
 export function startRound(state: State): void {
   const { view, force } = state
   state.roundWanted = false
   state.delayedRoundMs = null
-  // A member that knows it is being left out of this view's rounds would only disturb the others (R5.6), so it starts a
-  // round only on an operator's order.
+  // A member that knows it is being left out of this view's rounds would only disturb the others (R5.6), so
+  // it starts a round only on an operator's order.
   if (view === null || (state.uncounted !== null && force === null)) return
   state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1
   const { nodeid, incarnation } = state.self
   const ballot = { number: state.highestBallotNumber, nodeid, incarnation }
-  if (isChoice(state) && isSplit(state)) raiseCollectionTimeout(state, state.timeouts.collectionMsMax) // R5.53
+  // R5.53
+  if (isChoice(state) && isSplit(state)) raiseCollectionTimeout(state, state.timeouts.collectionMsMax)
   state.round = {
     ballot,
     beganMs: state.nowMs,
@@ -77,9 +79,10 @@ export function doubleCollectionTimeout(state: State): void {
 }
 
 /**
- * Starts another round after an INSTALL, because a PROMISE arrived late or a member sent REFUSE. The first such round
- * in a view starts immediately. Later ones are postponed so that a slow member cannot keep interrupting the group,
- * unless the epoch is waiting for a joiner anyway and the collection timeout can still grow (R5.7).
+ * Starts another round after an INSTALL, because a PROMISE arrived late or a member sent REFUSE. The first
+ * such round in a view starts immediately. Later ones are postponed so that a slow member cannot keep
+ * interrupting the group, unless the epoch is waiting for a joiner anyway and the collection timeout can
+ * still grow (R5.7).
  */
 function startCausedRound(state: State, install: Install): void {
   const isUrgent = needsJoiner(install) && state.collectionMs < state.timeouts.collectionMsMax
@@ -99,8 +102,8 @@ function needsJoiner(install: Install): boolean {
 }
 
 /**
- * Handles a PROMISE. Every member records who promised (R5.10). At the coordinator, the PROMISE may also complete the
- * round or, if it arrives after the INSTALL, cause another one.
+ * Handles a PROMISE. Every member records who promised (R5.10). At the coordinator, the PROMISE may also
+ * complete the round or, if it arrives after the INSTALL, cause another one.
  */
 export function onPromise(state: State, from: Process, promise: PromiseMessage): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, promise.ballot.number)
@@ -123,7 +126,10 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
   else if (mayCount(state, round, from)) startCausedRound(state, round.install)
 }
 
-/** Whether the sender of a late PROMISE or a REFUSE could take part in another round, making one worth starting. */
+/**
+ * Whether the sender of a late PROMISE or a REFUSE could take part in another round, making one worth
+ * starting.
+ */
 function mayCount(state: State, round: RoundState, from: Process): boolean {
   const promise = round.promises.get(memberKey(from))?.promise
   if (claimantsOf(round, from.nodeid) > 1) {
@@ -154,9 +160,9 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
 }
 
 /**
- * Handles a REFUSE from a stranger, a process of another group, for which the round now stops waiting (R5.25). If the
- * stranger has a group and this replica has none, this replica stops starting rounds, because all it could do is create
- * a second group beside the existing one (R5.6).
+ * Handles a REFUSE from a stranger, a process of another group, for which the round now stops waiting
+ * (R5.25). If the stranger has a group and this replica has none, this replica stops starting rounds, because
+ * all it could do is create a second group beside the existing one (R5.6).
  */
 function meetStranger(state: State, refusal: Refuse): void {
   if (refusal.group !== null && state.group === null) state.uncounted ??= 'beside-strangers'
@@ -174,8 +180,8 @@ interface Deciding {
 }
 
 /**
- * Tries to conclude this replica's round with the responses received so far. Normally it does nothing until all members
- * have responded or the collection timeout has expired (R5.11).
+ * Tries to conclude this replica's round with the responses received so far. Normally it does nothing until
+ * all members have responded or the collection timeout has expired (R5.11).
  */
 export function decide(state: State): void {
   const { round, view } = state
@@ -192,8 +198,8 @@ export function decide(state: State): void {
     reportObstacle(state, split)
     return
   }
-  // Sibling generations can meet in an ordinary round if some member's generation replaces them all. Nothing can be
-  // installed until that member has responded (R5.51).
+  // Sibling generations can meet in an ordinary round if some member's generation replaces them all. Nothing
+  // can be installed until that member has responded (R5.51).
   if (!isChoice(round) && responses.some(({ promise }) => areSiblings(promise.group, group))) return
   const deciding = { state, round, view, group, voters: votersOf(state, group, responses) }
   if (round.force === null) install(deciding, responses)
@@ -201,8 +207,9 @@ export function decide(state: State): void {
 }
 
 /**
- * Whether the round has nobody left to wait for. It waits for a PROMISE from every member, except for strangers,
- * members that have used up their wait budget by being late (R5.47), and nodes that the operator named as missing.
+ * Whether the round has nobody left to wait for. It waits for a PROMISE from every member, except for
+ * strangers, members that have used up their wait budget by being late (R5.47), and nodes that the operator
+ * named as missing.
  */
 function haveAllResponded(
   state: State,
@@ -222,7 +229,8 @@ function haveAllResponded(
 /**
  * Chooses the log and sends INSTALL, if the view is primary.
  *
- * @param leftOut the obstacle to report if the view is not primary because members were left out of `responses`
+ * @param leftOut the obstacle to report if the view is not primary because members were left out of
+ * `responses`
  */
 function install(
   deciding: Deciding,
@@ -233,8 +241,8 @@ function install(
   const attendance = attendanceOf(round, view, voters, responses)
   const verdict = judgeView(attendance)
   if (verdict.primary === 'no') {
-    // Report nothing until this replica's own PROMISE has arrived, or the report would list this replica as missing, or
-    // mistake its group for a new one.
+    // Report nothing until this replica's own PROMISE has arrived, or the report would list this replica as
+    // missing, or mistake its group for a new one.
     if (round.promises.has(memberKey(state.self))) {
       reportObstacle(state, leftOut ?? explainSplit(state) ?? explainMissing(state, voters, verdict.obstacle))
     }
@@ -260,7 +268,10 @@ function install(
   installAt(deciding, markStandbys(attendance, responses), base, next)
 }
 
-/** Sends the INSTALL of a round that an operator forced, or reports why the order cannot be carried out (R5.30). */
+/**
+ * Sends the INSTALL of a round that an operator forced, or reports why the order cannot be carried out
+ * (R5.30).
+ */
 function installForced(deciding: Deciding, responses: readonly PrepareResponse[], force: Force): void {
   const { state, round, view, voters } = deciding
   const base = forcedBase(attendanceOf(round, view, voters, responses), force)
@@ -270,8 +281,8 @@ function installForced(deciding: Deciding, responses: readonly PrepareResponse[]
   }
   const able = ableAt(state, base, responses)
   const forced = force.voters ?? ended(voters)
-  // At least one participant must be a voter. Otherwise the new epoch could never commit anything, yet the absent
-  // voters would archive their own state when they joined it later (R5.30).
+  // At least one participant must be a voter. Otherwise the new epoch could never commit anything, yet the
+  // absent voters would archive their own state when they joined it later (R5.30).
   if (able.length === 0) reportObstacle(state, versionObstacle(agreedAt(base, responses), responses))
   else if (votingIn(forced, able).length > 0) installAt(deciding, able, base, forced)
   else reportObstacle(state, { reason: 'no-voter', voters: forced.nodeids })
@@ -295,8 +306,8 @@ function versionObstacle(needed: AgreedVersions, responses: readonly PrepareResp
 }
 
 /**
- * Settles the protocol and machine versions of the new epoch and sends INSTALL, or reports that the members have no
- * version in common.
+ * Settles the protocol and machine versions of the new epoch and sends INSTALL, or reports that the members
+ * have no version in common.
  *
  * @param voters the voter set of the new epoch
  */
@@ -322,7 +333,9 @@ function installAt(
   }
 }
 
-/** Returns the end of the chosen log. If the PROMISEs allow no safe choice, reports why and returns `null`. */
+/**
+ * Returns the end of the chosen log. If the PROMISEs allow no safe choice, reports why and returns `null`.
+ */
 function chosenBase(state: State, attendance: Attendance): Position | null {
   const { set, voters, all } = attendance
   const choice = chooseLog(set, voters, all)
@@ -363,8 +376,8 @@ function sendInstall(
 }
 
 /**
- * Returns the group id of the new epoch. A forced round starts a new generation, which replaces the generations of all
- * its participants (R5.50).
+ * Returns the group id of the new epoch. A forced round starts a new generation, which replaces the
+ * generations of all its participants (R5.50).
  */
 function groupAfter(
   state: State,
@@ -374,8 +387,8 @@ function groupAfter(
 ): GroupId {
   const continued = group ?? firstGeneration(state.random.token())
   if (force === null) return continued
-  // Read the generations from the original PROMISEs, because `responses` has been rewritten to show members of an
-  // abandoned generation as blank members of the latest one.
+  // Read the generations from the original PROMISEs, because `responses` has been rewritten to show members
+  // of an abandoned generation as blank members of the latest one.
   const named = responses.flatMap(({ from }) => promises.get(memberKey(from))?.promise.group ?? [])
   const parents = named.filter(({ random }) => random === continued.random)
   return forcedGeneration(continued.random, ballot, [continued, ...parents])

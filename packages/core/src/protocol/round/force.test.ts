@@ -241,8 +241,8 @@ test('a forced round takes the chosen log although others have committed more', 
 })
 
 /**
- * Nodes 1 and 2 have different entries at one index. Either entry may be committed, because the absent node 3 may have
- * acked it.
+ * Nodes 1 and 2 have different entries at one index. Either entry may be committed, because the absent node 3
+ * may have acked it.
  */
 function ambiguous(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
@@ -261,8 +261,8 @@ function ambiguous(): Ensemble {
 }
 
 /**
- * The learners 4 and 5 belong to different groups, which all voters have lost. Node 4's group is in its second
- * generation.
+ * The learners 4 and 5 belong to different groups, which all voters have lost. Node 4's group is in its
+ * second generation.
  */
 function twoGroups(): Ensemble {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)

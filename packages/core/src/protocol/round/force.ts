@@ -35,8 +35,9 @@ export function awaitsNeededNode(state: State, round: RoundState, { members }: V
 }
 
 /**
- * Returns the nodes that an order without a chosen log needs. These are the voters, unless no PROMISE has shown a log so
- * far. The round would then start an empty group, although a standby or learner that is late may have the data.
+ * Returns the nodes that an order without a chosen log needs. These are the voters, unless no PROMISE has
+ * shown a log so far. The round would then start an empty group, although a standby or learner that is late
+ * may have the data.
  */
 function listNeededNodes(
   state: State,
@@ -47,7 +48,10 @@ function listNeededNodes(
   return hasLog ? allVoters(state.voters) : members.map(({ nodeid }) => nodeid)
 }
 
-/** Whether a forced round has lost its order. The operator may know that it has failed, so it must stay undone (R5.30). */
+/**
+ * Whether a forced round has lost its order. The operator may know that it has failed, so it must stay undone
+ * (R5.30).
+ */
 export function hasLapsed(state: State, round: RoundState): boolean {
   return round.install === null && round.force !== null && state.force === null
 }
@@ -91,8 +95,8 @@ export function isOfLaterGeneration(state: State, install: Install): boolean {
 }
 
 /**
- * Archives the state of a member whose group may never have started. Called when the member's voters have started
- * another group (R5.27).
+ * Archives the state of a member whose group may never have started. Called when the member's voters have
+ * started another group (R5.27).
  */
 export function archiveState(state: State, claim: Claim): void {
   leaveEpoch(state)

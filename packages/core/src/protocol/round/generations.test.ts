@@ -1,5 +1,5 @@
-// A round that an operator forces begins a new generation of the group. These tests show how members of the earlier
-// generation join the new one, and when they archive their state (R5.31).
+// A round that an operator forces begins a new generation of the group. These tests show how members of the
+// earlier generation join the new one, and when they archive their state (R5.31).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

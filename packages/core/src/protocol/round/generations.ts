@@ -3,7 +3,10 @@
 import { type Ballot, compareBallots, noBallot, sameBallot } from '../../model/ballot.ts'
 import { type GroupId, sameGroup } from '../../model/group.ts'
 
-/** Maximum number of generations that a group id lists. One that has dropped out counts as a sibling, which is safe. */
+/**
+ * Maximum number of generations that a group id lists. One that has dropped out counts as a sibling, which is
+ * safe.
+ */
 export const replacedMax = 16
 
 export const firstGeneration = (random: number): GroupId => ({ random, generation: noBallot, replaced: [] })

@@ -1,10 +1,10 @@
-// Handles INSTALL, the message with which a coordinator (coordinator.ts) concludes a round and starts an epoch. It
-// lists the participants and names the base, the last entry of the chosen log. A replica accepts it if it sent a
-// PROMISE for that round's ballot, is listed as a participant, and has received the PROMISE of every participant;
-// otherwise it normally sends REFUSE to ask for another round. If its log contains the base, the replica truncates
-// whatever follows and adopts the epoch immediately (../epoch.ts), and if not, it catches up first (../joiner.ts). The
-// remaining code handles the rare INSTALL that comes from another group or from a forced recovery. See "Installing" in
-// docs/protocol.
+// Handles INSTALL, the message with which a coordinator (coordinator.ts) concludes a round and starts an
+// epoch. It lists the participants and names the base, the last entry of the chosen log. A replica accepts it
+// if it sent a PROMISE for that round's ballot, is listed as a participant, and has received the PROMISE of
+// every participant; otherwise it normally sends REFUSE to ask for another round. If its log contains the
+// base, the replica truncates whatever follows and adopts the epoch immediately (../epoch.ts), and if not, it
+// catches up first (../joiner.ts). The remaining code handles the rare INSTALL that comes from another group
+// or from a forced recovery. See "Installing" in docs/protocol.
 
 import { type Ballot, compareBallots, describeBallot, sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'
@@ -27,14 +27,14 @@ import { resetTakeover } from './takeover.ts'
 export function onInstall(state: State, _: Process, install: Install): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, install.ballot.number)
   if (isOfLaterGeneration(state, install)) {
-    // An operator forced a generation that replaces this replica's. The replica keeps its state until data of the new
-    // generation arrives, because it is possible that nobody ever adopts this epoch (R5.31).
+    // An operator forced a generation that replaces this replica's. The replica keeps its state until data of
+    // the new generation arrives, because it is possible that nobody ever adopts this epoch (R5.31).
     if (mayAccept(state, install)) accept(state, install)
     return
   }
   if (areSiblings(state.group, install.group)) {
-    // Tell the coordinator that a sibling generation is present. It may not know yet, because messages can be missed
-    // when rings merge (F2).
+    // Tell the coordinator that a sibling generation is present. It may not know yet, because messages can be
+    // missed when rings merge (F2).
     refuse(state, install.ballot, 'stranger')
     return
   }
@@ -43,8 +43,9 @@ export function onInstall(state: State, _: Process, install: Install): void {
     meetStranger(state, install)
     return
   }
-  // This replica may have stopped sending PREPARE and REFUSE after a stranger rejected its round. This INSTALL comes
-  // from a group that it can join, so it may send them again and, if it is not listed, ask to be included (R5.6).
+  // This replica may have stopped sending PREPARE and REFUSE after a stranger rejected its round. This
+  // INSTALL comes from a group that it can join, so it may send them again and, if it is not listed, ask to
+  // be included (R5.6).
   if (state.uncounted === 'beside-strangers') state.uncounted = null
   if (state.view === null || !mayAccept(state, install)) return
   if (contradictsCommit(state, install)) return
@@ -52,16 +53,16 @@ export function onInstall(state: State, _: Process, install: Install): void {
 }
 
 /**
- * Whether this replica has no group yet and took part in the INSTALL's round, in which case it accepts the INSTALL even
- * if the voters differ from its configuration (R5.28).
+ * Whether this replica has no group yet and took part in the INSTALL's round, in which case it accepts the
+ * INSTALL even if the voters differ from its configuration (R5.28).
  */
 function isFirstGroup(state: State, install: Install): boolean {
   return state.group === null && isListed(state, install) && promisedHere(state, install)
 }
 
 /**
- * Whether this replica should abandon its group for the INSTALL's. It does so if its own voters have started that other
- * group, and there is no evidence that its own group ever got past bootstrap (R5.26, R5.27).
+ * Whether this replica should abandon its group for the INSTALL's. It does so if its own voters have started
+ * that other group, and there is no evidence that its own group ever got past bootstrap (R5.26, R5.27).
  */
 function isNewGroupOfOurVoters(state: State, install: Install): boolean {
   if (state.group === null || !isStranger(state, install) || !mayNeverHaveStarted(state)) return false
@@ -78,8 +79,8 @@ const hasBase = ({ log, commit }: State, { base, chain }: Install): boolean =>
   log.chainAt(base) === chain && commit <= base
 
 /**
- * Handles an INSTALL from another group. It is ignored unless a majority of this replica's own voters takes part, in
- * which case the replica stops, because that group will never accept it (R5.27).
+ * Handles an INSTALL from another group. It is ignored unless a majority of this replica's own voters takes
+ * part, in which case the replica stops, because that group will never accept it (R5.27).
  */
 function meetStranger(state: State, { group, participants }: Install): void {
   if (state.group === null) return
@@ -97,9 +98,10 @@ function meetStranger(state: State, { group, participants }: Install): void {
 }
 
 /**
- * Whether this replica accepts the INSTALL (R5.12). If not, it sends REFUSE where another round is needed (R5.13,
- * R5.14). Having received every participant's PROMISE matters because a member can miss a sender's first messages when
- * rings merge, but misses none after the first one that it receives, until the ring breaks (F2).
+ * Whether this replica accepts the INSTALL (R5.12). If not, it sends REFUSE where another round is needed
+ * (R5.13, R5.14). Having received every participant's PROMISE matters because a member can miss a sender's
+ * first messages when rings merge, but misses none after the first one that it receives, until the ring
+ * breaks (F2).
  */
 function mayAccept(state: State, install: Install): boolean {
   const { ballot, participants } = install
@@ -114,8 +116,8 @@ function mayAccept(state: State, install: Install): boolean {
   if (!isListed(state, install)) {
     if (!checkVersions(state, install.versions)) return false
     reserveIfLate(state)
-    // If this replica's PROMISE is still waiting for the disk, no REFUSE is needed, because the late PROMISE will
-    // itself cause another round (R5.14).
+    // If this replica's PROMISE is still waiting for the disk, no REFUSE is needed, because the late PROMISE
+    // will itself cause another round (R5.14).
     if (promise.pending !== null) resetTakeover(state)
     else refuseInstall(state, ballot, 'unlisted')
     return false
@@ -126,7 +128,9 @@ function mayAccept(state: State, install: Install): boolean {
   return false
 }
 
-/** Rejects an INSTALL, and restarts the takeover timer to give the coordinator time for another round (R5.5). */
+/**
+ * Rejects an INSTALL, and restarts the takeover timer to give the coordinator time for another round (R5.5).
+ */
 function refuseInstall(state: State, ballot: Ballot, reason: RefuseReason): void {
   resetTakeover(state)
   refuse(state, ballot, reason)
@@ -139,8 +143,8 @@ const promisedHere = ({ promise }: State, { ballot }: Install): boolean =>
   promise !== null && sameBallot(promise.ballot, ballot)
 
 /**
- * Whether the chosen log lacks entries that this replica has committed. If so, the replica stops rather than let them
- * be overwritten (R5.17).
+ * Whether the chosen log lacks entries that this replica has committed. If so, the replica stops rather than
+ * let them be overwritten (R5.17).
  */
 function contradictsCommit(state: State, { base, chain, ballot }: Install): boolean {
   const { commit, log } = state

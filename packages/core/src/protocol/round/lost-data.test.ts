@@ -1,5 +1,5 @@
-// Voters that start without their data. The group continues only if no committed entry can be missing, and otherwise
-// waits until the data is back, or an operator accepts the loss (R5.20, R5.21).
+// Voters that start without their data. The group continues only if no committed entry can be missing, and
+// otherwise waits until the data is back, or an operator accepts the loss (R5.20, R5.21).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -24,7 +24,9 @@ function commit(ensemble: Ensemble, id: number, word: string): void {
 const hasWarned = ({ transcript }: Ensemble): boolean =>
   transcript.some((line) => line.endsWith('intact-minority'))
 
-/** Nodes 1 and 2 confirm a word while node 3 lags, and then restart without their volumes, which this returns. */
+/**
+ * Nodes 1 and 2 confirm a word while node 3 lags, and then restart without their volumes, which this returns.
+ */
 function withUnmountedMajority(protocol?: Protocol): { ensemble: Ensemble; volumes: Map<number, Disk> } {
   const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
   commit(ensemble, 1, 'old')
@@ -172,7 +174,10 @@ for (let size = 2; size <= 7; size++) {
   })
 }
 
-/** Lets node 1 confirm a word whose commit `holder` never sees, while `rival` is cut off and appends a longer log. */
+/**
+ * Lets node 1 confirm a word whose commit `holder` never sees, while `rival` is cut off and appends a longer
+ * log.
+ */
 function confirmBesideRival(ensemble: Ensemble, holder: number, rival: number): void {
   ensemble.lose = (to, from, { type }) => {
     if (type === 'ack' && to === holder) return from !== holder

@@ -1,6 +1,6 @@
-// Tells the operator why a round cannot start an epoch. Such a reason is called an obstacle. Only the coordinator
-// decides a round, but PROMISEs are multicast, so every member can work out the same obstacle for its own status. No
-// decision of the protocol depends on this file.
+// Tells the operator why a round cannot start an epoch. Such a reason is called an obstacle. Only the
+// coordinator decides a round, but PROMISEs are multicast, so every member can work out the same obstacle for
+// its own status. No decision of the protocol depends on this file.
 
 import { allVoters, isQuorum, type VoterSet } from '../../model/group.ts'
 import { type Obstacle, reportObstacle } from '../output.ts'
@@ -11,8 +11,9 @@ import { explainSplit } from './siblings.ts'
 import { countable, explainStrangers, findStrangers, groupOf, mayNeverHaveStarted } from './strangers.ts'
 
 /**
- * Reports the obstacle of a round that another member coordinates, once all members but known strangers have promised
- * (R5.10). If a member stays silent, this replica learns the obstacle only when it takes over as coordinator (R5.4).
+ * Reports the obstacle of a round that another member coordinates, once all members but known strangers have
+ * promised (R5.10). If a member stays silent, this replica learns the obstacle only when it takes over as
+ * coordinator (R5.4).
  */
 export function observeRound(state: State, { delivered, isInstalled }: PromiseState): void {
   const { view, uncounted } = state
@@ -60,9 +61,9 @@ export function explainFailedChoice(
 }
 
 /**
- * Refines the obstacle that the operator sees when voters are missing. Some of them may in fact be in the view, but as
- * strangers. The obstacle names those strangers if there can be no quorum without them, and otherwise names the voters
- * that are really absent.
+ * Refines the obstacle that the operator sees when voters are missing. Some of them may in fact be in the
+ * view, but as strangers. The obstacle names those strangers if there can be no quorum without them, and
+ * otherwise names the voters that are really absent.
  */
 export function explainMissing(state: State, voters: VoterSet, obstacle: Obstacle): Obstacle {
   if (obstacle.reason !== 'no-quorum' && obstacle.reason !== 'bootstrap') return obstacle

@@ -1,5 +1,5 @@
-// When a view is primary (R5.20 to R5.23). The first part compares `judgeView` with a literal reading of the rules. It
-// tries all combinations of voter states that the rules distinguish.
+// When a view is primary (R5.20 to R5.23). The first part compares `judgeView` with a literal reading of the
+// rules. It tries all combinations of voter states that the rules distinguish.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -21,8 +21,8 @@ const newest = { number: 9, nodeid: 1, incarnation: 1 as Incarnation }
 const older = { ...newest, number: 8 }
 
 /**
- * State of a voter. `older` and `newest` name the last epoch that the voter adopted. A `listed` voter is blank, but the
- * newest epoch lists it with its present store id (R2.2).
+ * State of a voter. `older` and `newest` name the last epoch that the voter adopted. A `listed` voter is
+ * blank, but the newest epoch lists it with its present store id (R2.2).
  */
 type Presence = 'absent' | 'blank' | 'listed' | 'older' | 'newest'
 const presences: readonly Presence[] = ['absent', 'blank', 'listed', 'older', 'newest']
@@ -145,7 +145,9 @@ function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Pa
   })
 }
 
-/** Applies R5.21 literally to two voters that the newest epoch lists. Returns whether their view is primary. */
+/**
+ * Applies R5.21 literally to two voters that the newest epoch lists. Returns whether their view is primary.
+ */
 function isPrimaryPair(pair: readonly VoterFacts[]): boolean {
   const here = pair.filter(({ presence }) => presence !== 'absent')
   if (!here.every(({ quorate, ofThisRing }) => quorate && ofThisRing)) return false

@@ -38,8 +38,8 @@ export interface Attendance {
 }
 
 /**
- * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own (R5.37). If no
- * epoch is shown, the round can only start a group, or be forced.
+ * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own
+ * (R5.37). If no epoch is shown, the round can only start a group, or be forced.
  */
 export function votersOf(
   state: State,
@@ -77,8 +77,8 @@ export function attendanceOf(
 }
 
 /**
- * Whether a PROMISE forbids these voters to start a new group (R5.23). A group that may never have started does not, if
- * all of its voters must respond anyway (R5.26).
+ * Whether a PROMISE forbids these voters to start a new group (R5.23). A group that may never have started
+ * does not, if all of its voters must respond anyway (R5.26).
  */
 function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
   if (promise.group === null) return promise.commit > 0
@@ -123,9 +123,10 @@ export function judgeView(attendance: Attendance): Primary {
 }
 
 /**
- * Decides about a view in which every voter is present, but too few are intact for the ordinary rule. If the voters
- * without data could have committed an entry on their own, the group waits. Their volumes may merely be unmounted, and
- * continuing would silently undo confirmed commands, for example by granting a lock for a second time.
+ * Decides about a view in which every voter is present, but too few are intact for the ordinary rule. If the
+ * voters without data could have committed an entry on their own, the group waits. Their volumes may merely
+ * be unmounted, and continuing would silently undo confirmed commands, for example by granting a lock for a
+ * second time.
  */
 function judgeLostData(attendance: Attendance, epoch: EpochRecord): Primary {
   const { set } = attendance
@@ -172,8 +173,8 @@ function noQuorum(attendance: Attendance, epoch: EpochRecord, missing: readonly 
 }
 
 /**
- * Returns the absent nodes that blank members name as voters. Such a member may have forgotten a change that made these
- * nodes voters (R5.41).
+ * Returns the absent nodes that blank members name as voters. Such a member may have forgotten a change that
+ * made these nodes voters (R5.41).
  */
 export function absentListed(all: readonly Promised[]): number[] {
   const listed = unite(...all.map(({ promise }) => (promise.blank ? allVoters(promise.voters) : [])))

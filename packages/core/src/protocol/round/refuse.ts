@@ -1,4 +1,5 @@
-// Sends REFUSE, unless this replica knows that it does not count in this view (docs/protocol, R5.6 and R5.13).
+// Sends REFUSE, unless this replica knows that it does not count in this view (docs/protocol, R5.6 and
+// R5.13).
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import type { Process } from '../../model/identity.ts'
@@ -36,7 +37,9 @@ export function learnUncounted(
   checkVersions(state, agreed)
 }
 
-/** Returns whether this replica can run the versions that the group uses. If not, also reports that (R5.33). */
+/**
+ * Returns whether this replica can run the versions that the group uses. If not, also reports that (R5.33).
+ */
 export function checkVersions(state: State, needed: AgreedVersions): boolean {
   if (canRun(state, needed)) return true
   noteLeftOut(state, { reason: 'version', ...unableFor(needed, [{ from: state.self, promise: state }]) })

@@ -1,5 +1,5 @@
-// Forced rounds that know nothing of each other start sibling generations. Only an operator chooses between them
-// (R5.50 to R5.53).
+// Forced rounds that know nothing of each other start sibling generations. Only an operator chooses between
+// them (R5.50 to R5.53).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -67,7 +67,9 @@ function expectUnited(ensemble: Ensemble, ids: readonly number[], words: string)
   for (const id of ids) assert.is(findConflict(ensemble.actor(id).state), null)
 }
 
-/** Two hosts lose power. One is forced, and dies. The other is forced, and serves. The first one boots again. */
+/**
+ * Two hosts lose power. One is forced, and dies. The other is forced, and serves. The first one boots again.
+ */
 function forcedInTurn(abandoned: number, live: number, protocol?: Protocol): Ensemble {
   const ensemble = pair(protocol)
   for (const [id, other, word] of [

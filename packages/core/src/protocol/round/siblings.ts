@@ -1,10 +1,10 @@
 // Sibling generations (docs/protocol/recovery.md).
 //
-// An operator who forces a round gives up the generations that the round knows of, and no others. Suppose that B is
-// forced while A is off, and later A while B is off. Both generations replace the first one, but neither replaces the
-// other. Each may have confirmed entries, and their ballots only count rounds, so nothing tells which one the clients
-// rely on. A view with such siblings is *split*: each generation keeps to itself, until an operator names the log that
-// continues.
+// An operator who forces a round gives up the generations that the round knows of, and no others. Suppose
+// that B is forced while A is off, and later A while B is off. Both generations replace the first one, but
+// neither replaces the other. Each may have confirmed entries, and their ballots only count rounds, so
+// nothing tells which one the clients rely on. A view with such siblings is *split*: each generation keeps to
+// itself, until an operator names the log that continues.
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import { type GroupId, sameGroup, unite } from '../../model/group.ts'
@@ -12,7 +12,9 @@ import type { Conflict } from '../output.ts'
 import type { NodeGeneration, PrepareResponse, RoundState, State } from '../state.ts'
 import { areSiblings, isForced, replaces } from './generations.ts'
 
-/** Returns the generations that members of the view have named. Other groups than this replica's are left out. */
+/**
+ * Returns the generations that members of the view have named. Other groups than this replica's are left out.
+ */
 function listClaimed({ view, self, group: own }: State): NodeGeneration[] {
   const claims = [{ nodeid: self.nodeid, group: own }, ...(view?.claims.values() ?? [])]
   return claims.flatMap(({ nodeid, group }) =>
@@ -21,8 +23,8 @@ function listClaimed({ view, self, group: own }: State): NodeGeneration[] {
 }
 
 /**
- * Adds the siblings that this replica has met in earlier views (R5.52). A node's claim in this view is newer, and so is a
- * generation that replaces this replica's.
+ * Adds the siblings that this replica has met in earlier views (R5.52). A node's claim in this view is newer,
+ * and so is a generation that replaces this replica's.
  */
 function listGenerations(state: State): NodeGeneration[] {
   const { view, group: own, metSiblings } = state
@@ -34,15 +36,18 @@ function listGenerations(state: State): NodeGeneration[] {
 }
 
 /**
- * Lets a restarted replica remember its siblings beyond the view, until it adopts an epoch (R5.52). Otherwise it would
- * start to serve its abandoned data as soon as the live side restarts, or is cut off.
+ * Lets a restarted replica remember its siblings beyond the view, until it adopts an epoch (R5.52). Otherwise
+ * it would start to serve its abandoned data as soon as the live side restarts, or is cut off.
  */
 export function rememberSiblings(state: State): void {
   if (sameBallot(state.adoptedHere, state.epoch.ballot)) return
   state.metSiblings = listGenerations(state).filter(({ group }) => areSiblings(group, state.group))
 }
 
-/** Returns the siblings in the view that no other generation there replaces. Empty unless the view is split (R5.51). */
+/**
+ * Returns the siblings in the view that no other generation there replaces. Empty unless the view is split
+ * (R5.51).
+ */
 function findSides(state: State): GroupId[] {
   const newestFirst = listGenerations(state)
     .map(({ group }) => group)
@@ -79,7 +84,10 @@ export const isChoice = ({ force }: Pick<RoundState, 'force'>): boolean =>
 const hasKeptRunning = ({ promise }: PrepareResponse): boolean =>
   promise.role !== 'learner' && !promise.blank && promise.adoptedHere
 
-/** Whether a round may install an epoch in a split view: it is the choice, or continues a running side (R5.52). */
+/**
+ * Whether a round may install an epoch in a split view: it is the choice, or continues a running side
+ * (R5.52).
+ */
 export function mayInstallIfSplit(
   state: State,
   round: RoundState,
@@ -92,8 +100,9 @@ export function mayInstallIfSplit(
 }
 
 /**
- * Whether a round waits beyond its collection timeout, because it would resume a forced generation, and a late member
- * may be a sibling (R5.52). Each takeover doubles the timeout, so a member that hangs costs only some seconds.
+ * Whether a round waits beyond its collection timeout, because it would resume a forced generation, and a
+ * late member may be a sibling (R5.52). Each takeover doubles the timeout, so a member that hangs costs only
+ * some seconds.
  */
 export function awaitsSiblings(state: State, round: RoundState): boolean {
   if (round.force !== null || state.collectionMs >= state.timeouts.collectionMsMax) return false

@@ -1,4 +1,5 @@
-// The rules for slow members, one by one (R5.46 to R5.48). The testkit's slow-node.slow.test.ts measures their effect.
+// The rules for slow members, one by one (R5.46 to R5.48). The testkit's slow-node.slow.test.ts measures
+// their effect.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'

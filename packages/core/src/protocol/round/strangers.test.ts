@@ -1,5 +1,5 @@
-// Strangers and other misconfigured processes do not disturb a healthy group (R5.6, R5.25 to R5.29). A stranger is a
-// process of another group, or one without a group whose voters are unrelated to the group's.
+// Strangers and other misconfigured processes do not disturb a healthy group (R5.6, R5.25 to R5.29). A
+// stranger is a process of another group, or one without a group whose voters are unrelated to the group's.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -20,7 +20,9 @@ const others = (...nodeids: readonly number[]): { readonly voters: VoterSet } =>
 
 const three = { voters: [1, 2, 3] }
 
-/** Node 1 has its disk from `one`. Processes 102 and 103, on nodes 2 and 3, have disks from another ensemble. */
+/**
+ * Node 1 has its disk from `one`. Processes 102 and 103, on nodes 2 and 3, have disks from another ensemble.
+ */
 function besideOthers(one: Ensemble): Ensemble {
   const two = new Ensemble(three)
   // Node 1 starts twice, so that the incarnations, and with them the group id, differ from those in `one`.
@@ -230,8 +232,8 @@ for (const isListed of [true, false]) {
   })
 }
 
-// If all voters crash before they have stored a new group, perhaps only a learner has stored it. Such a group never
-// began. It must neither prevent the next group nor be mistaken for it (R5.23, R5.26, R5.27).
+// If all voters crash before they have stored a new group, perhaps only a learner has stored it. Such a group
+// never began. It must neither prevent the next group nor be mistaken for it (R5.23, R5.26, R5.27).
 
 function blankMembers(...ids: readonly number[]): Ensemble {
   return Ensemble.started({ voters: [1, 2, 3] }, ...ids)

@@ -32,8 +32,8 @@ export function isImpostor(
 }
 
 /**
- * Whether a member is a stranger (R5.28). Within a group, voter sets may differ, because members miss changes of the
- * voters and forced rounds.
+ * Whether a member is a stranger (R5.28). Within a group, voter sets may differ, because members miss changes
+ * of the voters and forced rounds.
  */
 export function isStranger(own: Claim, { group, voters }: Claim): boolean {
   if (group !== null && own.group !== null) return group.random !== own.group.random
@@ -42,7 +42,10 @@ export function isStranger(own: Claim, { group, voters }: Claim): boolean {
   return voters.policy !== own.voters.policy || !allVoters(voters).some((nodeid) => ours.includes(nodeid))
 }
 
-/** Whether a member takes no part in this replica's rounds: it is a stranger, or across a split (R5.25, R5.51). */
+/**
+ * Whether a member takes no part in this replica's rounds: it is a stranger, or across a split (R5.25,
+ * R5.51).
+ */
 export function isOutsider(state: State, claim: Claim, inChoice: boolean): boolean {
   return isStranger(state, claim) || (!inChoice && isApart(state, claim.group))
 }
@@ -56,8 +59,8 @@ export function noteClaim(
   const { view } = state
   if (!view?.members.some((member) => sameMember(member, from))) return
 
-  // A stranger that has just sent its first INSTALL names no group until it adopts that epoch. A REFUSE from that moment
-  // may be its last message, and must not hide the new group.
+  // A stranger that has just sent its first INSTALL names no group until it adopts that epoch. A REFUSE from
+  // that moment may be its last message, and must not hide the new group.
   const known = view.claims.get(memberKey(from))
   if (type === 'refuse' && group === null && known !== undefined && isStranger(state, known)) return
 
@@ -72,13 +75,18 @@ export function findStrangers(state: State): ReadonlyMap<number, Claim> {
   )
 }
 
-/** Returns the rival histories in the view, whether they block this replica or not; `null` if there are none. */
+/**
+ * Returns the rival histories in the view, whether they block this replica or not; `null` if there are none.
+ */
 export function findConflict(state: State): Conflict | null {
   const strangers = explainStrangers(state, unite([...findStrangers(state).keys()]))
   return explainSplit(state) ?? (strangers.data === 'both' ? strangers : null)
 }
 
-/** Warns of a new conflict. A side that keeps working has no obstacle, so nothing else would tell its operator. */
+/**
+ * Warns of a new conflict. A side that keeps working has no obstacle, so nothing else would tell its
+ * operator.
+ */
 export function reportConflict(state: State): void {
   const conflict = findConflict(state)
   if (conflict === null || JSON.stringify(conflict) === JSON.stringify(state.reportedConflict)) return
@@ -127,7 +135,9 @@ export function claimantsOf({ promises }: RoundResponses, nodeid: number): numbe
   ).length
 }
 
-/** Returns the responses that count. The members' versions are checked later, once the log is chosen (R5.33). */
+/**
+ * Returns the responses that count. The members' versions are checked later, once the log is chosen (R5.33).
+ */
 export function countable(state: State, round: RoundResponses, { members }: ViewState): PrepareResponse[] {
   const responses = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
   const ours = ofStarted(responses.filter(({ promise }) => !isOutsider(state, promise, isChoice(round))))
@@ -149,7 +159,10 @@ function ofStarted(responses: readonly PrepareResponse[]): readonly PrepareRespo
   return begun.length === 0 ? responses : responses.filter(isOurs)
 }
 
-/** Treats members of a generation that is given up as blank, unless the operator has chosen their log (R5.31, R5.53). */
+/**
+ * Treats members of a generation that is given up as blank, unless the operator has chosen their log (R5.31,
+ * R5.53).
+ */
 function inLatestGeneration(
   state: State,
   round: RoundResponses,
@@ -185,13 +198,18 @@ const nothing = {
   agreedAtCommit: noVersions,
 }
 
-/** Returns the claim of the node whose log the operator has chosen. The process with its vote speaks for it. */
+/**
+ * Returns the claim of the node whose log the operator has chosen. The process with its vote speaks for it.
+ */
 function findChosen({ force }: RoundResponses, responses: readonly PrepareResponse[]): Claim | undefined {
   const ofNode = responses.filter(({ from }) => from.nodeid === force?.logOf).map(({ promise }) => promise)
   return ofNode.find(({ role }) => role !== 'learner') ?? ofNode[0]
 }
 
-/** Returns the claim with the latest generation of the group that `own` names. Among siblings, it follows `chosen`. */
+/**
+ * Returns the claim with the latest generation of the group that `own` names. Among siblings, it follows
+ * `chosen`.
+ */
 function latestClaim(
   own: Claim,
   chosen: Claim | undefined,
@@ -202,8 +220,8 @@ function latestClaim(
 }
 
 /**
- * Returns the group that continues, or `null` if nobody names one (R5.26). If members name two groups, and the operator
- * has chosen none of their logs, reports both and returns `two`.
+ * Returns the group that continues, or `null` if nobody names one (R5.26). If members name two groups, and
+ * the operator has chosen none of their logs, reports both and returns `two`.
  */
 export function groupOf(
   state: State,

@@ -46,8 +46,8 @@ export function raiseCollectionTimeout(state: State, ms: number): void {
 }
 
 /**
- * True for a member without an epoch, or in an epoch that has done its part of a change or an upgrade (R5.40, R5.43).
- * False while the member waits for its disk, or does not count in this view (R5.6).
+ * True for a member without an epoch, or in an epoch that has done its part of a change or an upgrade (R5.40,
+ * R5.43). False while the member waits for its disk, or does not count in this view (R5.6).
  */
 export function mayTakeOver(state: State): boolean {
   const { view, active, promise, lagging, joiner, uncounted } = state

@@ -9,7 +9,10 @@ import { send } from '../output.ts'
 import type { State } from '../state.ts'
 import { resetTakeover } from './takeover.ts'
 
-/** A failed trial is not repeated for this multiple of its duration. So such trials pause a group for under 10 % of the time. */
+/**
+ * A failed trial is not repeated for this multiple of its duration. So such trials pause a group for under 10
+ * % of the time.
+ */
 const backoffFactor = 10
 
 /** Asks the machine for a trial once it has applied the VIEW entry of a trial epoch. */

@@ -1,5 +1,6 @@
 // Raises the group's versions (docs/protocol/versions.md). An upgrade is up to three ordinary
-// rounds: the voters catch up, then they try the migration while the log does not grow, and then the group switches.
+// rounds: the voters catch up, then they try the migration while the log does not grow, and then the group
+// switches.
 
 import { type Position, samePosition } from '../../model/entry.ts'
 import { allVoters, isQuorum, type VoterSet } from '../../model/group.ts'
@@ -13,7 +14,8 @@ import { votingIn } from './primary.ts'
 import { agreedAt, commonNames, commonVersion, unableFor } from './versions.ts'
 
 /**
- * Returns the versions of the next epoch of a group that has started, and the upgrade that this epoch prepares.
+ * Returns the versions of the next epoch of a group that has started, and the upgrade that this epoch
+ * prepares.
  *
  * @param responses those of the participants, which can all run the versions agreed at `base`
  * @param voters the voter set of the new epoch
@@ -53,7 +55,10 @@ export function nextVersions(
   return { versions, upgrade: { version: target.machine, isTrial } }
 }
 
-/** Returns a higher version of the machine that all participants can run, and for which no trial has failed; otherwise `null`. */
+/**
+ * Returns a higher version of the machine that all participants can run, and for which no trial has failed;
+ * otherwise `null`.
+ */
 function targetOf(
   state: State,
   responses: readonly PrepareResponse[],
@@ -81,7 +86,10 @@ export function isUpgradeImminent({ installed, self }: State): boolean {
   )
 }
 
-/** Whether the coordinator must start the next round of an upgrade, because every voter has caught up, or has tried. */
+/**
+ * Whether the coordinator must start the next round of an upgrade, because every voter has caught up, or has
+ * tried.
+ */
 export function isUpgradeRoundDue(state: State): boolean {
   const { active, installed, round } = state
   if (!active || installed?.install.upgrade == null || round?.install == null) return false
@@ -91,8 +99,8 @@ export function isUpgradeRoundDue(state: State): boolean {
 }
 
 /**
- * Whether the next round of an upgrade can succeed, so that the takeover timers run. After a trial, a majority
- * suffices: a voter that hangs must not keep the log from growing.
+ * Whether the next round of an upgrade can succeed, so that the takeover timers run. After a trial, a
+ * majority suffices: a voter that hangs must not keep the log from growing.
  */
 export function mayContinueUpgrade({ installed, isUpgradeHeld }: State): boolean {
   if (installed?.install.upgrade == null) return false

@@ -37,7 +37,9 @@ export function canRun(member: Abilities, agreed: AgreedVersions): boolean {
   return otherNames(member, agreed) === undefined
 }
 
-/** Describes the members that cannot run `needed`. If several have other names, it shows those of the first. */
+/**
+ * Describes the members that cannot run `needed`. If several have other names, it shows those of the first.
+ */
 export function unableFor(
   needed: AgreedVersions,
   members: readonly (Pick<PrepareResponse, 'from'> & { readonly promise: Abilities })[],
@@ -52,7 +54,10 @@ export function unableFor(
   }
 }
 
-/** Returns the highest version in all ranges. If there is none, returns the version that outdated members need. */
+/**
+ * Returns the highest version in all ranges. If there is none, returns the version that outdated members
+ * need.
+ */
 export function commonVersion(responses: readonly PrepareResponse[], of: keyof Abilities): number {
   const ranges = responses.map(({ promise }) => promise[of])
   return Math.max(Math.min(...ranges.map(({ highest }) => highest)), ...ranges.map(({ lowest }) => lowest))

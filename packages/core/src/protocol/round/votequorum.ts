@@ -1,5 +1,6 @@
-// The policy `votequorum` (docs/protocol, R5.21, R5.22, R5.44 and R5.45; docs/protocol/votequorum.pml). A commit needs all
-// voters of its epoch. So a voter may drop out only if it can never continue that epoch: it was fenced, or is leaving.
+// The policy `votequorum` (docs/protocol, R5.21, R5.22, R5.44 and R5.45; docs/protocol/votequorum.pml). A
+// commit needs all voters of its epoch. So a voter may drop out only if it can never continue that epoch: it
+// was fenced, or is leaving.
 
 import { sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'
@@ -20,7 +21,10 @@ const votesIn = (epoch: EpochRecord, nodeid: number): boolean =>
 const shows = ({ promise }: Pick<Promised, 'promise'>, { ballot }: EpochRecord): boolean =>
   sameBallot(promise.epoch.ballot, ballot)
 
-/** Whether a voter here knows that all voters of `epoch` have adopted it, and that none has continued without it. */
+/**
+ * Whether a voter here knows that all voters of `epoch` have adopted it, and that none has continued without
+ * it.
+ */
 function hasWitness({ voters }: Attendance, epoch: EpochRecord): boolean {
   return voters
     .filter((voter) => shows(voter, epoch) && votesIn(epoch, voter.nodeid))
@@ -76,7 +80,10 @@ export function noteFenced(state: State, { nodeid, agoMs }: InputOf<'fenced'>): 
   return true
 }
 
-/** Marks the voters that take part in the next epoch as standbys: they leave (R5.44), or must catch up (R5.45). */
+/**
+ * Marks the voters that take part in the next epoch as standbys: they leave (R5.44), or must catch up
+ * (R5.45).
+ */
 export function markStandbys(
   attendance: Attendance,
   responses: readonly PrepareResponse[],
@@ -99,7 +106,10 @@ const mayChangeRole = ({ voters, role }: State): boolean => voters.policy === 'v
 const isCommitted = ({ active, sawCommit, epoch }: State): boolean =>
   active && sameBallot(sawCommit, epoch.ballot)
 
-/** Returns the participants of this replica's epoch that could continue without it, now or when they have caught up. */
+/**
+ * Returns the participants of this replica's epoch that could continue without it, now or when they have
+ * caught up.
+ */
 function successors({ epoch, voters, self, leaving }: State): Participant[] {
   return epoch.participants.filter(
     (each) =>

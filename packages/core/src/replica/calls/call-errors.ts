@@ -60,7 +60,9 @@ export function sessionExpired(): QuorateError {
   )
 }
 
-/** Error of a command sent before the replica diverged. A replica that starts over cannot learn the outcome. */
+/**
+ * Error of a command sent before the replica diverged. A replica that starts over cannot learn the outcome.
+ */
 export function lostByDivergence(): QuorateError {
   return new QuorateError(
     'Diverged',
@@ -133,8 +135,8 @@ const headOf = ({ stack = '' }: { readonly stack?: string }): string =>
   stack.split('\n    at ', 1)[0] as string
 
 /**
- * Names the command in the stack trace of its rejection, instead of the event loop. If nobody awaits the command, Node.js
- * ends the process, and prints only this trace.
+ * Names the command in the stack trace of its rejection, instead of the event loop. If nobody awaits the
+ * command, Node.js ends the process, and prints only this trace.
  */
 export function withCommandName(rejection: Rejection, command: string): Rejection {
   rejection.stack = `${rejection.name}: ${rejection.message}\n    (the reducer '${command}' rejected the command)`
@@ -142,9 +144,9 @@ export function withCommandName(rejection: Rejection, command: string): Rejectio
 }
 
 /**
- * Makes the stack trace of an error show the call that failed, even if nobody awaits the response. This takes time in
- * each call, and delays each response a little, so the caller's next command can miss a batch. Therefore it is used
- * only with the option `guard`.
+ * Makes the stack trace of an error show the call that failed, even if nobody awaits the response. This takes
+ * time in each call, and delays each response a little, so the caller's next command can miss a batch.
+ * Therefore it is used only with the option `guard`.
  */
 export function withCallerStack<T>(result: Promise<T>): Promise<T> {
   const call: { stack?: string } = {}

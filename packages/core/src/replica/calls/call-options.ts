@@ -31,13 +31,14 @@ export interface SubmitOptions extends OnceOptions {
   /** The client for which the commands are submitted. Reducers get it as `ctx.caller`. Reads ignore it. */
   readonly caller?: Caller | undefined
   /**
-   * True if the inputs are already what the reducers get, so that no schema parses them again. Another version of the
-   * machine applies such a command only if it has the same schema for it (R10.9). Default: false.
+   * True if the inputs are already what the reducers get, so that no schema parses them again. Another
+   * version of the machine applies such a command only if it has the same schema for it (R10.9). Default:
+   * false.
    */
   readonly isParsed?: boolean | undefined
   /**
-   * Called before a command's outcome, with the time that its reducer took on this replica, in milliseconds. It is not
-   * called for a copy that gets a remembered outcome. It must not throw. Reads ignore it.
+   * Called before a command's outcome, with the time that its reducer took on this replica, in milliseconds.
+   * It is not called for a copy that gets a remembered outcome. It must not throw. Reads ignore it.
    */
   readonly onApplied?: ((costMs: number) => void) | undefined
 }
@@ -47,7 +48,10 @@ export type GiveUpReason = 'DeadlineExceeded' | 'Aborted'
 
 const nothing = (): void => {}
 
-/** Calls `giveUp` after the deadline, or when the signal fires. Returns a function that stops waiting for both. */
+/**
+ * Calls `giveUp` after the deadline, or when the signal fires. Returns a function that stops waiting for
+ * both.
+ */
 export function onGiveUp(
   clock: Clock,
   call: CallOptions,
@@ -179,12 +183,12 @@ export function throwIfAborted({ signal }: CallOptions): void {
 const listenersTo = new WeakMap<AbortSignal, Set<() => void>>()
 
 /**
- * Calls `listener` when `signal` fires. The signal must not have fired yet. Returns a function that removes the
- * listener.
+ * Calls `listener` when `signal` fires. The signal must not have fired yet. Returns a function that removes
+ * the listener.
  *
  * Many calls may share one signal. Node.js warns of a leak if a signal has more than ten listeners, so only
- * `callListeners` is added to it. The call that ends last removes `callListeners`, because Node.js keeps a signal of
- * `AbortSignal.any` in RAM while it has listeners.
+ * `callListeners` is added to it. The call that ends last removes `callListeners`, because Node.js keeps a
+ * signal of `AbortSignal.any` in RAM while it has listeners.
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   const listeners = listenersTo.get(signal) ?? new Set()

@@ -14,9 +14,10 @@ interface MetadataOptions {
 }
 
 /**
- * Small records of the application that hosts the machine, such as the identities of its clients. They are part of
- * snapshots and backups, and do not depend on the machine's version. Reducers cannot see them, and `replica.history`
- * never shows them, so they may contain secrets. Values are JSON, and all records together may have 4 MiB.
+ * Small records of the application that hosts the machine, such as the identities of its clients. They are
+ * part of snapshots and backups, and do not depend on the machine's version. Reducers cannot see them, and
+ * `replica.history` never shows them, so they may contain secrets. Values are JSON, and all records together
+ * may have 4 MiB.
  */
 export class Metadata {
   readonly #options: MetadataOptions
@@ -29,8 +30,8 @@ export class Metadata {
   }
 
   /**
-   * The frozen records as this replica has applied them, also without a quorum. Each change replaces the map, and emits
-   * the event `metadata`. Unchanged values stay the same objects.
+   * The frozen records as this replica has applied them, also without a quorum. Each change replaces the map,
+   * and emits the event `metadata`. Unchanged values stay the same objects.
    */
   get records(): ReadonlyMap<string, unknown> {
     const encoded = this.#options.encoded()
@@ -43,17 +44,18 @@ export class Metadata {
   }
 
   /**
-   * Replaces a record atomically by the result of `change`, and returns this result. `undefined` stands for a record
-   * that does not exist. If another replica changes the record meanwhile, `change` is called again.
+   * Replaces a record atomically by the result of `change`, and returns this result. `undefined` stands for a
+   * record that does not exist. If another replica changes the record meanwhile, `change` is called again.
    *
-   * With `idempotency`, only the first copy of a call changes the record, so give it a `fingerprint`. Later copies still return
-   * the result of their own `change`.
+   * With `idempotency`, only the first copy of a call changes the record, so give it a `fingerprint`. Later
+   * copies still return the result of their own `change`.
    *
    * ```ts
    * await replica.metadata.update('owner', (owner) => owner ?? 'ann')
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`; `MetadataFull`: the records would exceed their limit
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`; `MetadataFull`: the records would
+   * exceed their limit
    * @throws any error of `change`. The record then stays as it is
    */
   async update<T>(key: string, change: (value: unknown) => T, call: OnceOptions = {}): Promise<T> {

@@ -1,6 +1,6 @@
-// Keeps track of each command from the call of `submit` to its outcome. A command waits in the queue until the limits
-// admit it. The engine then knows it by its `request`. Once it is sent, it has a `number` in this replica's session
-// (docs/protocol/sessions.md).
+// Keeps track of each command from the call of `submit` to its outcome. A command waits in the queue until
+// the limits admit it. The engine then knows it by its `request`. Once it is sent, it has a `number` in this
+// replica's session (docs/protocol/sessions.md).
 
 import { TransientMap } from '@quorate/util'
 import { type Outcome, QuorateError } from '../../errors.ts'
@@ -28,7 +28,8 @@ import {
 } from './call-options.ts'
 
 /**
- * Behaviour of `submit` when too many commands are open: wait until some have completed, or reject with `Overloaded`.
+ * Behaviour of `submit` when too many commands are open: wait until some have completed, or reject with
+ * `Overloaded`.
  */
 export type Overload = 'wait' | 'reject'
 
@@ -176,8 +177,8 @@ export class Submissions {
   }
 
   /**
-   * Submits unsent commands again, after the replica has started over. Commands that were sent fail, because the new
-   * engine does not know them.
+   * Submits unsent commands again, after the replica has started over. Commands that were sent fail, because
+   * the new engine does not know them.
    */
   resubmit(): void {
     for (const { request, command } of this.#byRequest.values()) {

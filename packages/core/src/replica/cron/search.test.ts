@@ -25,8 +25,8 @@ const timer = (key: string, timeZone: string, expression = '0 2 * * *'): CronTim
 })
 
 /**
- * Lets one member search for the next times of timers. Returns the keys of the timers for which it submits a result,
- * and of those that it reports as failed.
+ * Lets one member search for the next times of timers. Returns the keys of the timers for which it submits a
+ * result, and of those that it reports as failed.
  *
  * @param isLast true if no other member searches after this one
  */
@@ -61,8 +61,8 @@ test('a timer with an invalid expression ends at once, because no member could c
 })
 
 /**
- * Creates the second member, which searches only if the first one does not. The test ends a wait of this member by
- * calling the function in `waits`. `missing` are the timers whose next times are needed.
+ * Creates the second member, which searches only if the first one does not. The test ends a wait of this
+ * member by calling the function in `waits`. `missing` are the timers whose next times are needed.
  */
 function secondMember(missing: CronTimer[]) {
   const waits = new Set<() => void>()

@@ -1,5 +1,6 @@
-// Searches for the next times of cron expressions, and submits them to the group (machine/cron/cron.ts). Normally only the
-// first member does this. Each of the others waits for its turn, and searches only if the times are still missing.
+// Searches for the next times of cron expressions, and submits them to the group (machine/cron/cron.ts).
+// Normally only the first member does this. Each of the others waits for its turn, and searches only if the
+// times are still missing.
 
 import { type CronTimes, isCron, searchCron } from '../../machine/cron/cron.ts'
 import type { CronTimer } from '../../machine/state/timers.ts'
@@ -40,8 +41,8 @@ export class CronSearch {
   applied(): void {
     if (this.#ended || this.#isSubmitting) return
     const [first] = this.#options.timersToSearch(1)
-    // Keep waiting while the same timer is first. If the first timer changes, another member has probably submitted
-    // times, and this member starts over.
+    // Keep waiting while the same timer is first. If the first timer changes, another member has probably
+    // submitted times, and this member starts over.
     if (this.#cancelTimer !== null && this.#firstKey === first?.key) return
     this.#cancel()
     if (first === undefined) return
@@ -80,7 +81,10 @@ export class CronSearch {
     })
   }
 
-  /** Returns nothing if this node lacks the time zone. The next member then searches, because its node may know it. */
+  /**
+   * Returns nothing if this node lacks the time zone. The next member then searches, because its node may
+   * know it.
+   */
   #timesOf(timer: CronTimer): CronTimes[] {
     try {
       return [searchCron(timer)]

@@ -13,25 +13,28 @@ import { leaseEnded } from '../calls/call-errors.ts'
 /** The right to perform an effect. It is renewed while the replica can reach its group. */
 export interface EffectLease extends HeldLease {
   /**
-   * Fires when this process must stop its work: the lease expired, the attempt took too long, the effect was stopped,
-   * or the replica is being closed. If the lease expired while the process was paused, `aborted` is true even before
-   * the event.
+   * Fires when this process must stop its work: the lease expired, the attempt took too long, the effect was
+   * stopped, or the replica is being closed. If the lease expired while the process was paused, `aborted` is
+   * true even before the event.
    */
   readonly signal: AbortSignal
   /**
-   * Returns the time by which all work for the effect must stop, on the clock of `process.hrtime.bigint()`. 0 if that
-   * time has passed. Each renewal postpones this time. After `signal` has fired, at most five seconds remain.
+   * Returns the time by which all work for the effect must stop, on the clock of `process.hrtime.bigint()`. 0
+   * if that time has passed. Each renewal postpones this time. After `signal` has fired, at most five seconds
+   * remain.
    */
   expiresAtNs(): bigint
   /**
-   * Delays the end of the attempt until the promise is settled, so that no other process starts the effect earlier. If
-   * the handler returns first, `signal` fires to stop the remaining work. The attempt then ends after at most five
-   * seconds, even if the promise is still pending. `spawnLeased` calls this method for its child process.
+   * Delays the end of the attempt until the promise is settled, so that no other process starts the effect
+   * earlier. If the handler returns first, `signal` fires to stop the remaining work. The attempt then ends
+   * after at most five seconds, even if the promise is still pending. `spawnLeased` calls this method for its
+   * child process.
    */
   waitUntil(ended: Promise<unknown>): void
   /**
-   * Call this when you let a process that you cannot kill work for `ms` more, at most until `expiresAtNs()`. If `signal`
-   * fires meanwhile, the attempt waits for its handler until then, instead of for five seconds (R14.5).
+   * Call this when you let a process that you cannot kill work for `ms` more, at most until `expiresAtNs()`.
+   * If `signal` fires meanwhile, the attempt waits for its handler until then, instead of for five seconds
+   * (R14.5).
    */
   lend(ms: number): void
 }
@@ -39,8 +42,8 @@ export interface EffectLease extends HeldLease {
 /** The second argument of an effect's handler. */
 export interface EffectAttempt extends Pick<EffectLease, 'signal'> {
   /**
-   * Fencing token: a safe integer that is higher for each later attempt. A service that remembers the highest one can
-   * reject requests of earlier attempts.
+   * Fencing token: a safe integer that is higher for each later attempt. A service that remembers the highest
+   * one can reject requests of earlier attempts.
    */
   readonly token: number
   /** Number of this attempt, from 1 on. */

@@ -1,6 +1,6 @@
-// Leadership: one replica of the group leads, and runs the functions given to `whileLeading`. Leadership is implemented
-// as an effect that never ends (R14.8). Like every effect, it has a lease and a fencing token. It moves away from a
-// process that hangs.
+// Leadership: one replica of the group leads, and runs the functions given to `whileLeading`. Leadership is
+// implemented as an effect that never ends (R14.8). Like every effect, it has a lease and a fencing token. It
+// moves away from a process that hangs.
 
 import { Lease } from '@quorate/lease'
 import { reasonOf } from '@quorate/util'
@@ -24,7 +24,10 @@ interface LeadershipOptions {
   failed(warning: LeadingFailed): void
 }
 
-/** The next leader can be chosen when the lease of a lost leader expires, or one second after a function has failed. */
+/**
+ * The next leader can be chosen when the lease of a lost leader expires, or one second after a function has
+ * failed.
+ */
 const rules: EffectRules = {
   timeoutMs: null,
   attempts: Number.MAX_SAFE_INTEGER,
@@ -56,7 +59,9 @@ interface Duty {
 export class Leadership {
   readonly #options: LeadershipOptions
   readonly #registered = new Set<Duty>()
-  /** The functions that are due. Without any, this replica does not offer to lead, so that another build can. */
+  /**
+   * The functions that are due. Without any, this replica does not offer to lead, so that another build can.
+   */
   readonly #duties = new Set<Duty>()
   #attempt: { readonly attempt: EffectAttempt; fail(error: unknown): void } | null = null
   #known: Leader | null = null
@@ -81,7 +86,8 @@ export class Leadership {
   /** To be called when the group's version may have changed, before the worker starts attempts. */
   versionChanged(): void {
     if (this.#registered.size === 0) return
-    // The whole term ends with a function's version, so that its successor starts after it, and with a higher token.
+    // The whole term ends with a function's version, so that its successor starts after it, and with a higher
+    // token.
     if ([...this.#duties].some((duty) => !duty.isDue())) for (const duty of this.#duties) this.#drop(duty)
     for (const duty of this.#registered) if (duty.isDue()) this.#take(duty)
   }
@@ -122,7 +128,8 @@ export class Leadership {
   #begin(duty: Duty): void {
     if (this.#attempt === null) return
     const { attempt, fail } = this.#attempt
-    // The lease of one function expires five seconds after its signal has fired, even if the replica still leads.
+    // The lease of one function expires five seconds after its signal has fired, even if the replica still
+    // leads.
     const own = new Lease({ within: [attempt.lease], stopMsMax: graceMs, clock: this.#options.clock })
     const { signal } = own
     const { token } = attempt

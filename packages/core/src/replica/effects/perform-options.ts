@@ -7,7 +7,10 @@ import { concurrencyMax } from '../../machine/effects/effects.ts'
 import type { EffectAttempt, EffectHandler } from './attempt.ts'
 import type { Registration } from './worker.ts'
 
-/** Values that can be stored, as far as a type can tell. Instances of other classes, such as `Response`, do not match. */
+/**
+ * Values that can be stored, as far as a type can tell. Instances of other classes, such as `Response`, do
+ * not match.
+ */
 type Data =
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing
   | void
@@ -26,7 +29,10 @@ type Data =
 /** The result that `done` declares, or else any data. */
 type Checked<Result> = unknown extends Result ? Data : Result
 
-/** Functions that perform effects, by the effects' names. They receive the effect's input, and return its result. */
+/**
+ * Functions that perform effects, by the effects' names. They receive the effect's input, and return its
+ * result.
+ */
 export type EffectHandlers<M> = {
   readonly [Name in keyof EffectsOf<M>]?: EffectsOf<M>[Name] extends (...input: infer Input) => infer Result
     ? (input: Input[0], attempt: EffectAttempt) => Checked<Result> | Promise<Checked<Result>>
@@ -35,7 +41,10 @@ export type EffectHandlers<M> = {
 
 /** Options of `replica.perform`. */
 export interface PerformOptions {
-  /** Maximum number of effects with the same name that this replica performs in parallel, 1 to 1000. Default: 1. */
+  /**
+   * Maximum number of effects with the same name that this replica performs in parallel, 1 to 1000.
+   * Default: 1.
+   */
   readonly concurrency?: number
 }
 
@@ -44,7 +53,8 @@ const optionNames = namesOf<PerformOptions>({ concurrency: true })
 /**
  * Checks the arguments of `replica.perform`.
  *
- * @param prefix added before each handler's name. Empty, unless the handlers are for a part of a combined machine
+ * @param prefix added before each handler's name. Empty, unless the handlers are for a part of a combined
+ * machine
  */
 export function workOf(
   handlers: object,

@@ -86,7 +86,8 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
   const work = new Map([['run', { handler: () => new Promise(() => {}), rules, concurrency: 1 }]])
   for (let beginMs = 0; beginMs < 200; beginMs++) {
     let [nowMs, timers, offers] = [beginMs, 0, 0]
-    // The lease of the attempt has a timer of its own, which is set before the worker decides about a renewal.
+    // The lease of the attempt has a timer of its own, which is set before the worker decides about a
+    // renewal.
     const setTimer = () => {
       timers++
       return () => timers--

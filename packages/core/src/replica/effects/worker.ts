@@ -28,7 +28,10 @@ import { Attempt, type EffectHandler, endingMs, graceMs, unrecordable } from './
 
 interface Assignment {
   readonly effect: Effect
-  /** `null` if the assignment arrived while this process was draining, or no longer performed effects of this name. */
+  /**
+   * `null` if the assignment arrived while this process was draining, or no longer performed effects of this
+   * name.
+   */
   readonly attempt: Attempt | null
   /** Fulfilled when the outcome is reported, or when the effect is no longer assigned to this process. */
   readonly over: Promise<void>
@@ -59,7 +62,10 @@ export interface Registration {
 /** Pause before a command is submitted again after an error, such as the end of this process's session. */
 const pauseMs = 1000
 
-/** A replica that is stopping waits this long for a quorum. The others may be restarting, or may have stopped too. */
+/**
+ * A replica that is stopping waits this long for a quorum. The others may be restarting, or may have stopped
+ * too.
+ */
 const cutOffMsMax = 10_000
 
 export class EffectWorker {
@@ -70,7 +76,10 @@ export class EffectWorker {
   /** The offer that was submitted last, until it completes. */
   #offered: Offer | null = null
   #offerSettled: Promise<void> = Promise.resolve()
-  /** Functions that let `#remove` stop waiting for the group. They are called if this replica is cut off or ends. */
+  /**
+   * Functions that let `#remove` stop waiting for the group. They are called if this replica is cut off or
+   * ends.
+   */
   readonly #waits = new Set<() => void>()
   #cancelTimer: CancelTimer = () => {}
   #seen: { readonly effects: Effects; readonly changeCount: number } | null = null
@@ -118,8 +127,8 @@ export class EffectWorker {
   }
 
   /**
-   * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does not
-   * respond, waits at most until the lease expires. The end of a leadership is not worth that wait.
+   * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does
+   * not respond, waits at most until the lease expires. The end of a leadership is not worth that wait.
    */
   async finished(): Promise<void> {
     const assignments = [...this.#assignments.values()]
@@ -156,8 +165,8 @@ export class EffectWorker {
   }
 
   /**
-   * Stops performing these effects. Waits until the group has taken them back and their handlers have returned, but at
-   * most six seconds.
+   * Stops performing these effects. Waits until the group has taken them back and their handlers have
+   * returned, but at most six seconds.
    */
   async #remove(names: readonly string[]): Promise<void> {
     for (const name of names) this.#work.delete(name)
@@ -196,7 +205,8 @@ export class EffectWorker {
     const assigned = (worker?.keys ?? []).map((key) => effects.get(key) as Effect)
     if (this.#workLeftMs() <= 0) this.#abortAll(leaseEnded())
     else for (const effect of assigned) if (!this.#assignments.has(effect.token)) this.#begin(effect)
-    // An effect may be stopped before its attempt starts. This call then aborts the attempt before the handler runs.
+    // An effect may be stopped before its attempt starts. This call then aborts the attempt before the
+    // handler runs.
     this.#abortObsolete(assigned)
     this.#offer(worker)
     this.#setTimer(worker)
@@ -280,9 +290,9 @@ export class EffectWorker {
   }
 
   /**
-   * Returns true if this process gives the effect back without an outcome. Either no attempt started (`rules` is
-   * undefined), or the attempt was lost and may be repeated, but this process no longer performs such effects. Or a
-   * drain has moved the effect.
+   * Returns true if this process gives the effect back without an outcome. Either no attempt started (`rules`
+   * is undefined), or the attempt was lost and may be repeated, but this process no longer performs such
+   * effects. Or a drain has moved the effect.
    */
   #isGivenBack(effect: Effect, { status }: EffectOutcome, rules?: EffectRules): boolean {
     if (rules === undefined) return true
@@ -329,7 +339,9 @@ export class EffectWorker {
     this.#cancelTimer = this.#options.clock.setTimer(Math.max(0, waitMs), () => this.#reconcile())
   }
 
-  /** Returns the time until the lease must be renewed. The renewal is due after a third of the time for work. */
+  /**
+   * Returns the time until the lease must be renewed. The renewal is due after a third of the time for work.
+   */
   #untilRenewalMs(worker: RegisteredWorker | undefined): number {
     if (worker === undefined || worker.keys.length === 0) return Number.POSITIVE_INFINITY
     const workMs = leaseTtlMs(worker) - clockMarginMs(worker) - endingMs
@@ -361,8 +373,8 @@ export class EffectWorker {
 }
 
 /**
- * A process that is cut off can only estimate cluster time. Returns by how much the estimate can be too low. Another
- * member's clock can leap (R11.9), and clocks differ in speed by up to 8 % (R11.7).
+ * A process that is cut off can only estimate cluster time. Returns by how much the estimate can be too low.
+ * Another member's clock can leap (R11.9), and clocks differ in speed by up to 8 % (R11.7).
  */
 const clockMarginMs = (worker: RegisteredWorker): number => leapMsMax + leaseTtlMs(worker) / 10
 

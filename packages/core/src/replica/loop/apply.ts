@@ -1,8 +1,9 @@
-// Applies committed log entries to the replicated state. For each run of entries that the engine commits, loop.ts
-// creates an `Applier`, which passes them to `ReplicatedState` one by one and collects what the replica needs
-// afterwards: the outcomes of its own commands for the waiting callers, the digests that replicas compare to detect
-// divergence, and a progress report for the engine. After a restart, `replay` uses the same class to rebuild the state
-// from the stored log. The reducers themselves are called in machine/run/application-state.ts.
+// Applies committed log entries to the replicated state. For each run of entries that the engine commits,
+// loop.ts creates an `Applier`, which passes them to `ReplicatedState` one by one and collects what the
+// replica needs afterwards: the outcomes of its own commands for the waiting callers, the digests that
+// replicas compare to detect divergence, and a progress report for the engine. After a restart, `replay` uses
+// the same class to rebuild the state from the stored log. The reducers themselves are called in
+// machine/run/application-state.ts.
 
 import { channel } from 'node:diagnostics_channel'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -40,8 +41,8 @@ export class Applier {
   *apply(index: Index, body: EntryBody, pacer: Pacer): Steps<Applied> {
     const beforeMs = this.#replicated.timeMs
     const applied = yield* this.#replicated.applyInSteps(index, body, this.#own, pacer)
-    // Costs are matched to outcomes by position. In the rare case that an entry starts with commands that were already
-    // applied (R10.5), the positions shift and the costs are attributed to neighboring commands.
+    // Costs are matched to outcomes by position. In the rare case that an entry starts with commands that
+    // were already applied (R10.5), the positions shift and the costs are attributed to neighboring commands.
     for (const [place, outcome] of applied.outcomes.entries()) this.#note(outcome, pacer.commandsMs[place])
     if (isDigestIndex(index, body, beforeMs, this.#replicated.timeMs)) {
       this.digests.push({ type: 'digest', index, digest: this.#replicated.digest() })
@@ -51,8 +52,8 @@ export class Applier {
   }
 
   /**
-   * Replaces the state with a snapshot. Commands that this process is still waiting for may have been applied before
-   * the snapshot was taken, so their outcomes are collected from it (R8.7).
+   * Replaces the state with a snapshot. Commands that this process is still waiting for may have been applied
+   * before the snapshot was taken, so their outcomes are collected from it (R8.7).
    */
   restore(snapshot: IncomingSnapshot): void {
     this.#replicated.restoreFrom(snapshot.decoder)
@@ -95,7 +96,10 @@ export class Applier {
   }
 }
 
-/** Published on the diagnostics channel `quorate:replay` once a second, as long as a replay is making progress. */
+/**
+ * Published on the diagnostics channel `quorate:replay` once a second, as long as a replay is making
+ * progress.
+ */
 export interface ReplayProgress {
   /** The last entry that was applied. */
   readonly index: Index
@@ -107,9 +111,9 @@ const replayChannel = channel('quorate:replay')
 const progressEveryMs = 1000
 
 /**
- * Restores the stored snapshot, if any, into `replicated`, which must be new, and applies the stored entries up to the
- * last one that is known to be committed. Call this before the replica joins its group, because a member that is busy
- * replaying would delay the others.
+ * Restores the stored snapshot, if any, into `replicated`, which must be new, and applies the stored entries
+ * up to the last one that is known to be committed. Call this before the replica joins its group, because a
+ * member that is busy replaying would delay the others.
  *
  * @throws {QuorateError} the storage belongs to another machine or version, or the machine fails
  * @throws the signal's reason

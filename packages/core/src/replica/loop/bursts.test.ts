@@ -1,4 +1,5 @@
-// Bursts of costly work (R7.8). The machine's functions advance a fake stopwatch, so no test depends on the host's speed.
+// Bursts of costly work (R7.8). The machine's functions advance a fake stopwatch, so no test depends on the
+// host's speed.
 
 import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'

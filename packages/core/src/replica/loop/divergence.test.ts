@@ -18,8 +18,8 @@ const test = suite('divergence')
 const clock = new TurnClock()
 
 /**
- * A counter with a bug: its commands also add `skew`, which can differ between the replicas. The bug ends after `times`
- * commands.
+ * A counter with a bug: its commands also add `skew`, which can differ between the replicas. The bug ends
+ * after `times` commands.
  */
 function skewedCounter() {
   const outside = { skew: 0, times: Number.POSITIVE_INFINITY }
@@ -87,7 +87,8 @@ function onThree(play: (nodes: Three, network: MemoryNetwork) => Promise<void>) 
 
 /** Submits one command that `node` applies wrongly. */
 async function skewOnce(node: Node, nodes: Three): Promise<void> {
-  // If the node starts over at once, it applies the command again. That result must be right, so `times` is 1.
+  // If the node starts over at once, it applies the command again. That result must be right, so `times`
+  // is 1.
   Object.assign(node.outside, { skew: 1, times: 1 })
   await nodes[0].replica.submit.add(10)
   await Promise.all(nodes.map(({ replica }) => replica.read(() => {})))

@@ -8,8 +8,8 @@ export const divergencesMax = 3
 export const divergencesWithinMs: number = 10 * 60_000
 
 /**
- * Counts how often this replica's state differed from that of a majority. Starting over repairs an accident, but not a
- * bug in the machine or a fault of this node.
+ * Counts how often this replica's state differed from that of a majority. Starting over repairs an accident,
+ * but not a bug in the machine or a fault of this node.
  */
 export class Divergences {
   readonly #clock: Clock

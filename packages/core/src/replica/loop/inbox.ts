@@ -1,5 +1,5 @@
-// Holds the transport's events while the loop pauses, and resumes the loop (R7.8). To the protocol, the pause thus looks
-// like a process that was not scheduled for a while.
+// Holds the transport's events while the loop pauses, and resumes the loop (R7.8). To the protocol, the pause
+// thus looks like a process that was not scheduled for a while.
 
 import { Fifo } from '../../fifo.ts'
 import type { DirectEvent, TransportEvent } from '../../ports/transport.ts'
@@ -26,7 +26,10 @@ export class Inbox {
     this.#options = options
   }
 
-  /** True if the loop has yet to learn that its connection was lost. Its messages must not use the next connection. */
+  /**
+   * True if the loop has yet to learn that its connection was lost. Its messages must not use the next
+   * connection.
+   */
   get holdsDown(): boolean {
     return this.#downs > 0
   }

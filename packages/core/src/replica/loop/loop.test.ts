@@ -1,5 +1,5 @@
-// Messages from a hostile process (R4.1, R4.8). Corosync lets any process on its nodes multicast into a group. The
-// group must still confirm commands and lose none, and no replica may stop or archive its state.
+// Messages from a hostile process (R4.1, R4.8). Corosync lets any process on its nodes multicast into a
+// group. The group must still confirm commands and lose none, and no replica may stop or archive its state.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { isSample } from '@quorate/test-support/sample'
@@ -103,7 +103,9 @@ class Mutator {
     this.#channel = await stage.until(stage.network.node(nodeid).join('test', listener))
   }
 
-  /** @param speaksForItself whether the messages name this process as sender, instead of the original sender */
+  /**
+   * @param speaksForItself whether the messages name this process as sender, instead of the original sender
+   */
   send(speaksForItself: boolean): void {
     const [choose, heard, channel] = [this.#choose, this.#heard, this.#channel as Channel]
     const original = Uint8Array.from(oneOf(choose, choose(2) === 0 ? heard.slice(-20) : heard))
@@ -121,7 +123,8 @@ async function play(seed: number, nodeid: number, speaksForItself: boolean): Pro
   await mutator.join(stage, nodeid)
   await stage.until(stage.replicas[0]?.submit.add(0) as Promise<number>)
   for (let count = 1; count <= commandsPerRun; count++) {
-    // A new ring starts a round. The mutator then also sends changed copies of the round's messages, such as PREPARE.
+    // A new ring starts a round. The mutator then also sends changed copies of the round's messages, such as
+    // PREPARE.
     if (count % 10 === 0) stage.network.reform([1, 2, 3, 4])
     const replica = stage.replicas[count % 3] as CounterReplica
     const added = replica.submit.add(1)

@@ -1,9 +1,10 @@
-// The event loop that drives the protocol engine (protocol/engine.ts), which does no I/O itself. The loop turns
-// transport events, timers and completed disk writes into inputs, feeds them to the engine one at a time, and carries
-// out the resulting outputs in order: it sends messages, writes to storage and applies committed entries (apply.ts).
-// When the state machine has used up its time slice, the loop pauses so that the rest of the process can run, and all
-// inputs and outputs wait until its owner (../runtime.ts) resumes it (R7.8). Because the loop is synchronous and gets
-// its clock from outside, the same code also runs in the simulator. Start reading at `#run` and `#outputs`.
+// The event loop that drives the protocol engine (protocol/engine.ts), which does no I/O itself. The loop
+// turns transport events, timers and completed disk writes into inputs, feeds them to the engine one at a
+// time, and carries out the resulting outputs in order: it sends messages, writes to storage and applies
+// committed entries (apply.ts). When the state machine has used up its time slice, the loop pauses so that
+// the rest of the process can run, and all inputs and outputs wait until its owner (../runtime.ts) resumes it
+// (R7.8). Because the loop is synchronous and gets its clock from outside, the same code also runs in the
+// simulator. Start reading at `#run` and `#outputs`.
 
 import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import { isReadable } from '../../machine/run/commands.ts'
@@ -61,21 +62,25 @@ export interface LoopPorts {
 }
 
 /**
- * Work that cannot pause: a migration or its trial run, or restoring a donor's snapshot, which builds the indexes of
- * all tables.
+ * Work that cannot pause: a migration or its trial run, or restoring a donor's snapshot, which builds the
+ * indexes of all tables.
  */
 export type BlockingWork = 'migration' | 'restore'
 
 /** Callbacks to the owner of the loop. Inputs that a callback adds are processed after it returns. */
 export interface LoopListener {
   /**
-   * These requests were sent and given consecutive numbers, starting at `first`, by which later callbacks identify
-   * them.
+   * These requests were sent and given consecutive numbers, starting at `first`, by which later callbacks
+   * identify them.
    */
   numbered(first: number, requests: readonly number[]): void
-  /** @param costsMs for each outcome, how long its reducer took on this replica; `undefined` if it did not run */
+  /**
+   * @param costsMs for each outcome, how long its reducer took on this replica; `undefined` if it did not run
+   */
   outcomes(outcomes: readonly CommandOutcome[], costsMs: readonly (number | undefined)[]): void
-  /** The group closed the session that these commands belong to, so it is unknown whether they were applied. */
+  /**
+   * The group closed the session that these commands belong to, so it is unknown whether they were applied.
+   */
   expired(numbers: readonly number[]): void
   /** These reads can now be served from the current state. */
   readable(reads: readonly number[]): void
@@ -94,7 +99,9 @@ export interface LoopListener {
   stopped(reason: StopOutput['reason'] | 'machine' | 'storage', cause: Error): void
 }
 
-/** Returns whether the machine can read the commands in a message, which the protocol itself treats as opaque. */
+/**
+ * Returns whether the machine can read the commands in a message, which the protocol itself treats as opaque.
+ */
 function isApplicable(message: Message): boolean {
   const isFine = (body: EntryBody): boolean => body.type !== 'commands' || isReadable(body)
   if (message.type === 'propose') return isFine(message.body)
@@ -115,7 +122,9 @@ type Handlers<Union extends { readonly type: string }> = {
   readonly [Type in Union['type']]: (each: Extract<Union, { type: Type }>) => void
 }
 
-/** How often the loop reads the wall clock (R11.4) and computes the digest of a changed state (R13.1, R13.6). */
+/**
+ * How often the loop reads the wall clock (R11.4) and computes the digest of a changed state (R13.1, R13.6).
+ */
 const everySecondMs = 1000
 /** Maximum fraction of the elapsed time that may be spent on these periodic digests. */
 const digestShareMax = 0.05
@@ -174,7 +183,10 @@ export class Loop {
     notice: ({ notice }) => this.#listener.notice(notice),
     stop: ({ reason, text }) => this.#fail(reason, new Error(text)),
   }
-  /** The machine's replicated state. A new object replaces it when the replica archives its state and starts over. */
+  /**
+   * The machine's replicated state. A new object replaces it when the replica archives its state and starts
+   * over.
+   */
   replicated: ReplicatedState
   /** `null` if there is no storage. */
   compaction: Compaction | null
@@ -182,11 +194,16 @@ export class Loop {
   commitMs = 0
   /** The entry that is currently being timed for `commitMs`, and when it was appended. */
   #measured: { readonly index: Index; readonly sinceMs: number } | null = null
-  /** Last index of the log at the previous `#measureCommit`. Only entries after it are new enough to be timed. */
+  /**
+   * Last index of the log at the previous `#measureCommit`. Only entries after it are new enough to be timed.
+   */
   #lastSeen: Index = 0
   /** Result of replaying the stored log; `null` once it has been reported. */
   #replayed: Replayed | null
-  /** A migration failure from startup, held until the first view so that the application can add its listeners. */
+  /**
+   * A migration failure from startup, held until the first view so that the application can add its
+   * listeners.
+   */
   #migrationFailure: MachineFailure | null
   #storage: LoopStorage | null
   /** The snapshot that this replica sends to joiners. */
@@ -212,7 +229,8 @@ export class Loop {
 
   /**
    * @param makeState creates the machine's state before the first entry
-   * @throws {QuorateError} the stored state belongs to another machine, or to a version that this build cannot run
+   * @throws {QuorateError} the stored state belongs to another machine, or to a version that this build
+   * cannot run
    */
   constructor(
     makeState: () => ReplicatedState,
@@ -251,8 +269,8 @@ export class Loop {
     this.#pacer.startSlice()
     this.#continue(paused)
     if (this.#paused !== null) return
-    // Callers who withdrew a request during the pause were told that it will never be sent. The `time` and `flush`
-    // inputs could still send it, so they move to the end of the queue, behind the withdrawals.
+    // Callers who withdrew a request during the pause were told that it will never be sent. The `time` and
+    // `flush` inputs could still send it, so they move to the end of the queue, behind the withdrawals.
     this.#inputs = this.#inputs.filter(({ type }) => type !== 'time' && type !== 'flush')
     this.#inputs.push({ type: 'time' }, { type: 'flush' })
     this.#run(paused.outputs)
@@ -261,7 +279,8 @@ export class Loop {
   /** Starts the engine and reports what was replayed from storage. Call it once, before any other method. */
   start(self: Member): void {
     this.#run(this.engine.start())
-    // Report even if no entry followed the snapshot, because the engine also learns the cluster time from this report.
+    // Report even if no entry followed the snapshot, because the engine also learns the cluster time from
+    // this report.
     if (this.replicated.index > 0) this.#reportReplayed(this.#replayed)
     this.#replayed = null
     this.input({ type: 'up', self })
@@ -280,7 +299,10 @@ export class Loop {
     if (!this.#busy) this.#run([])
   }
 
-  /** Queues an input until the next `flush` at the latest, because processing several inputs together is cheaper. */
+  /**
+   * Queues an input until the next `flush` at the latest, because processing several inputs together is
+   * cheaper.
+   */
   enqueue(input: Input): void {
     if (this.#stopped) return
     this.#inputs.push(input)
@@ -335,7 +357,8 @@ export class Loop {
   #run(first: readonly Output[]): void {
     if (this.#stopped || this.isPaused) return
     this.#busy = true
-    // Read the clock only once for all queued inputs, because a read costs as much as processing a small input.
+    // Read the clock only once for all queued inputs, because a read costs as much as processing a small
+    // input.
     this.#nowMs = null
     try {
       this.#perform(first)
@@ -357,8 +380,8 @@ export class Loop {
   }
 
   /**
-   * Updates `commitMs` by timing one entry at a time. The measurement is discarded if a round interrupts it, because
-   * the wait for a round says nothing about the latency of normal operation.
+   * Updates `commitMs` by timing one entry at a time. The measurement is discarded if a round interrupts it,
+   * because the wait for a round says nothing about the latency of normal operation.
    */
   #measureCommit(): void {
     const { active, log, nowMs } = this.engine.state
@@ -393,7 +416,10 @@ export class Loop {
     this.#store({ record, truncate, append, ...snapshotWrite, ...(forget !== null && { forget }) }, token)
   }
 
-  /** Writes to storage and tells the engine when the write is done. Without storage, it counts as done immediately. */
+  /**
+   * Writes to storage and tells the engine when the write is done. Without storage, it counts as done
+   * immediately.
+   */
   #store(write: StorageWrite, token: number): void {
     const stored: Input = { type: 'stored', token }
     if (this.#storage === null) this.#inputs.push(stored)
@@ -438,7 +464,10 @@ export class Loop {
     }
   }
 
-  /** Applies entries until they are all done or the machine must pause, and reports the ones that were completed. */
+  /**
+   * Applies entries until they are all done or the machine must pause, and reports the ones that were
+   * completed.
+   */
   #continue(applying: Applying): void {
     const before = this.replicated.index
     let isDone: boolean
@@ -473,7 +502,8 @@ export class Loop {
   }
 
   #beginBlocking(work: BlockingWork): void {
-    // Drop the cached time, which will be so stale after this work that new timeouts would expire immediately.
+    // Drop the cached time, which will be so stale after this work that new timeouts would expire
+    // immediately.
     this.#nowMs = null
     this.#listener.busy(work)
   }
@@ -487,8 +517,9 @@ export class Loop {
   }
 
   /**
-   * Starts writing a snapshot of the state if one is due. It must not be called while an input is being processed,
-   * because the new chunks could overwrite a donor's snapshot that has fully arrived but is not yet in use.
+   * Starts writing a snapshot of the state if one is due. It must not be called while an input is being
+   * processed, because the new chunks could overwrite a donor's snapshot that has fully arrived but is not
+   * yet in use.
    */
   #compact(): void {
     const { limits, timeouts, nowMs, log } = this.engine.state
@@ -578,8 +609,8 @@ export class Loop {
   }
 
   /**
-   * Saves and compares the state's digest, unless that would exceed `digestShareMax`. A digest can be slow if a large
-   * collection outside a table has changed, or contains dates or byte arrays.
+   * Saves and compares the state's digest, unless that would exceed `digestShareMax`. A digest can be slow if
+   * a large collection outside a table has changed, or contains dates or byte arrays.
    */
   #digestIfCheap(): void {
     const { clock } = this.#ports
@@ -591,8 +622,8 @@ export class Loop {
   }
 
   /**
-   * Gives the engine a digest to compare once the state has stopped changing. All replicas of an idle group stop at the
-   * same index, so they need no log entry to agree on where to compare (R13.1).
+   * Gives the engine a digest to compare once the state has stopped changing. All replicas of an idle group
+   * stop at the same index, so they need no log entry to agree on where to compare (R13.1).
    */
   #compareIfIdle(): void {
     const { index } = this.replicated

@@ -1,5 +1,5 @@
-// Messages that the transport has rejected because its queue was full. They are sent in order once there is room
-// (R4.7).
+// Messages that the transport has rejected because its queue was full. They are sent in order once there is
+// room (R4.7).
 
 import type { Message } from '../../wire/messages.ts'
 

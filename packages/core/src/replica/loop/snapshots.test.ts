@@ -235,7 +235,8 @@ test('a state that cannot be encoded stops the replica with an error that names 
   )
 })
 
-// Node 1 can send larger messages than nodes 2 and 3. So it can commit a command that they cannot send to a joiner.
+// Node 1 can send larger messages than nodes 2 and 3. So it can commit a command that they cannot send to a
+// joiner.
 
 const messageBytesMax = 10_000
 

@@ -1,5 +1,5 @@
-// Snapshots of the machine's state: stored on disk, sent to joiners, received from donors, or captured for backups.
-// Each snapshot is encoded or decoded in chunks, while commands continue.
+// Snapshots of the machine's state: stored on disk, sent to joiners, received from donors, or captured for
+// backups. Each snapshot is encoded or decoded in chunks, while commands continue.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { ChunkDecoder } from '../../machine/data/chunk-decoder.ts'
@@ -28,8 +28,8 @@ interface NextChunk extends SnapshotChunk {
 }
 
 /**
- * Size that the log may reach, as a share of the last snapshot. A restart takes about ten times as long to replay a byte
- * of the log as to restore a byte of a snapshot, so the log has to be the smaller part.
+ * Size that the log may reach, as a share of the last snapshot. A restart takes about ten times as long to
+ * replay a byte of the log as to restore a byte of a snapshot, so the log has to be the smaller part.
  */
 const logShareMax = 1 / 4
 
@@ -40,7 +40,10 @@ export class Compaction {
   /** Size of the applied entries after the snapshot, in bytes. */
   logBytes = 0
   #snapshotBytes: number
-  /** The machine's version at the newest snapshot, or at the first entry if there is none. 0 if the log is empty. */
+  /**
+   * The machine's version at the newest snapshot, or at the first entry if there is none. 0 if the log is
+   * empty.
+   */
   #version: number
   #beganMs: number
   #writing: Writing | null = null
@@ -64,8 +67,8 @@ export class Compaction {
   }
 
   /**
-   * Whether to store a snapshot now. A snapshot is also due when the machine's version was raised: a later build may
-   * be unable to apply entries of the old version.
+   * Whether to store a snapshot now. A snapshot is also due when the machine's version was raised: a later
+   * build may be unable to apply entries of the old version.
    */
   isDue(
     { logBytesMax }: ReplicaLimits,
@@ -106,7 +109,10 @@ export class Compaction {
     this.#writing = null
   }
 
-  /** Gives up the snapshot that is being stored: a donor's snapshot arrives, or this replica archives its state. */
+  /**
+   * Gives up the snapshot that is being stored: a donor's snapshot arrives, or this replica archives its
+   * state.
+   */
   cancel(): void {
     this.#writing = null
   }
@@ -155,8 +161,9 @@ export class OutgoingSnapshot {
 }
 
 /**
- * Buffers for the chunks of a snapshot. Ordinary buffers of this size make V8 collect all garbage, which takes half a
- * second for a large state. Shared buffers do not, but V8 frees them late. So the next snapshot reuses them.
+ * Buffers for the chunks of a snapshot. Ordinary buffers of this size make V8 collect all garbage, which
+ * takes half a second for a large state. Shared buffers do not, but V8 frees them late. So the next snapshot
+ * reuses them.
  */
 export class ChunkBuffers {
   #buffers: SharedArrayBuffer[] = []
@@ -199,8 +206,9 @@ export class IncomingSnapshot {
     try {
       this.decoder.add(chunk)
     } catch {
-      // Ignore the error for now. Chunks from donors with different states may not fit together. The engine then finds
-      // a wrong digest, and drops them. If the digest is right, `ReplicatedState.restoreFrom` throws the same error.
+      // Ignore the error for now. Chunks from donors with different states may not fit together. The engine
+      // then finds a wrong digest, and drops them. If the digest is right, `ReplicatedState.restoreFrom`
+      // throws the same error.
     }
   }
 }

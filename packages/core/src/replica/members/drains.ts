@@ -1,5 +1,6 @@
-// Drains and resumes nodes (R14.12). The replicated state says which nodes are draining (machine/state/nodes.ts), and the
-// worker of each replica acts on that. This file has the calls that start and end a drain, and wait for it.
+// Drains and resumes nodes (R14.12). The replicated state says which nodes are draining
+// (machine/state/nodes.ts), and the worker of each replica acts on that. This file has the calls that start
+// and end a drain, and wait for it.
 
 import { inspect } from 'node:util'
 import { checkChoice } from '../../check-options.ts'
@@ -26,9 +27,9 @@ export interface ResumeOptions extends OnceOptions {
 /** Options of `replica.admin.drain`. */
 export interface DrainOptions extends ResumeOptions {
   /**
-   * When the drain ends. `'resume'` (the default): when somebody calls `resume`, even if the node restarts meanwhile.
-   * `'restart'`: when a replica is opened on this node again. Use it before `close`. It drains only this replica, needs
-   * no quorum, and cannot be undone.
+   * When the drain ends. `'resume'` (the default): when somebody calls `resume`, even if the node restarts
+   * meanwhile. `'restart'`: when a replica is opened on this node again. Use it before `close`. It drains
+   * only this replica, needs no quorum, and cannot be undone.
    */
   readonly until?: DrainEnd | undefined
   /** Whether the call waits until the node's effects have ended. Default: true. */

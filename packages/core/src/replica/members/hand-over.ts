@@ -1,4 +1,5 @@
-// Lets the other voters of a group with the policy `votequorum` continue without a replica that closes (R5.44).
+// Lets the other voters of a group with the policy `votequorum` continue without a replica that closes
+// (R5.44).
 
 import type { Clock } from '../../ports/clock.ts'
 import { handOverOf } from '../../protocol/round/votequorum.ts'

@@ -17,7 +17,10 @@ interface ParticipationOptions {
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void
   /** Returns what donors have sent since the engine was created. */
   fetched(): Fetched
-  /** Returns whether another epoch follows soon, which upgrades the machine (R5.43) or lets this replica vote (R5.45). */
+  /**
+   * Returns whether another epoch follows soon, which upgrades the machine (R5.43) or lets this replica vote
+   * (R5.45).
+   */
   isTransitional(): boolean
   /** Called when reads must fail, because the replica has not been `primary` for `noQuorumMs`. */
   quorumLost(): void
@@ -39,8 +42,8 @@ export class Participation {
   catchingUp: ReplicaEventMap['catching-up'] | null = null
   readonly #options: ParticipationOptions
   /**
-   * Base of the adopted epoch: the index of the last entry before the epoch. `null` if the replica is in no epoch.
-   * `primary` becomes true once an entry after the base is applied.
+   * Base of the adopted epoch: the index of the last entry before the epoch. `null` if the replica is in no
+   * epoch. `primary` becomes true once an entry after the base is applied.
    */
   #base: Index | null = null
   #applied: Index = 0
@@ -51,7 +54,10 @@ export class Participation {
   /** The start of the current transfer, which can span several rounds; `null` if there is none. */
   #transfer: { readonly from: Index; readonly bytes: number; readonly atMs: number } | null = null
   #cancelGrace: CancelTimer = () => {}
-  /** Start of the grace period of `noQuorumMs`, in which reads wait for the next epoch; `null` if none is running. */
+  /**
+   * Start of the grace period of `noQuorumMs`, in which reads wait for the next epoch; `null` if none is
+   * running.
+   */
   #graceBeganMs: number | null = null
   /** Functions that respond to the callers of `ready`. */
   readonly #waiters = new Set<(error?: QuorateError) => void>()
@@ -61,7 +67,10 @@ export class Participation {
     this.#beginGrace()
   }
 
-  /** The callers of `ready` expect that a voter votes, and the new version if this is the last build to be upgraded. */
+  /**
+   * The callers of `ready` expect that a voter votes, and the new version if this is the last build to be
+   * upgraded.
+   */
   get isReady(): boolean {
     return this.primary && !this.#options.isTransitional()
   }
@@ -102,8 +111,8 @@ export class Participation {
     if (notice.notice === 'adopted') {
       this.#base = notice.base
       this.obstacle = null
-      // Nothing is left to fetch. The grace period starts again, so that the group has time to commit the epoch's first
-      // entry.
+      // Nothing is left to fetch. The grace period starts again, so that the group has time to commit the
+      // epoch's first entry.
       if (this.catchingUp !== null && this.#graceBeganMs !== null) this.#beginGrace()
       this.catchingUp = null
       // The epoch's first entry may have come with a snapshot and be applied already.

@@ -1,6 +1,6 @@
-// Tells the group what only this process knows: the failure detection time of its transport, its limit for the
-// state, and whether it is stopping. The group forgets a report when the process leaves, so the reporter compares after
-// each change.
+// Tells the group what only this process knows: the failure detection time of its transport, its limit for
+// the state, and whether it is stopping. The group forgets a report when the process leaves, so the reporter
+// compares after each change.
 
 import type { ProcessReport } from '../../machine/state/nodes.ts'
 import type { StateMemory } from '../../machine/state/replicated-state.ts'

@@ -81,7 +81,9 @@ async function halfUpgraded<Old extends Machine, New extends Machine>(before: Ol
   const replica = await openReplica({ ...options, machine: after, transport: network.node(1) })
   return {
     replica,
-    /** @param meanwhile runs while the group has no quorum, so that its commands are applied after the switch */
+    /**
+     * @param meanwhile runs while the group has no quorum, so that its commands are applied after the switch
+     */
     async finish<T>(meanwhile: () => T): Promise<T> {
       await second.close()
       await waitUntil(() => !replica.status.primary, 'the quorum is lost')
@@ -146,7 +148,10 @@ const guardedEntry = entry.extend({ expect: z.string().default('any') })
 const plain = { key: 'a' }
 const guarded = { key: 'a', expect: 'WRONG' }
 
-/** Changes of a command's schema: the old one, the new one, an input that both understand, and one that needs the new one. */
+/**
+ * Changes of a command's schema: the old one, the new one, an input that both understand, and one that needs
+ * the new one.
+ */
 const schemaChanges: Record<string, readonly [z.ZodType, z.ZodType, unknown, unknown]> = {
   added: [entry, guardedEntry, { ...plain, expect: undefined, unknownToBoth: 1 }, guarded],
   strict: [entry.strict(), guardedEntry, plain, guarded],

@@ -1,5 +1,5 @@
-// `replica.admin.changeVoters`. This file checks a change, and orders it again until it is done. The engine waits for the
-// new voters to catch up, and runs the rounds (protocol/round/change.ts).
+// `replica.admin.changeVoters`. This file checks a change, and orders it again until it is done. The engine
+// waits for the new voters to catch up, and runs the rounds (protocol/round/change.ts).
 
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, nodeidsProblem } from '../../check-options.ts'
@@ -137,7 +137,10 @@ export class VoterChanges {
     })
   }
 
-  /** The outcome is certain until a joint INSTALL was sent. The engine drops its order only after other changes. */
+  /**
+   * The outcome is certain until a joint INSTALL was sent. The engine drops its order only after other
+   * changes.
+   */
   #outcomeOf({ ordered }: Call): Outcome {
     return ordered === null || this.#options.state().change?.isInstalled === false ? 'unapplied' : 'unknown'
   }

@@ -1,4 +1,5 @@
-// Checks the limits and timeouts of a replica, together called its bounds, and changes them while the replica runs.
+// Checks the limits and timeouts of a replica, together called its bounds, and changes them while the replica
+// runs.
 
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
@@ -73,8 +74,8 @@ export function completeNumbers<T extends { readonly [Name in keyof T]: number }
 const diskTooSlow = 'slow disks could prevent the group from committing anything'
 
 /**
- * Pairs of limits. The second limit must be at least the first one, multiplied by the number of voters. The text says
- * what happens if the second limit is lower.
+ * Pairs of limits. The second limit must be at least the first one, multiplied by the number of voters. The
+ * text says what happens if the second limit is lower.
  */
 const limitPairs = [
   ['openBytesMax', 'queuedBytesMax', 'a replica could not keep the commands that arrive while it joins'],
@@ -102,12 +103,15 @@ function checkLimits(limits: ReplicaLimits, machine: Machine, voters: number): v
 }
 
 /**
- * Limits that cannot change while a replica runs, because a transfer of state in progress depends on them. For example,
- * the sender uses the chunk size to find a position in its snapshot.
+ * Limits that cannot change while a replica runs, because a transfer of state in progress depends on them.
+ * For example, the sender uses the chunk size to find a position in its snapshot.
  */
 const fixedLimits = ['chunkBytesMax', 'chunksInFlightMax'] as const
 
-/** Changes for `replica.admin.tune`. Bounds that are left out do not change. `undefined` restores the value at opening. */
+/**
+ * Changes for `replica.admin.tune`. Bounds that are left out do not change. `undefined` restores the value at
+ * opening.
+ */
 export interface Tunables {
   readonly limits?: Changes<Omit<ReplicaLimits, (typeof fixedLimits)[number]>> | undefined
   readonly timeouts?: Changes<ReplicaTimeouts> | undefined

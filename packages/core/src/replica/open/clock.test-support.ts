@@ -26,7 +26,10 @@ abstract class SteppedClock implements Clock {
   }
 }
 
-/** A clock that advances only when nothing else happens, so that a run does not depend on the speed of the host. */
+/**
+ * A clock that advances only when nothing else happens, so that a run does not depend on the speed of the
+ * host.
+ */
 export class IdleClock extends SteppedClock {
   advance(): void {
     const next = [...this.timers].reduce((first, timer) => (timer.atMs < first.atMs ? timer : first))
@@ -39,8 +42,9 @@ export class IdleClock extends SteppedClock {
 const turnMs = 0.1
 
 /**
- * A clock that advances by a fixed step in each turn of the event loop, while a timer is set. A pause of the process takes
- * no time on it. So no round times out on a busy host, and a test sees only the epochs that it causes.
+ * A clock that advances by a fixed step in each turn of the event loop, while a timer is set. A pause of the
+ * process takes no time on it. So no round times out on a busy host, and a test sees only the epochs that it
+ * causes.
  */
 export class TurnClock extends SteppedClock {
   #isRunning = false

@@ -91,7 +91,8 @@ test('openReplica closes the storage if an option is wrong', async () => {
   await disk.open().close()
 })
 
-// A daemon that hangs never answers the transport. The caller can then cancel the opening with the option `signal`.
+// A daemon that hangs never answers the transport. The caller can then cancel the opening with the option
+// `signal`.
 
 const network = new MemoryNetwork({ nodes: [1, 2] })
 const node = network.node(1)
@@ -151,7 +152,8 @@ test('if a late join cannot be undone, the process continues', async () => {
   await waitUntil(() => hasClosed, 'the channel is closed')
 })
 
-// If a node's daemon returns with another node id, the replica stops: its vote and its storage belong to the old id.
+// If a node's daemon returns with another node id, the replica stops: its vote and its storage belong to the
+// old id.
 
 /** Keeps the listener of the channel, so that a test can send events to it. */
 class Tapped implements Transport {

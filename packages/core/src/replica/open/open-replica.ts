@@ -1,5 +1,5 @@
-// Opens a replica: checks the options, loads the storage, applies the committed entries, takes the node's vote, joins
-// the group, and starts the runtime.
+// Opens a replica: checks the options, loads the storage, applies the committed entries, takes the node's
+// vote, joins the group, and starts the runtime.
 
 import { QuorateError } from '../../errors.ts'
 import type { Machine } from '../../machine/define/machine.ts'
@@ -19,7 +19,8 @@ import { openingAborted, takeVote } from './vote-lock.ts'
 /**
  * Opens a replica: loads its storage, joins the group and starts to take part.
  *
- * The promise is fulfilled once this process has joined. Wait for `ready()` to know that the group can commit.
+ * The promise is fulfilled once this process has joined. Wait for `ready()` to know that the group can
+ * commit.
  *
  * ```ts
  * const network = new MemoryNetwork({ nodes: [1] })
@@ -29,13 +30,15 @@ import { openingAborted, takeVote } from './vote-lock.ts'
  * const value = await replica.submit.add(5)
  * ```
  *
- * Each node has one vote in a group. If another replica on this node holds the vote, `openReplica` warns, and waits
- * until that replica has stopped.
+ * Each node has one vote in a group. If another replica on this node holds the vote, `openReplica` warns, and
+ * waits until that replica has stopped.
  *
- * @throws {QuorateError} `BadOption`: an option is not valid, or the storage belongs to another group, node or machine;
- * `Aborted`: the signal fired; `VersionTooNew`, `VersionTooOld`, `UnknownReducer`: this build cannot use the stored
- * data; `MachineChanged`: the machine was changed without a new version; `MachineFailed`: the machine has a bug
- * @throws {Error} the storage cannot be read, the group cannot be joined, or the cluster's configuration cannot be read
+ * @throws {QuorateError} `BadOption`: an option is not valid, or the storage belongs to another group, node
+ * or machine; `Aborted`: the signal fired; `VersionTooNew`, `VersionTooOld`, `UnknownReducer`: this build
+ * cannot use the stored data; `MachineChanged`: the machine was changed without a new version;
+ * `MachineFailed`: the machine has a bug
+ * @throws {Error} the storage cannot be read, the group cannot be joined, or the cluster's configuration
+ * cannot be read
  */
 export async function openReplica<M extends Machine>(options: ReplicaOptions<M>): Promise<Replica<M>> {
   // This call stands before `try`, because `catch` must not close a `Storage` that another replica uses.
@@ -128,7 +131,8 @@ async function openUnlessAborted<T extends { close(): Promise<void> }>(
   try {
     return await unlessAborted(signal, when, opening)
   } catch (error) {
-    // The opening may still succeed later. Its result must then be closed. If this fails, no caller is left to handle it.
+    // The opening may still succeed later. Its result must then be closed. If this fails, no caller is left
+    // to handle it.
     opening.then((late) => late.close()).catch(() => {})
     throw error
   }

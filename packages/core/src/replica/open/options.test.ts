@@ -191,8 +191,8 @@ test('openReplica refuses a stored command for which the machine has no reducer'
   assert.match(String(opened), /this build lacks command 'add'/)
 })
 
-// Without the option `voters`, a new group takes its voters from the cluster's configuration. An existing group keeps
-// its voters.
+// Without the option `voters`, a new group takes its voters from the cluster's configuration. An existing
+// group keeps its voters.
 
 /** Returns `transport` with another list of configured nodes. */
 const listing = (transport: Transport, nodeids: readonly number[]): Transport => ({

@@ -30,46 +30,47 @@ export interface ReplicaOptions<M extends Machine = Machine> {
   /** The result of `defineMachine`. All replicas of a group run the same machine. */
   readonly machine: M
   /**
-   * Name of the group: 1 to 127 bytes of UTF-8 without NUL. Replicas with the same name that reach each other form a
-   * group.
+   * Name of the group: 1 to 127 bytes of UTF-8 without NUL. Replicas with the same name that reach each other
+   * form a group.
    */
   readonly group: string
   /** How replicas reach each other: `cpgTransport()` on Corosync, or a node of a `MemoryNetwork`. */
   readonly transport: Transport
   /**
-   * Ids of the nodes that vote in a new group, including those that are not running. Give every node the same list.
-   * Default: the nodes in the cluster's configuration, if the transport knows them.
+   * Ids of the nodes that vote in a new group, including those that are not running. Give every node the same
+   * list. Default: the nodes in the cluster's configuration, if the transport knows them.
    *
-   * A group that exists keeps its own voters, which `replica.admin.changeVoters` changes. A replica warns (`voters-differ`)
-   * if its list differs. Keep the list up to date: a replica that has lost its data relies on it (R5.41).
+   * A group that exists keeps its own voters, which `replica.admin.changeVoters` changes. A replica warns
+   * (`voters-differ`) if its list differs. Keep the list up to date: a replica that has lost its data relies
+   * on it (R5.41).
    */
   readonly voters?: readonly number[] | undefined
   /**
-   * A new group lets only this many of `voters` vote: those with the lowest ids. The others are standbys, but must run,
-   * too, before the group can start. `voters-differ` then warns only of voters that the list lacks. The policy
-   * `'votequorum'` ignores this limit. Default: no limit.
+   * A new group lets only this many of `voters` vote: those with the lowest ids. The others are standbys, but
+   * must run, too, before the group can start. `voters-differ` then warns only of voters that the list lacks.
+   * The policy `'votequorum'` ignores this limit. Default: no limit.
    */
   readonly votersMax?: number | undefined
   /**
-   * `'voter'` (the default) votes while its node is among the voters, and is a standby otherwise. `'learner'` never
-   * votes, so a node can run any number of learners.
+   * `'voter'` (the default) votes while its node is among the voters, and is a standby otherwise. `'learner'`
+   * never votes, so a node can run any number of learners.
    */
   readonly role?: Exclude<Role, 'standby'> | undefined
   /**
-   * The storage on disk for all data of the replica, such as the result of `openStorage()` of `@quorate/storage`. The
-   * replica closes it. Default: RAM only.
+   * The storage on disk for all data of the replica, such as the result of `openStorage()` of
+   * `@quorate/storage`. The replica closes it. Default: RAM only.
    */
   readonly storage?: Storage | undefined
   /** Default: the system's clock. Tests can pass their own. */
   readonly clock?: Clock | undefined
   /**
-   * How a quorum is determined. Default: `'majority'` of the voters. `'votequorum'` follows Corosync's quorum service,
-   * and needs storage and fencing.
+   * How a quorum is determined. Default: `'majority'` of the voters. `'votequorum'` follows Corosync's quorum
+   * service, and needs storage and fencing.
    */
   readonly policy?: QuorumPolicy | undefined
   /**
-   * Behaviour of `submit` when `limits.openCommandsMax` or `limits.openBytesMax` is reached: `'wait'` (the default), or
-   * `'reject'` with the error `Overloaded`.
+   * Behaviour of `submit` when `limits.openCommandsMax` or `limits.openBytesMax` is reached: `'wait'` (the
+   * default), or `'reject'` with the error `Overloaded`.
    */
   readonly overload?: Overload | undefined
   /** Limits that differ from `defaultReplicaLimits`. */
@@ -82,14 +83,14 @@ export interface ReplicaOptions<M extends Machine = Machine> {
    */
   readonly history?: Changes<HistoryLimits> | undefined
   /**
-   * Whether clocks, randomness and I/O throw an error inside the machine. The group uses the setting of the replica
-   * that started its current epoch. Default: `true`, unless NODE_ENV is `production`.
+   * Whether clocks, randomness and I/O throw an error inside the machine. The group uses the setting of the
+   * replica that started its current epoch. Default: `true`, unless NODE_ENV is `production`.
    */
   readonly guard?: boolean | undefined
   /**
-   * Opens the replica although a replay of its stored log gives another state than before the restart. This can change
-   * confirmed results, so use it only if the old reducers are lost. The value is the index that the error
-   * `MachineChanged` names. It does not accept any later change.
+   * Opens the replica although a replay of its stored log gives another state than before the restart. This
+   * can change confirmed results, so use it only if the old reducers are lost. The value is the index that
+   * the error `MachineChanged` names. It does not accept any later change.
    */
   readonly acceptHistory?: number | undefined
   /** Cancels the opening. It has no effect once the replica is open. */
@@ -242,18 +243,21 @@ function checkPorts(options: ReplicaOptions): void {
 }
 
 /**
- * An operator's order to a group that cannot recover automatically. See `replica.admin.force`. The empty order `{}` says that
- * no voter is missing.
+ * An operator's order to a group that cannot recover automatically. See `replica.admin.force`. The empty
+ * order `{}` says that no voter is missing.
  */
 export interface ForceOrder {
   /** Voters that are lost, or may be lost. The group does not wait for them. */
   readonly missing?: readonly number[] | undefined
   /**
-   * Node whose log the group continues. The node must be in the view. Default: Quorate chooses the log. If it is
-   * unclear which log has all committed entries, Quorate takes the longest log of the latest epoch.
+   * Node whose log the group continues. The node must be in the view. Default: Quorate chooses the log. If it
+   * is unclear which log has all committed entries, Quorate takes the longest log of the latest epoch.
    */
   readonly logOf?: number | undefined
-  /** Nodes that vote from now on. The quorum policy stays. Default: the current voters, or the new ones of a change. */
+  /**
+   * Nodes that vote from now on. The quorum policy stays. Default: the current voters, or the new ones of a
+   * change.
+   */
   readonly voters?: readonly number[] | undefined
 }
 

@@ -95,7 +95,9 @@ interface Holder {
   line(): Promise<string>
 }
 
-/** Starts a process that opens a voting replica. These processes share the system's vote lock, but no network. */
+/**
+ * Starts a process that opens a voting replica. These processes share the system's vote lock, but no network.
+ */
 function open(groupName: string): Holder {
   const args = [...process.execArgv, program, groupName]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
@@ -124,7 +126,8 @@ test('a waiting process gets the vote of a killed process, but not that of a pau
 
 test('the socket has the same address on all versions of Node', async () => {
   const held = await systemVoteLock.take({ group: `${group}-address`, nodeid: 1 }, { waiting() {} })
-  // The kernel shows each NUL as `@`. Some versions accept only the first, and others add more to a shorter name.
+  // The kernel shows each NUL as `@`. Some versions accept only the first, and others add more to a shorter
+  // name.
   const address = `@quorate-vote/${group}-address/1`.padEnd(108)
   assert.ok(readFileSync('/proc/net/unix', 'latin1').includes(` ${address}\n`))
   await held.release()

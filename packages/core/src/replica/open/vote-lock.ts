@@ -1,5 +1,5 @@
-// A node's vote (R2.1). The default lock is an abstract Unix socket, on which only one process of a network namespace
-// can listen. The kernel frees it when that process ends.
+// A node's vote (R2.1). The default lock is an abstract Unix socket, on which only one process of a network
+// namespace can listen. The kernel frees it when that process ends.
 
 import { createHash } from 'node:crypto'
 import { createServer } from 'node:net'
@@ -46,17 +46,18 @@ const nameBytesMax = 107
 
 const attemptsEveryMs = 200
 /**
- * Number of attempts between two checks of the listener. Checks must be rare: each opens a connection, and a paused
- * listener (SIGSTOP) accepts none. After 512 checks its queue is full, and the next check fails.
+ * Number of attempts between two checks of the listener. Checks must be rare: each opens a connection, and a
+ * paused listener (SIGSTOP) accepts none. After 512 checks its queue is full, and the next check fails.
  */
 const attemptsPerCheck = 25
 
 /**
- * Returns a vote lock on abstract Unix sockets. Any local user can listen on such a socket, and so block a vote. With
- * `listenerOf`, `take` reports this: it fails if the socket belongs neither to root nor to the user of this process.
+ * Returns a vote lock on abstract Unix sockets. Any local user can listen on such a socket, and so block a
+ * vote. With `listenerOf`, `take` reports this: it fails if the socket belongs neither to root nor to the
+ * user of this process.
  *
- * @param listenerOf returns the process that listens on the socket `name`, or `null` if there is none. The name starts
- * with `@`. Throws if the listener accepts no connections.
+ * @param listenerOf returns the process that listens on the socket `name`, or `null` if there is none. The
+ * name starts with `@`. Throws if the listener accepts no connections.
  */
 export function makeSystemVoteLock(listenerOf?: (name: string) => SocketListener | null): VoteLock {
   return {
@@ -90,7 +91,8 @@ export const systemVoteLock: VoteLock = makeSystemVoteLock()
 function listen(name: string): Promise<HeldVote | null> {
   return new Promise((resolve, reject) => {
     const server = createServer((connection) => connection.destroy())
-    // Once the server listens, errors concern only connections. The lock needs none, so these errors are ignored.
+    // Once the server listens, errors concern only connections. The lock needs none, so these errors are
+    // ignored.
     server.on('error', (error: NodeJS.ErrnoException) =>
       error.code === 'EADDRINUSE' ? resolve(null) : reject(error),
     )
@@ -127,15 +129,15 @@ function blocked({ group, nodeid }: VoteName, socket: string, by: string, cause?
 }
 
 /**
- * Pads a name with spaces to the maximum length, which gives it the same address on each version of Node.js. Node.js 20
- * pads a shorter name with NULs, and later versions do not, so two replicas could hold the same vote. We cannot pad with
- * NULs ourselves: libuv 1.49 and 1.50 reject them.
+ * Pads a name with spaces to the maximum length, which gives it the same address on each version of Node.js.
+ * Node.js 20 pads a shorter name with NULs, and later versions do not, so two replicas could hold the same
+ * vote. We cannot pad with NULs ourselves: libuv 1.49 and 1.50 reject them.
  */
 const fill = (name: string): string => name + ' '.repeat(nameBytesMax - Buffer.byteLength(name))
 
 /**
- * Returns the name of a vote's socket. It contains the group's name if that is short enough. The nodeid comes last, so
- * that a space at the end of the group's name differs from padding.
+ * Returns the name of a vote's socket. It contains the group's name if that is short enough. The nodeid comes
+ * last, so that a space at the end of the group's name differs from padding.
  */
 function socketName({ group, nodeid }: VoteName): string {
   const name = `quorate-vote/${group}/${nodeid}`

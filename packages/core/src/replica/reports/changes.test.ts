@@ -14,7 +14,10 @@ const test = suite('changes of a table')
 
 const outside = { skewedNode: 0 }
 
-/** @param nodeid node on which the machine runs. On `outside.skewedNode`, `put` stores counts that are 1 too high */
+/**
+ * @param nodeid node on which the machine runs. On `outside.skewedNode`, `put` stores counts that are 1 too
+ * high
+ */
 const stock = (nodeid: number) =>
   defineMachine({
     name: 'stock',

@@ -100,7 +100,10 @@ const evidenceTexts: {
     startOrForce(nodeids, force),
 }
 
-/** A node that still runs when the group continues fills the directory below its mount point, which leaves an old copy. */
+/**
+ * A node that still runs when the group continues fills the directory below its mount point, which leaves an
+ * old copy.
+ */
 const checkMounts = (nodeids: readonly number[]): string =>
   `check that the right data directory is mounted on ${nodes(nodeids)}. If not, stop every node that lacks its volume, ` +
   'and only then mount the volumes and start these nodes'
@@ -161,10 +164,11 @@ const obstacleTexts: ObstacleTexts = {
 }
 
 /**
- * Describes an obstacle as `CAUSE: HINT`, such as `nodes 2, 3 are missing, …: check …`. The cause has no colon, and
- * the text has no full stop at its end.
+ * Describes an obstacle as `CAUSE: HINT`, such as `nodes 2, 3 are missing, …: check …`. The cause has no
+ * colon, and the text has no full stop at its end.
  *
- * @param cli name of the CLI whose commands the hint advises. Default: the hint names the methods of `Replica`
+ * @param cli name of the CLI whose commands the hint advises. Default: the hint names the methods of
+ * `Replica`
  */
 export function describeObstacle(obstacle: Obstacle, cli?: string): string {
   const describe = obstacleTexts[obstacle.reason] as (obstacle: Obstacle, commands: Commands) => string

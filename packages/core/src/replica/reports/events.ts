@@ -1,5 +1,5 @@
-// Reports of a replica to its application: events of the replica, events of the machine, and changes of the state.
-// Events of the replica also go to channels of node:diagnostics_channel, such as `quorate:leader`.
+// Reports of a replica to its application: events of the replica, events of the machine, and changes of the
+// state. Events of the replica also go to channels of node:diagnostics_channel, such as `quorate:leader`.
 
 import { channel } from 'node:diagnostics_channel'
 import { inspect } from 'node:util'
@@ -58,7 +58,10 @@ export interface ReplicaEventMap {
     readonly nodeids: readonly number[]
     /** Nodes that vote in this epoch, ascending. With the policy `votequorum`, a commit needs all of them. */
     readonly voting: readonly number[]
-    /** Voters that are closing, and hand over to the others in this epoch (R5.44). Only with the policy `votequorum`. */
+    /**
+     * Voters that are closing, and hand over to the others in this epoch (R5.44). Only with the policy
+     * `votequorum`.
+     */
     readonly leaving: readonly number[]
     /** Index of the last entry before the epoch. */
     readonly base: Index
@@ -68,13 +71,22 @@ export interface ReplicaEventMap {
   }
   /** This replica is part of a quorum (a primary view), so the group can commit its commands. */
   readonly quorum: object
-  /** Nothing can be committed here. `obstacle` says why; `null` if this replica does not know, or Corosync is down. */
+  /**
+   * Nothing can be committed here. `obstacle` says why; `null` if this replica does not know, or Corosync is
+   * down.
+   */
   readonly 'no-quorum': { readonly obstacle: Obstacle | null }
-  /** The group has committed other voters (`replica.admin.changeVoters`), or this replica takes part for the first time. */
+  /**
+   * The group has committed other voters (`replica.admin.changeVoters`), or this replica takes part for the
+   * first time.
+   */
   readonly voters: { readonly voters: VoterSet }
   /** The leader has changed. `leader` is `null` if nobody leads, or if this replica does not know. */
   readonly leader: { readonly leader: Leader | null }
-  /** This replica has started to drain: see `replica.admin.drain`. `until` is `null` if it was resumed instead. */
+  /**
+   * This replica has started to drain: see `replica.admin.drain`. `until` is `null` if it was resumed
+   * instead.
+   */
   readonly drain: { readonly until: DrainEnd | null }
   /** `replica.metadata.records` has changed. */
   readonly metadata: object
@@ -90,13 +102,17 @@ export interface ReplicaEventMap {
     readonly durationMs: number
   }
   /**
-   * The replica blocks the event loop for as long as its state is large: it migrates the state, or restores a snapshot.
-   * Listeners run afterwards. To act before, subscribe to the diagnostics channel `quorate:busy`.
+   * The replica blocks the event loop for as long as its state is large: it migrates the state, or restores a
+   * snapshot. Listeners run afterwards. To act before, subscribe to the diagnostics channel `quorate:busy`.
    */
   readonly busy: { readonly work: BlockingWork }
-  /** The group has migrated its state to another version of the machine, since this replica first took part. */
+  /**
+   * The group has migrated its state to another version of the machine, since this replica first took part.
+   */
   readonly migrated: { readonly from: number; readonly to: number }
-  /** An attempt of an effect has failed in this process. The effect's rules say whether another one follows. */
+  /**
+   * An attempt of an effect has failed in this process. The effect's rules say whether another one follows.
+   */
   readonly 'effect-failed': {
     readonly name: string
     readonly key: string
@@ -107,21 +123,23 @@ export interface ReplicaEventMap {
     readonly cause: unknown
   }
   /**
-   * This replica is up to date after it was opened or had to catch up. `snapshot` is the index of the snapshot that it
-   * received meanwhile, or `null` if entries were enough.
+   * This replica is up to date after it was opened or had to catch up. `snapshot` is the index of the
+   * snapshot that it received meanwhile, or `null` if entries were enough.
    */
   readonly current: { readonly index: Index; readonly snapshot: Index | null }
   /**
-   * An operator should look at something. Without listeners, the event becomes a process warning with a code such as
-   * `QUORATE_SLOW_DISK`.
+   * An operator should look at something. Without listeners, the event becomes a process warning with a code
+   * such as `QUORATE_SLOW_DISK`.
    */
   readonly warning: Warning
-  /** `replica.admin.tune` has changed bounds. `changed` has their names, such as `limits.batchCommandsMax`. */
+  /**
+   * `replica.admin.tune` has changed bounds. `changed` has their names, such as `limits.batchCommandsMax`.
+   */
   readonly tuned: ReplicaBounds & { readonly changed: readonly string[] }
   /**
-   * This replica's state was equal to that of a majority of the voters at entry `after`, and differs at entry `index`.
-   * The replica starts over with an empty state, and fetches the group's state. The third time within ten minutes, it
-   * stops instead. There is also a `warning` each time.
+   * This replica's state was equal to that of a majority of the voters at entry `after`, and differs at entry
+   * `index`. The replica starts over with an empty state, and fetches the group's state. The third time
+   * within ten minutes, it stops instead. There is also a `warning` each time.
    */
   readonly diverged: { readonly after: Index; readonly index: Index }
   /** The local daemon has died, or the group cannot be joined. The replica tries again automatically. */
@@ -245,7 +263,10 @@ export interface Emitted<Event = unknown> {
   readonly event: Event
 }
 
-/** A stream of events. It ends with `return()`, with `break` in a `for await` loop, and when the replica stops. */
+/**
+ * A stream of events. It ends with `return()`, with `break` in a `for await` loop, and when the replica
+ * stops.
+ */
 export type EmittedStream<Event = unknown> = AsyncIterableIterator<Emitted<Event>, void, void> &
   AsyncDisposable
 
@@ -257,7 +278,10 @@ type EventLimits = () => { readonly unreadEventsMax: number }
 export class MachineEvents {
   readonly #limits: EventLimits
   readonly #readers = new Set<Reader>()
-  /** Index up to which events were emitted; `null` until the replica has entered an epoch or replayed its storage. */
+  /**
+   * Index up to which events were emitted; `null` until the replica has entered an epoch or replayed its
+   * storage.
+   */
   #emittedTo: Index | null = null
   #ended = false
 
@@ -273,14 +297,17 @@ export class MachineEvents {
   }
 
   /**
-   * Events are emitted only for entries after `index`. Later calls can only lower this limit, for example to 0 when
-   * another log replaces this replica's log.
+   * Events are emitted only for entries after `index`. Later calls can only lower this limit, for example to
+   * 0 when another log replaces this replica's log.
    */
   startAfter(index: Index): void {
     this.#emittedTo = Math.min(this.#emittedTo ?? index, index)
   }
 
-  /** Emits an entry's events. A replica that starts over applies entries again, but does not repeat their events. */
+  /**
+   * Emits an entry's events. A replica that starts over applies entries again, but does not repeat their
+   * events.
+   */
   emit(index: Index, events: readonly unknown[]): void {
     if (this.#emittedTo === null || index <= this.#emittedTo) return
     this.#emittedTo = index
@@ -297,7 +324,9 @@ export class MachineEvents {
 type Result = IteratorResult<Emitted, void>
 const done: Result = { done: true, value: undefined }
 
-/** A stream of events. It is not a generator, because a generator's `return` does not end a pending `next`. */
+/**
+ * A stream of events. It is not a generator, because a generator's `return` does not end a pending `next`.
+ */
 class Reader implements EmittedStream {
   readonly #limits: EventLimits
   readonly select: EventSelector

@@ -24,24 +24,33 @@ export interface ReplicaStatus {
   readonly role: Role
   /** The nodes that vote, and the quorum policy. `next` is present while the voters change. */
   readonly voters: VoterSet
-  /** Nodes that take part without a vote, and can be added to the voters. Ascending; empty between two epochs. */
+  /**
+   * Nodes that take part without a vote, and can be added to the voters. Ascending; empty between two epochs.
+   */
   readonly standbys: readonly number[]
   /** Voters and standbys that have caught up in the current epoch. Ascending; empty between two epochs. */
   readonly upToDate: readonly number[]
-  /** Random id of the group. A restored backup gets a new one. `null` while this replica belongs to no group. */
+  /**
+   * Random id of the group. A restored backup gets a new one. `null` while this replica belongs to no group.
+   */
   readonly groupId: number | null
   /** Changes each time `replica.admin.force` takes effect. `null` while this replica belongs to no group. */
   readonly generation: string | null
   /** Processes in the view, sorted by node id. Empty while the local daemon is down. */
   readonly members: readonly Member[]
   /**
-   * Other members to which the direct channel has no connection. Reads and state transfers then use the ring, which is
-   * slower. A new member is listed until it has connected. Empty if the transport has no direct channel.
+   * Other members to which the direct channel has no connection. Reads and state transfers then use the ring,
+   * which is slower. A new member is listed until it has connected. Empty if the transport has no direct
+   * channel.
    */
   readonly unconnected: readonly Member[]
-  /** Whether this replica takes part in a primary view: one with a quorum. Only then is its state up to date. */
+  /**
+   * Whether this replica takes part in a primary view: one with a quorum. Only then is its state up to date.
+   */
   readonly primary: boolean
-  /** The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it. */
+  /**
+   * The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it.
+   */
   readonly leader: Leader | null
   /** True from `replica.admin.holdUpgrades` until `replica.admin.releaseUpgrades`. */
   readonly isUpgradeHeld: boolean
@@ -50,24 +59,28 @@ export interface ReplicaStatus {
   /** The nodes that are draining, sorted by node id: see `replica.admin.drain`. */
   readonly drains: readonly NodeDrain[]
   /**
-   * How long the group is unavailable when a host dies, in milliseconds: the longest time that a voter in the view
-   * reports. 0 if the transport does not know it.
+   * How long the group is unavailable when a host dies, in milliseconds: the longest time that a voter in the
+   * view reports. 0 if the transport does not know it.
    */
   readonly failureDetectionMs: number
-  /** The default TTL of a lease in milliseconds, which follows from `failureDetectionMs`. See `ctx.leaseMs`. */
+  /**
+   * The default TTL of a lease in milliseconds, which follows from `failureDetectionMs`. See `ctx.leaseMs`.
+   */
   readonly leaseMs: number
   /** Why the view is not primary; `null` if it is, or if this replica does not know the reason. */
   readonly obstacle: Obstacle | null
   /**
-   * Members of the view that have another history: of a group that was forced separately, or of another group of the
-   * same name. This replica may be `primary` nevertheless, and so may they. `null` if there are none.
+   * Members of the view that have another history: of a group that was forced separately, or of another group
+   * of the same name. This replica may be `primary` nevertheless, and so may they. `null` if there are none.
    */
   readonly conflict: Conflict | null
   /** Progress while this replica fetches missing entries; otherwise `null`. */
   readonly catchingUp: ReplicaEventMap['catching-up'] | null
   /** Index of the last applied entry. */
   readonly applied: Index
-  /** Number of commands that this replica has applied since it was opened, or since the last event `diverged`. */
+  /**
+   * Number of commands that this replica has applied since it was opened, or since the last event `diverged`.
+   */
   readonly appliedCommands: number
   /** Index of the last entry that this replica knows to be committed. */
   readonly committed: Index
@@ -76,11 +89,14 @@ export interface ReplicaStatus {
   /** This replica's estimate of the current cluster time. */
   readonly nowMs: number
   /**
-   * True while this node's clock differs from the group's time by a minute or more, and a quorum of the voters' clocks
-   * confirms the group's time.
+   * True while this node's clock differs from the group's time by a minute or more, and a quorum of the
+   * voters' clocks confirms the group's time.
    */
   readonly hasWrongClock: boolean
-  /** True while it differs as much, but no quorum confirms the group's time. This node's clock may be the right one. */
+  /**
+   * True while it differs as much, but no quorum confirms the group's time. This node's clock may be the
+   * right one.
+   */
   readonly hasDisputedClock: boolean
   /** Versions of the protocol and the machine that the group runs. */
   readonly versions: Versions
@@ -88,7 +104,10 @@ export interface ReplicaStatus {
   readonly memory: StateMemory
   /** The machine's timers that are due, and have not run. */
   readonly timers: {
-    /** For how long the first of them has been due, in milliseconds; 0 if there is none. Postponed ones do not count. */
+    /**
+     * For how long the first of them has been due, in milliseconds; 0 if there is none. Postponed ones do not
+     * count.
+     */
     readonly lateMs: number
     /** Number of users' timers that wait for room in the users' share. */
     readonly postponed: number
@@ -96,7 +115,9 @@ export interface ReplicaStatus {
   /** Calls on this replica that have no response yet. */
   readonly pending: {
     readonly commands: number
-    /** How many of the commands wait because `limits.openCommandsMax` or `limits.openBytesMax` leaves no room. */
+    /**
+     * How many of the commands wait because `limits.openCommandsMax` or `limits.openBytesMax` leaves no room.
+     */
     readonly waiting: number
     /** Total size of the commands, except those counted in `waiting`. */
     readonly bytes: number
@@ -112,7 +133,10 @@ export interface ReplicaStatus {
   readonly stored: {
     /** Index of the newest snapshot; 0 if there is none. */
     readonly snapshot: Index
-    /** Entries up to this index are on disk. An estimate while a donor's snapshot or a shortened log is stored. */
+    /**
+     * Entries up to this index are on disk. An estimate while a donor's snapshot or a shortened log is
+     * stored.
+     */
     readonly last: Index
     /** Bytes of the applied entries after the snapshot. */
     readonly logBytes: number
@@ -120,10 +144,15 @@ export interface ReplicaStatus {
     readonly waiting: { readonly entries: number; readonly bytes: number }
     /** For how long the oldest write has waited for the disk; 0 if none waits. */
     readonly waitingMs: number
-    /** Time that a write takes: the shorter of the last two measurements, so that a single slow one does not show. */
+    /**
+     * Time that a write takes: the shorter of the last two measurements, so that a single slow one does not
+     * show.
+     */
     readonly writeMs: number
   } | null
-  /** Other processes of this node that read their messages too slowly, as the warning `slow-consumer` reports. */
+  /**
+   * Other processes of this node that read their messages too slowly, as the warning `slow-consumer` reports.
+   */
   readonly slowConsumers: readonly Consumer[]
   /** Why the replica has stopped or was closed; `null` while it is open. */
   readonly ended: QuorateError | null

@@ -138,8 +138,8 @@ class WatchedNode {
   }
 
   /**
-   * Makes one check for each number in `beyond`, with a queue of `queuedMax + number` messages. Returns for each check
-   * whether the process then counts as slow.
+   * Makes one check for each number in `beyond`, with a queue of `queuedMax + number` messages. Returns for
+   * each check whether the process then counts as slow.
    */
   async check(...beyond: number[]): Promise<boolean[]> {
     const slow: boolean[] = []
@@ -281,7 +281,9 @@ test('the warning names the process and its queue, and says what to do', async (
   }
 })
 
-/** Records a divergence at each of these times. Returns for each of them whether the replica may start over. */
+/**
+ * Records a divergence at each of these times. Returns for each of them whether the replica may start over.
+ */
 function notedAt(...timesMs: number[]): boolean[] {
   let nowMs = 0
   const clock: Clock = { monotonicMs: () => nowMs, wallMs: () => 0, setTimer: () => () => {} }

@@ -1,5 +1,5 @@
-// Notices problems that cause no error on their own: a disk that does not respond, other processes of this node that
-// hang, and slow reducers.
+// Notices problems that cause no error on their own: a disk that does not respond, other processes of this
+// node that hang, and slow reducers.
 
 import { channel as diagnosticsChannel } from 'node:diagnostics_channel'
 import { describeFunction } from '../../machine/run/machine-failure.ts'
@@ -18,8 +18,9 @@ export const silentMs = 10_000
 const confirmMs = 100
 
 /**
- * Warns if the disk does not respond. Nothing else would, since a write that hangs causes no error. While the replica
- * is idle, it makes an empty write every 10 seconds, so that the storage can check whether its disk still works.
+ * Warns if the disk does not respond. Nothing else would, since a write that hangs causes no error. While the
+ * replica is idle, it makes an empty write every 10 seconds, so that the storage can check whether its disk
+ * still works.
  */
 export class DiskWatch {
   readonly #clock: Clock
@@ -84,8 +85,8 @@ export class DiskWatch {
   }
 
   /**
-   * Warns when two checks in a row find the disk silent. A single check can be wrong: it may run right after a
-   * pause of this process, before the callbacks of writes that have finished.
+   * Warns when two checks in a row find the disk silent. A single check can be wrong: it may run right after
+   * a pause of this process, before the callbacks of writes that have finished.
    */
   #foundSilent(forMs: number): void {
     this.#silentChecks += 1
@@ -118,7 +119,10 @@ interface Judgement {
   readonly isSlow: boolean
 }
 
-/** Watches how many messages the other processes of this node leave unread, because Corosync does not warn of this. */
+/**
+ * Watches how many messages the other processes of this node leave unread, because Corosync does not warn of
+ * this.
+ */
 export class ConsumerWatch {
   readonly #channel: Pick<Channel, 'consumers'>
   readonly #clock: Clock
@@ -180,7 +184,9 @@ export class ConsumerWatch {
     }
   }
 
-  /** Reports the first error, and only on a diagnostics channel, because the replica itself is not affected. */
+  /**
+   * Reports the first error, and only on a diagnostics channel, because the replica itself is not affected.
+   */
   #fail(error: unknown): void {
     this.#judgements = new Map()
     if (this.#failed || this.#ended) return

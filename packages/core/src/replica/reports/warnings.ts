@@ -23,9 +23,9 @@ export type Warning =
   | SignalIgnored
 
 /**
- * `openReplica` waits, because another replica holds this node's vote. `replica.on` cannot report this warning, because
- * the replica is not open yet. Subscribe to the diagnostics channel `quorate:warning` instead. Without subscribers
- * there, the warning becomes a process warning.
+ * `openReplica` waits, because another replica holds this node's vote. `replica.on` cannot report this
+ * warning, because the replica is not open yet. Subscribe to the diagnostics channel `quorate:warning`
+ * instead. Without subscribers there, the warning becomes a process warning.
  */
 export interface VoteHeld {
   readonly notice: 'vote-held'
@@ -34,9 +34,9 @@ export interface VoteHeld {
 }
 
 /**
- * A function of the machine threw an error, and no caller waits for its result. Its changes were undone on every
- * replica. A cron timer fires again at its next time. Any other timer has ended, and `done` of an effect is not called
- * again. While the trial of a migration fails, the group stays at its version.
+ * A function of the machine threw an error, and no caller waits for its result. Its changes were undone on
+ * every replica. A cron timer fires again at its next time. Any other timer has ended, and `done` of an
+ * effect is not called again. While the trial of a migration fails, the group stays at its version.
  */
 export interface MachineFailed {
   readonly notice: 'machine-failed'
@@ -52,8 +52,8 @@ export interface MachineFailed {
 }
 
 /**
- * A function given to `replica.whileLeading` threw an error, so this replica no longer leads. One second later, another
- * replica leads, or this one again if there is no other.
+ * A function given to `replica.whileLeading` threw an error, so this replica no longer leads. One second
+ * later, another replica leads, or this one again if there is no other.
  */
 export interface LeadingFailed {
   readonly notice: 'leading-failed'
@@ -62,8 +62,8 @@ export interface LeadingFailed {
 }
 
 /**
- * An effect's handler, or a function given to `replica.whileLeading`, still runs five seconds after its signal has fired.
- * The group no longer waits for it, so the same work may start again, even in this process.
+ * An effect's handler, or a function given to `replica.whileLeading`, still runs five seconds after its
+ * signal has fired. The group no longer waits for it, so the same work may start again, even in this process.
  */
 export interface SignalIgnored {
   readonly notice: 'signal-ignored'
@@ -72,7 +72,10 @@ export interface SignalIgnored {
   readonly text: string
 }
 
-/** Writes are in flight, and none has finished for `forMs`. After a write has finished, this can be reported again. */
+/**
+ * Writes are in flight, and none has finished for `forMs`. After a write has finished, this can be reported
+ * again.
+ */
 export interface SilentDisk {
   readonly notice: 'silent-disk'
   readonly forMs: number
@@ -81,8 +84,8 @@ export interface SilentDisk {
 }
 
 /**
- * Another process of this node leaves more and more messages unread, which the daemon keeps in RAM without a limit.
- * After the process has caught up, this can be reported again.
+ * Another process of this node leaves more and more messages unread, which the daemon keeps in RAM without a
+ * limit. After the process has caught up, this can be reported again.
  */
 export interface SlowConsumer extends Consumer {
   readonly notice: 'slow-consumer'
@@ -90,7 +93,10 @@ export interface SlowConsumer extends Consumer {
   readonly text: string
 }
 
-/** A function of the machine has blocked the event loop for a second or more. Each is reported at most once a minute. */
+/**
+ * A function of the machine has blocked the event loop for a second or more. Each is reported at most once a
+ * minute.
+ */
 export interface SlowFunction extends SlowCall {
   readonly notice: 'slow-function'
   /** Index of the entry at which the function ran. */
@@ -108,7 +114,10 @@ export interface VotersDiffer {
   readonly configured: readonly number[]
 }
 
-/** The group has switched to a version that does not accept the value of a setting. The setting now has its default. */
+/**
+ * The group has switched to a version that does not accept the value of a setting. The setting now has its
+ * default.
+ */
 export interface SettingReset extends ResetSetting {
   readonly notice: 'setting-reset'
   readonly text: string

@@ -1,5 +1,6 @@
-// Lets a development group continue after any edit of its machine. A replica must never do this: other replicas, and the
-// clients, rely on what the old code has computed. `openReplica` rejects such a change instead (R5.42, R13.6).
+// Lets a development group continue after any edit of its machine. A replica must never do this: other
+// replicas, and the clients, rely on what the old code has computed. `openReplica` rejects such a change
+// instead (R5.42, R13.6).
 
 import { QuorateError } from '../../errors.ts'
 import { ChunkDecoder } from '../../machine/data/chunk-decoder.ts'
@@ -15,14 +16,14 @@ import type { Stored } from '../../ports/storage.ts'
 import { replayAll } from './offline-tools.ts'
 
 /**
- * Returns a snapshot of the state at the end of the stored log, which this machine accepts as its own. It keeps the timers,
- * the effects, the version, and fields that the machine lacks. New top-level fields come from `initial`. A setting that
- * somebody has set keeps its value, or else goes to `report`.
+ * Returns a snapshot of the state at the end of the stored log, which this machine accepts as its own. It
+ * keeps the timers, the effects, the version, and fields that the machine lacks. New top-level fields come
+ * from `initial`. A setting that somebody has set keeps its value, or else goes to `report`.
  *
  * Call it also before the edit. Otherwise the edited machine has to apply the log.
  *
- * @throws {QuorateError} `MachineChanged`, `UnknownReducer`: the machine cannot repeat the log, or lacks the function of a
- * pending timer or effect; `VersionTooNew`, `VersionTooOld`: it cannot run the stored version
+ * @throws {QuorateError} `MachineChanged`, `UnknownReducer`: the machine cannot repeat the log, or lacks the
+ * function of a pending timer or effect; `VersionTooNew`, `VersionTooOld`: it cannot run the stored version
  */
 export async function carryOver(
   machine: Machine,

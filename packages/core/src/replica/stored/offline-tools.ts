@@ -1,4 +1,5 @@
-// Functions for stored data without a running replica: they compute the state at an index, and start a new group.
+// Functions for stored data without a running replica: they compute the state at an index, and start a new
+// group.
 
 import { failOnProblem, nodeListProblem } from '../../check-options.ts'
 import { random53 } from '../../digest.ts'
@@ -36,11 +37,11 @@ export interface StateAt {
 }
 
 /**
- * Computes the state after the last stored entry, even if that entry was not committed. Use {@link upTo} for the state
- * at an earlier index.
+ * Computes the state after the last stored entry, even if that entry was not committed. Use {@link upTo} for
+ * the state at an earlier index.
  *
- * @throws {QuorateError} `WrongMachine`: the data belongs to another machine; other codes: the data is damaged, or the
- * machine cannot apply it
+ * @throws {QuorateError} `WrongMachine`: the data belongs to another machine; other codes: the data is
+ * damaged, or the machine cannot apply it
  * @throws the signal's reason
  */
 export async function stateAtEnd(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<StateAt> {
@@ -77,7 +78,10 @@ function checkMachineName(machine: Machine, { owner }: Stored): void {
 type ReplayOptions = Pick<CompleteOptions, 'machine' | 'clock'> &
   Partial<Pick<CompleteOptions, 'guard' | 'history' | 'signal' | 'acceptHistory'>>
 
-/** Does with stored data what a replica does when it opens: checks it, applies the committed entries, and tries to migrate. */
+/**
+ * Does with stored data what a replica does when it opens: checks it, applies the committed entries, and
+ * tries to migrate.
+ */
 export async function replayStored(
   stored: Stored,
   { machine, clock, signal, acceptHistory, ...options }: ReplayOptions,
@@ -108,9 +112,11 @@ export interface UpgradeCheck {
 }
 
 /**
- * Checks that a replica with this machine could open the stored data, and migrate it to its version. Changes nothing.
+ * Checks that a replica with this machine could open the stored data, and migrate it to its version. Changes
+ * nothing.
  *
- * @throws {QuorateError} `WrongMachine`; `MachineFailed`: `migrate` fails; or as `openReplica` would for this data
+ * @throws {QuorateError} `WrongMachine`; `MachineFailed`: `migrate` fails; or as `openReplica` would for this
+ * data
  * @throws the signal's reason
  */
 export async function checkUpgrade(
@@ -166,14 +172,18 @@ export interface NewGroupOptions {
   readonly policy?: QuorumPolicy | undefined
 }
 
-/** Owner and record for the storage of the new group's first voter. The snapshot and the entries stay the same. */
+/**
+ * Owner and record for the storage of the new group's first voter. The snapshot and the entries stay the
+ * same.
+ */
 export interface NewGroup {
   readonly owner: StorageOwner
   readonly record: StorageRecord
 }
 
 /**
- * Makes a stored replica the first voter of a new group. The group continues the replica's state and log (R5.35).
+ * Makes a stored replica the first voter of a new group. The group continues the replica's state and log
+ * (R5.35).
  *
  * @throws {QuorateError} `BadOption`: an option is not valid, or the stored log is empty
  */
@@ -209,7 +219,9 @@ export function endOf({ start, entries }: Stored): Position {
   return { index: start.index + entries.length, chain: entries.at(-1)?.chain ?? start.chain }
 }
 
-/** Returns a ballot above those of the old group, which may have run more rounds since the data was stored. */
+/**
+ * Returns a ballot above those of the old group, which may have run more rounds since the data was stored.
+ */
 function ballotAfter({ promised, epoch }: StorageRecord): Ballot {
   return { ...noBallot, number: Math.max(promised.number, epoch.ballot.number) + 2 ** 20 }
 }

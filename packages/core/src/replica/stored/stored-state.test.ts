@@ -99,7 +99,8 @@ test('openReplica applies the committed entries before it joins', async () => {
 
 test('other work gets turns of the event loop while stored entries are applied', async () => {
   const stored = await loadedFrom(await usedDisk(200))
-  // A replay pauses every 50 ms. By this clock, each entry takes 5 ms. The test allows 12 entries between two pauses.
+  // A replay pauses every 50 ms. By this clock, each entry takes 5 ms. The test allows 12 entries between two
+  // pauses.
   let nowMs = 0
   const slow: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 5) }
   const turns = await turnsDuring(replay(new ReplicatedState(machine), stored, slow))
@@ -289,8 +290,8 @@ function viewEntry(protocol: number, machine: number): Entry {
 }
 
 /**
- * Opens a replica whose storage has these entries, none of which is known to be committed. Returns the group's name, or
- * code and message of the error.
+ * Opens a replica whose storage has these entries, none of which is known to be committed. Returns the
+ * group's name, or code and message of the error.
  */
 function resultOfOpening(...append: Entry[]): Promise<string> {
   return resultOfOpeningAfter({ owner, record: { ...emptyRecord, voters }, append })

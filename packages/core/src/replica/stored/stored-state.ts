@@ -1,4 +1,5 @@
-// Checks whether a replica may use the content of its storage (R3.4, R5.34), and restores the replica's state from it.
+// Checks whether a replica may use the content of its storage (R3.4, R5.34), and restores the replica's state
+// from it.
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { QuorateError } from '../../errors.ts'
@@ -19,7 +20,10 @@ import { fail } from '../open/options.ts'
 const damageAdvice =
   'Keep it for investigation. If this is the only voter, restore a backup. Otherwise, open the replica with an empty data directory'
 
-/** Returns `storage` for the loop. Adds the owner to each write that fills an empty storage or archives the old content. */
+/**
+ * Returns `storage` for the loop. Adds the owner to each write that fills an empty storage or archives the
+ * old content.
+ */
 export function withOwner(storage: Storage, stored: LoadedState | null, owner: StorageOwner): LoopStorage {
   let isEmpty = stored === null
   return {
@@ -51,7 +55,10 @@ export function logAfterSnapshot({ snapshot, start, entries }: Stored): Pick<Sto
   return { start: { index, chain }, entries: entries.slice(index - start.index) }
 }
 
-/** Returns the stored state for the engine. Restores `state` from the snapshot, unless `replay` has already done so. */
+/**
+ * Returns the stored state for the engine. Restores `state` from the snapshot, unless `replay` has already
+ * done so.
+ */
 export function storedState(replicated: ReplicatedState, stored: LoadedState | null): StoredState | null {
   if (stored === null) return null
   const { record, start, entries, replayed } = stored
@@ -97,8 +104,8 @@ const inWords = ({ group, nodeid, machine }: StorageOwner): string =>
   `the replica of group '${group}' on node ${nodeid} with the machine '${machine}'`
 
 /**
- * Returns `storage` for a replica that starts over. The first write archives the old content, so a crash leaves either
- * the old content or the new.
+ * Returns `storage` for a replica that starts over. The first write archives the old content, so a crash
+ * leaves either the old content or the new.
  */
 export function archiveOnFirstWrite({ write }: LoopStorage): LoopStorage {
   let isFirst = true
@@ -123,8 +130,8 @@ export function machineVersions(machine: Machine): MachineVersions {
 }
 
 /**
- * Checks that this build supports the versions in the last VIEW entry of the log (R5.34). Call this before anything
- * is applied.
+ * Checks that this build supports the versions in the last VIEW entry of the log (R5.34). Call this before
+ * anything is applied.
  */
 export function checkStoredVersions({ entries, start, record }: LoadedState, machine: Machine): void {
   const view = entries.findLast(({ payload }) => isView(payload))
@@ -134,7 +141,8 @@ export function checkStoredVersions({ entries, start, record }: LoadedState, mac
     checkVersion(machine, versions.machine, 'The stored log')
     checkNames(machine, versions)
   }
-  // `replay` decodes the entries up to `commit`. The others are decoded here, to find damage before the replica runs.
+  // `replay` decodes the entries up to `commit`. The others are decoded here, to find damage before the
+  // replica runs.
   for (const entry of entries.slice(Math.max(0, record.commit - start.index))) void entry.body
 }
 

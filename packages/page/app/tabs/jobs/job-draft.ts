@@ -1,5 +1,5 @@
-// The fields of the job editor. Each edits one value of the spec as text. Values that the user has not edited stay
-// exactly as they are.
+// The fields of the job editor. Each edits one value of the spec as text. Values that the user has not edited
+// stay exactly as they are.
 
 import type { JobSpec } from '@quorate/client'
 
@@ -40,7 +40,10 @@ interface Codec {
 const plain: Codec = { textOf: (value) => `${value}`, valueOf: (text) => text }
 const count: Codec = { textOf: (value) => `${value}`, valueOf: Number }
 
-/** Writes times for `<input type="datetime-local">`: in the Swedish format, but with a `T` instead of the space. */
+/**
+ * Writes times for `<input type="datetime-local">`: in the Swedish format, but with a `T` instead of the
+ * space.
+ */
 const localTime: Codec = {
   textOf: (value) => new Date(value).toLocaleString('sv').replace(' ', 'T'),
   valueOf: (text) => new Date(text).toISOString(),
@@ -48,7 +51,9 @@ const localTime: Codec = {
 
 const json: Codec = { textOf: (value) => JSON.stringify(value, null, 2), valueOf: (text) => JSON.parse(text) }
 
-/** Names and values, one pair per line. Values with line breaks or outer spaces are written as JSON strings. */
+/**
+ * Names and values, one pair per line. Values with line breaks or outer spaces are written as JSON strings.
+ */
 const pairs = (separator: string): Codec => ({
   textOf: (value) =>
     Object.entries<string>(value)
@@ -101,7 +106,8 @@ export function textOf(spec: JobSpec, place: string): string {
 }
 
 /**
- * Returns the spec with the user's changes. Values and strings of other schedules and other kinds of work are left out.
+ * Returns the spec with the user's changes. Values and strings of other schedules and other kinds of work are
+ * left out.
  *
  * @throws {Error} the text of a field is not valid
  */

@@ -1,4 +1,5 @@
-// The editor of a job. A new job needs only a name and a command. Everything else is folded away, or has a default.
+// The editor of a job. A new job needs only a name and a command. Everything else is folded away, or has a
+// default.
 
 import type { JobDetails, JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'

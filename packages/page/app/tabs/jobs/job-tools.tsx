@@ -1,4 +1,5 @@
-// The bar above the lists of the tab Jobs. It selects a list, searches in it, and has the button for a new job.
+// The bar above the lists of the tab Jobs. It selects a list, searches in it, and has the button for a new
+// job.
 
 import type { JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'

@@ -9,7 +9,9 @@ export interface Piece {
   readonly ground: string | null
   /** Such as `bold` and `underline`. */
   readonly decorations: readonly string[]
-  /** Number of the match of the search that the piece belongs to, starting with 0; `null` outside of matches. */
+  /**
+   * Number of the match of the search that the piece belongs to, starting with 0; `null` outside of matches.
+   */
   readonly match: number | null
 }
 

@@ -157,7 +157,8 @@ function lanesOf(schedule: Schedule | undefined): readonly Lane[] {
     lanes.set(job, lane)
     return lane
   }
-  // Later bars cover earlier ones. A failure must stay visible among the runs of other nodes, and among frequent runs.
+  // Later bars cover earlier ones. A failure must stay visible among the runs of other nodes, and among
+  // frequent runs.
   const past = schedule?.past.toSorted((a, b) => Number(hasFailed(a)) - Number(hasFailed(b))) ?? []
   for (const run of past) laneOf(run.job).past.push(run)
   for (const { job, dueMs } of schedule?.next ?? []) laneOf(job).next.push(dueMs)

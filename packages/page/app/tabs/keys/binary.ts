@@ -19,7 +19,9 @@ export const formatHex = (bytes: Uint8Array, bytesMax = 16): string =>
   Array.from(bytes.subarray(0, bytesMax), (byte) => byte.toString(16).padStart(2, '0')).join(' ') +
   (bytes.length > bytesMax ? ' …' : '')
 
-/** Returns lines like those of `hexdump -C`: the offset, `width` bytes in hex, and the same bytes in ASCII. */
+/**
+ * Returns lines like those of `hexdump -C`: the offset, `width` bytes in hex, and the same bytes in ASCII.
+ */
 export function formatHexDump(bytes: Uint8Array, width: number): string {
   return Array.from({ length: Math.ceil(bytes.length / width) }, (_, line) => {
     const part = bytes.subarray(line * width, (line + 1) * width)

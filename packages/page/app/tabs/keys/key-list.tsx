@@ -23,7 +23,8 @@ export function useKeyTree() {
   const findLimit = (folder: string): number => limits.get(folder) ?? pageSize
   const isOpen = (folder: string): boolean => open.has(folder)
   const visible = ['', ...[...open].filter((folder) => text === '' && foldersOf(folder).every(isOpen))]
-  // A watch would send every change of the store with its value. A search reads all names, so it is not polled.
+  // A watch would send every change of the store with its value. A search reads all names, so it is not
+  // polled.
   const pulse = usePulse()
   const revision = text === '' ? pulse : commandsDone.value
   const folders = useLoaded([text, visible, [...limits]], revision, async (_, signal): Promise<Folders> => {
@@ -108,7 +109,10 @@ export function KeyList({ tree }: { readonly tree: ReturnType<typeof useKeyTree>
   )
 }
 
-/** Distinguishes a key from a folder with the same name, and keys that differ only in bytes that are not UTF-8. */
+/**
+ * Distinguishes a key from a folder with the same name, and keys that differ only in bytes that are not
+ * UTF-8.
+ */
 const idOf = (row: KeyRow): string => `${row.type} ${(row.type === 'key' && row.keyBase64) || row.key}`
 
 function summarize(row: KeyRow): string {

@@ -228,7 +228,10 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   )
 }
 
-/** A value can be any text. So invalid JSON causes a warning, but can be saved. `[section]` does not count as JSON. */
+/**
+ * A value can be any text. So invalid JSON causes a warning, but can be saved. `[section]` does not count as
+ * JSON.
+ */
 const looksLikeJson = (key: string, value: string): boolean =>
   key.endsWith('.json') || /^\s*(\{\s*["}]|\[\s*[[{"\]])/.test(value)
 
@@ -244,7 +247,8 @@ function LeaseField({
   readonly seconds: string
   onInput(seconds: string): void
 }): JSX.Element {
-  // The countdown stops while the field has the focus. Each tick would clear the selection that the user types over.
+  // The countdown stops while the field has the focus. Each tick would clear the selection that the user
+  // types over.
   const [held, setHeld] = useState<string | null>(null)
   return (
     <label>

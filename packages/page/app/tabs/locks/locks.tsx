@@ -118,7 +118,10 @@ function holderText({ holders, permits, used, sharers, delayedUntilMs }: LockInf
   return nameHolder(holder)
 }
 
-/** A client can state anything as its program and value. So the details also show the session, which the nodes name. */
+/**
+ * A client can state anything as its program and value. So the details also show the session, which the nodes
+ * name.
+ */
 const nameHolder = ({ application, value, session }: RequestInfo): string =>
   [application, value].filter(Boolean).join(': ') || session
 

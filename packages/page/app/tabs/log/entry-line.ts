@@ -5,7 +5,10 @@ import { duration } from '../../shared/format.ts'
 import { untag } from '../../shared/plain-values.ts'
 import { formatHex, isBinary } from '../keys/binary.ts'
 
-/** Returns a line that starts with the record's name. It ends with the reason if the record was rejected or has failed. */
+/**
+ * Returns a line that starts with the record's name. It ends with the reason if the record was rejected or
+ * has failed.
+ */
 export function formatEntryLine({
   kind,
   service,

@@ -117,8 +117,8 @@ function Records(): JSX.Element {
 const keyOf = ({ index, place }: LogRecord): string => `${index}.${place}`
 
 /**
- * Returns the key of the selected record. The address names only an entry, which can have several records. The
- * user may have chosen one of them. Otherwise, the first is selected.
+ * Returns the key of the selected record. The address names only an entry, which can have several records.
+ * The user may have chosen one of them. Otherwise, the first is selected.
  */
 function selectedOf(records: readonly LogRecord[], chosen: LogRecord | undefined): string | null {
   const index = Number(route.value[1] ?? '')
@@ -184,9 +184,9 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
   const { data, error } = useQuery(({ admin }) => admin.query.log, toInput(filter), reloads)
   const [records, setRecords] = useState<readonly LogRecord[]>()
   /**
-   * Parameter `before` of the next request for older records. `null` while a request is in flight, and if there
-   * are no older records. When the list is reloaded or shortened, a new object replaces `next.current`. `more` then
-   * ignores responses for the old list.
+   * Parameter `before` of the next request for older records. `null` while a request is in flight, and if
+   * there are no older records. When the list is reloaded or shortened, a new object replaces `next.current`.
+   * `more` then ignores responses for the old list.
    */
   const next = useRef<{ before: number | null }>({ before: null })
   /** Records that the current stream has sent. Those of earlier streams may no longer be part of the log. */
@@ -225,7 +225,9 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
     next.current = { before: oldest }
     return all.filter(({ index }) => index >= oldest)
   }
-  /** Adds older records. A node may end a long search before it has found any, so `more` repeats the request. */
+  /**
+   * Adds older records. A node may end a long search before it has found any, so `more` repeats the request.
+   */
   const more = async (): Promise<void> => {
     const list = next.current
     let found = 0

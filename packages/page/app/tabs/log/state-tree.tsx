@@ -87,7 +87,10 @@ const idOf = (path: readonly string[]): string => JSON.stringify(path)
 /** Number of pages to show of each open branch. The keys come from `idOf`. */
 type Open = ReadonlyMap<string, number>
 
-/** Returns the rows below `path` and in its open branches. An incomplete branch ends with the row “Show more …”. */
+/**
+ * Returns the rows below `path` and in its open branches. An incomplete branch ends with the row “Show more
+ * …”.
+ */
 async function rowsAt(index: number, path: readonly string[], open: Open): Promise<StateRow[]> {
   const rows: StateRow[] = []
   let after: string | null = null

@@ -76,8 +76,8 @@ interface ChartProps {
 }
 
 /**
- * Draws lines over time. The heading shows the newest values. While the pointer is over a chart, the heading shows the
- * values at that time instead.
+ * Draws lines over time. The heading shows the newest values. While the pointer is over a chart, the heading
+ * shows the values at that time instead.
  */
 function Chart({ title, samples, lines, format }: ChartProps): JSX.Element {
   const box = useRef<HTMLDivElement>(null)
@@ -171,7 +171,8 @@ function optionsOf(
         ...(fill !== undefined && { fill: color(fill) }),
         width: 1.5,
         points: { show: false },
-        // An idle group has no latency in most seconds. Without this option, there would only be dots and short lines.
+        // An idle group has no latency in most seconds. Without this option, there would only be dots and
+        // short lines.
         spanGaps: true,
       })),
     ],

@@ -1,4 +1,5 @@
-// The fields of a command's form, made from the JSON Schema of its input, and the input that their strings stand for.
+// The fields of a command's form, made from the JSON Schema of its input, and the input that their strings
+// stand for.
 
 /** The parts of JSON Schema that the form understands. */
 export interface JsonSchema {
@@ -32,7 +33,10 @@ export const nameField = (path: readonly string[]): string => JSON.stringify(pat
 const hasFields = ({ type, properties = {} }: JsonSchema): boolean =>
   type === 'object' && Object.keys(properties).length > 0
 
-/** Returns one field for each property, also of nested objects. Lists, unions and the like are written as JSON. */
+/**
+ * Returns one field for each property, also of nested objects. Lists, unions and the like are written as
+ * JSON.
+ */
 export function listFields(
   schema: JsonSchema,
   path: readonly string[] = [],
@@ -55,7 +59,8 @@ const kinds = new Map<unknown, InputField['kind']>([
 ])
 
 /**
- * Returns the input. Empty fields are left out, so that their defaults apply. A required text is sent even if it is empty.
+ * Returns the input. Empty fields are left out, so that their defaults apply. A required text is sent even if
+ * it is empty.
  *
  * @throws {SyntaxError} a field has no valid JSON
  */

@@ -1,4 +1,5 @@
-// The tab State: the current state of a user's machine, its timers and effects, and a form for each of its commands.
+// The tab State: the current state of a user's machine, its timers and effects, and a form for each of its
+// commands.
 //
 // Addresses: `#/state/SERVICE/field/NAME[/KEY]`, `#/state/SERVICE/timers[/KEY]`, the same with `effects`, and
 // `#/command/NAME`.

@@ -1,5 +1,6 @@
-// Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also offer the same
-// methods in its own routes: see over-http.ts. Either way, a call has the checks, limits and audit of an operation.
+// Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also
+// offer the same methods in its own routes: see over-http.ts. Either way, a call has the checks, limits and
+// audit of an operation.
 
 import type { Identity } from '@quorate/client'
 import { type Commands, type Machine, QuorateError } from '@quorate/core'
@@ -71,8 +72,8 @@ export interface RpcCall<M extends Machine = Machine> {
   /** Submits commands for the caller, in turn with those of other clients. They have no idempotency key. */
   readonly submit: Commands<M>
   /**
-   * Returns a signal for a call that waits. It fires when the client has gone, and when this node shuts down or loses its
-   * majority. From now on, the call counts as one of the client's streams.
+   * Returns a signal for a call that waits. It fires when the client has gone, and when this node shuts down
+   * or loses its majority. From now on, the call counts as one of the client's streams.
    *
    * @throws {RequestError} `too-many-streams`
    * @throws {QuorateError} `Overloaded`
@@ -80,25 +81,33 @@ export interface RpcCall<M extends Machine = Machine> {
   hold(): AbortSignal
   /** Runs a task in the client's turn. Use it for all work after an `await`. */
   inTurn<Result>(task: () => Result): Result | Promise<Result>
-  /** Counts further memory of the call, until the returned function is called. @throws {QuorateError} `Overloaded` */
+  /**
+   * Counts further memory of the call, until the returned function is called.
+   *
+   * @throws {QuorateError} `Overloaded`
+   */
   reserve(bytes: number): () => void
   /** As in `RouteHost`. */
   keepState(): void
 }
 
 /**
- * A response, or a function that builds one that may be long. The node calls the function in the client's turn. It calls
- * it again if the client could not take the response yet, so the function must change nothing.
+ * A response, or a function that builds one that may be long. The node calls the function in the client's
+ * turn. It calls it again if the client could not take the response yet, so the function must change nothing.
  */
 type RpcResult<Response> = Response | (() => Response | Promise<Response>)
 
 /**
- * A short response of a stream, or a function that builds the next one, and may return `null` for none. The node calls it
- * once, in the client's turn. A generator would keep a long response in memory for as long as it pauses.
+ * A short response of a stream, or a function that builds the next one, and may return `null` for none. The
+ * node calls it once, in the client's turn. A generator would keep a long response in memory for as long as
+ * it pauses.
  */
 export type StreamItem<Response = object> = Response | (() => Response | null)
 
-/** A method's access rule. An operator's method needs an identity without prefixes. All others check their names. */
+/**
+ * A method's access rule. An operator's method needs an identity without prefixes. All others check their
+ * names.
+ */
 export interface RpcRule<Request = never> {
   /** The lowest role; `null` if the method needs no credential. It must then not use `call.identity`. */
   readonly role: Role | null
@@ -109,7 +118,10 @@ export interface RpcRule<Request = never> {
 }
 
 export type RpcMethod<Request = never, Response = object> = RpcRule<Request> & {
-  /** Replaces the limit of the interface. Set a low one if the method is public or waits, because calls keep their requests. */
+  /**
+   * Replaces the limit of the interface. Set a low one if the method is public or waits, because calls keep
+   * their requests.
+   */
   readonly requestBytesMax?: number
   decode(bytes: Uint8Array): Request
   encode(response: Response): Uint8Array
@@ -163,7 +175,10 @@ export interface RpcHost {
   /** `null` unless the service speaks gRPC. */
   served: RpcInterface | null
   readonly options: RpcOptions
-  /** Size of the longest response that a method may build. Its objects, strings and bytes exist side by side for a moment. */
+  /**
+   * Size of the longest response that a method may build. Its objects, strings and bytes exist side by side
+   * for a moment.
+   */
   readonly responseBytesMax: number
 }
 
@@ -173,7 +188,10 @@ export const createRpcHost = (options: RpcOptions): RpcHost => ({
   responseBytesMax: Math.floor(options.memory.bytesMax / 4),
 })
 
-/** Counts a call as a stream of an identity, until its peer closes (C6.2). Returns the signal of `RpcCall.hold`. */
+/**
+ * Counts a call as a stream of an identity, until its peer closes (C6.2). Returns the signal of
+ * `RpcCall.hold`.
+ */
 function holdCall({ memory, openCalls }: RpcOptions, identity: string, peer: RpcPeer): AbortSignal {
   if (peer.isClosed) return AbortSignal.abort(cancelled())
   const controller = new AbortController()
@@ -192,7 +210,10 @@ const submitters: ProxyHandler<AdmittedCall> = {
   get: (call, name) => (input: unknown) => call.submitCommand(name as string, input),
 }
 
-/** A call whose client is authenticated. Its adapter calls `respond` or `stream`, and reports its own errors with `fail`. */
+/**
+ * A call whose client is authenticated. Its adapter calls `respond` or `stream`, and reports its own errors
+ * with `fail`.
+ */
 export class AdmittedCall implements RpcCall, Sender {
   readonly identity: Identity
   readonly #rpc: RpcHost
@@ -272,7 +293,8 @@ export class AdmittedCall implements RpcCall, Sender {
    * Runs a stream to its end. The audit gets its status with the first response.
    *
    * @param size that of the requests that the adapter has already read
-   * @param send resolves when the client can receive the next response, or has gone. It must not keep the response
+   * @param send resolves when the client can receive the next response, or has gone. It must not keep the
+   * response
    */
   async stream(
     method: RpcRule & StreamMethod,

@@ -1,5 +1,5 @@
-// The messages of one gRPC call. Each is a flag for compression, four bytes of length, and its content. The status of
-// the call follows the last response, in the trailers.
+// The messages of one gRPC call. Each is a flag for compression, four bytes of length, and its content. The
+// status of the call follows the last response, in the trailers.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { CallMemory, Holder } from '../../overload/call-memory.ts'
@@ -8,12 +8,14 @@ import { RpcError, type RpcPeer } from './calls.ts'
 
 const headBytes = 5
 
-/** Memory of a call, apart from its headers and messages. A client can open a thousand with a few bytes each. */
+/**
+ * Memory of a call, apart from its headers and messages. A client can open a thousand with a few bytes each.
+ */
 const callBytes = 8 * 1024
 
 /**
- * A connection reads longer requests one after the other. Otherwise, a few dozen concurrent ones would exceed the
- * memory for calls.
+ * A connection reads longer requests one after the other. Otherwise, a few dozen concurrent ones would exceed
+ * the memory for calls.
  */
 const longBytes = 4 * partLength
 
@@ -28,7 +30,8 @@ const never = Number.POSITIVE_INFINITY
 
 export class Exchange implements Holder {
   /**
-   * Time since which the client owes the rest of a request, or has not read a response. Infinite if it owes nothing.
+   * Time since which the client owes the rest of a request, or has not read a response. Infinite if it owes
+   * nothing.
    */
   stalledSinceMs = never
   /** See `Responder`. The flow control of HTTP/2 shows the progress of each part. */
@@ -107,7 +110,11 @@ export class Exchange implements Holder {
     else this.#cleanups.push(cleanUp)
   }
 
-  /** Returns the next request; `null` if the client sends no more. @throws {RpcError} the request is not valid */
+  /**
+   * Returns the next request; `null` if the client sends no more.
+   *
+   * @throws {RpcError} the request is not valid
+   */
   async read(bytesMax: number): Promise<Buffer | null> {
     for (;;) {
       const message = this.#takeMessage(bytesMax)
@@ -137,7 +144,8 @@ export class Exchange implements Holder {
     const stream = this.#stream
     // A copy of a long response would double its memory. So only its first part gets a head.
     const first = this.#frame(message.subarray(0, partLength), message.length)
-    // Short responses from one turn of the event loop share a write, which costs more than all else that they need.
+    // Short responses from one turn of the event loop share a write, which costs more than all else that they
+    // need.
     if (stream.writableLength === 0 && message.length < partLength) {
       stream.cork()
       setImmediate(() => stream.uncork())

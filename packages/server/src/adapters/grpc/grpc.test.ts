@@ -1,4 +1,5 @@
-// Only a service that speaks gRPC accepts HTTP/2. The tests of etcd's API, in services/store, cover the calls.
+// Only a service that speaks gRPC accepts HTTP/2. The tests of etcd's API, in services/store, cover the
+// calls.
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'

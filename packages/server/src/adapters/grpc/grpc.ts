@@ -1,7 +1,8 @@
 // gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
 //
-// The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
-// bytes that it keeps count in the node's memory for calls. `node:http2` needs half the CPU time of a gRPC library.
+// The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's
+// turn, and the bytes that it keeps count in the node's memory for calls. `node:http2` needs half the CPU
+// time of a gRPC library.
 
 import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
@@ -53,7 +54,8 @@ export class GrpcServer {
   readonly #options: GrpcOptions
   readonly #server = createServer({
     settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
-    // In megabytes. With the default of 10, one unread response makes good calls fail. The memory for calls is our limit.
+    // In megabytes. With the default of 10, one unread response makes good calls fail. The memory for calls
+    // is our limit.
     maxSessionMemory: 4_096,
   })
   readonly #connections = new Set<Connection>()
@@ -152,7 +154,8 @@ export class GrpcServer {
     }
     if ('respond' in method) {
       const bytes = await exchange.readOnly(bytesMax)
-      // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
+      // The client may have gone, or its credential may have been revoked, while the call waited for its
+      // turn.
       const step = <Result>(stage: Stage, run: () => Result) =>
         scheduler.call(exchange, stage, () => {
           if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
@@ -217,7 +220,8 @@ export class GrpcServer {
   }
 
   /**
-   * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that has had one.
+   * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that
+   * has had one.
    */
   #noteRejection(connection: Connection): void {
     connection.rejections += 1
@@ -239,8 +243,8 @@ export class GrpcServer {
 }
 
 /**
- * Node.js keeps the values of headers outside of the heap. The process keeps such memory once it is freed, and the heap
- * cannot use it. So a flood of long headers would leave the node larger for good.
+ * Node.js keeps the values of headers outside of the heap. The process keeps such memory once it is freed,
+ * and the heap cannot use it. So a flood of long headers would leave the node larger for good.
  */
 const copyToHeap = (headers: IncomingHttpHeaders): IncomingHttpHeaders => JSON.parse(JSON.stringify(headers))
 

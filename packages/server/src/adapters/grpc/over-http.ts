@@ -10,7 +10,10 @@ export const allowRpc = (method: RpcRule): { readonly config: FastifyContextConf
   config: { ...toRule(method.role), dispatchedAudit: toAuditRule(method, method.role) },
 })
 
-/** Starts the call of a request to such a route. From now on, the call writes the audit, and has the only copy of its input. */
+/**
+ * Starts the call of a request to such a route. From now on, the call writes the audit, and has the only copy
+ * of its input.
+ */
 export function beginHttpCall(rpc: RpcHost, method: RpcRule, reply: FastifyReply): AdmittedCall {
   const { request } = reply
   const peer = new HttpPeer(reply)

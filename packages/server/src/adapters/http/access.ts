@@ -1,5 +1,5 @@
-// Gives each HTTP request an identity, and rejects it early if its route's rule does. For hand-written routes, these hooks
-// also check names and write the audit, as the dispatcher does for operations.
+// Gives each HTTP request an identity, and rejects it early if its route's rule does. For hand-written
+// routes, these hooks also check names and write the audit, as the dispatcher does for operations.
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -46,13 +46,17 @@ declare module 'fastify' {
     findUserSources?: () => readonly UserSource[]
     /** Missing if the route is hand-written. */
     target?: Target
-    /** Set for operations and methods of gRPC, which audit their calls. The hooks only audit the earlier rejections. */
+    /**
+     * Set for operations and methods of gRPC, which audit their calls. The hooks only audit the earlier
+     * rejections.
+     */
     dispatchedAudit?: AuditRule | null
   }
   interface RouteShorthandOptions {
     /**
-     * Audits the requests of operators to this route, and names the fields of its body that the log may show, such as
-     * `user` or `request.method`. Changes that need the role `operator` are audited even without this option.
+     * Audits the requests of operators to this route, and names the fields of its body that the log may show,
+     * such as `user` or `request.method`. Changes that need the role `operator` are audited even without this
+     * option.
      */
     audit?: readonly string[]
   }
@@ -73,8 +77,8 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
   app.decorateRequest('identity')
   app.decorateRequest('admitted')
   app.decorateRequest('eventStream')
-  // A client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
-  // The hooks of a route follow those of the application, in which a request waits for its turn.
+  // A client can delay its request until after a revocation: it can hold back the body, or send it behind a
+  // long poll. The hooks of a route follow those of the application, in which a request waits for its turn.
   app.addHook('onRoute', (route) => {
     route.preHandler = [route.preHandler ?? []]
       .flat()

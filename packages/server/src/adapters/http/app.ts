@@ -55,21 +55,30 @@ export interface HttpAdapter {
 export interface AccessOptions extends EndpointOptions {
   /** True: requests without a valid token count as those of an operator. Default: false. */
   readonly insecure?: boolean | undefined
-  /** Further host names by which clients reach this node. Web pages on these hosts may use it. Default: none. */
+  /**
+   * Further host names by which clients reach this node. Web pages on these hosts may use it. Default: none.
+   */
   readonly allowedHosts?: readonly string[]
   /**
-   * URL of the playground that runs this node. Its page may use the node, and its slow motion is not reported as a
-   * problem. Default: none.
+   * URL of the playground that runs this node. Its page may use the node, and its slow motion is not reported
+   * as a problem. Default: none.
    */
   readonly playgroundUrl?: string | undefined
-  /** How long a client may leave a response unread before it is disconnected, in milliseconds. Default: 60,000. */
+  /**
+   * How long a client may leave a response unread before it is disconnected, in milliseconds. Default:
+   * 60,000.
+   */
   readonly unreadMs?: number
-  /** True: clients get the message and the stack of a bug in the service. Only for development. Default: false. */
+  /**
+   * True: clients get the message and the stack of a bug in the service. Only for development. Default:
+   * false.
+   */
   readonly showsBugs?: boolean | undefined
 }
 
 /**
- * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests that wait.
+ * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests
+ * that wait.
  */
 export async function openApp(node: ServiceNode, options: AppOptions): Promise<HttpAdapter> {
   const { admission, audit, memory, failures, scheduler, status, title, log } = options
@@ -167,7 +176,10 @@ function serverOf(nodeid: number, log: Log | null): FastifyInstance {
   })
 }
 
-/** Lets pages of other nodes read the responses. Call it before all checks, so that pages can read rejections, too. */
+/**
+ * Lets pages of other nodes read the responses. Call it before all checks, so that pages can read rejections,
+ * too.
+ */
 async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<void> {
   await app.register(cors, {
     origin: (origin, callback) => callback(null, isOwnPage(origin, names)),
@@ -188,8 +200,8 @@ function markStale(app: FastifyInstance): void {
 }
 
 /**
- * Returns 405 if a path has no route for the method. Call this before adding the routes, and the returned function
- * after adding them.
+ * Returns 405 if a path has no route for the method. Call this before adding the routes, and the returned
+ * function after adding them.
  */
 function rejectOtherMethods(app: FastifyInstance): () => void {
   const known = new Map<string, string[]>()
@@ -214,20 +226,23 @@ function rejectOtherMethods(app: FastifyInstance): () => void {
 }
 
 /**
- * How long idle connections stay open when the application closes, in milliseconds. A request may still be in flight on
- * such a connection. Without a response, its client could not know whether the request was applied.
+ * How long idle connections stay open when the application closes, in milliseconds. A request may still be in
+ * flight on such a connection. Without a response, its client could not know whether the request was applied.
  */
 const lingerMs = 100
 
-/** Waits in steps, so that one long turn of the event loop cannot use up the time while requests wait to be read. */
+/**
+ * Waits in steps, so that one long turn of the event loop cannot use up the time while requests wait to be
+ * read.
+ */
 async function linger(): Promise<void> {
   const steps = 10
   for (let step = 0; step < steps; step++) await sleep(lingerMs / steps)
 }
 
 /**
- * When the application closes, completes its open requests for up to `deadlineMs`, and closes each connection once it
- * is idle. Node.js alone would wait for clients that keep their connection open, or that do not read.
+ * When the application closes, completes its open requests for up to `deadlineMs`, and closes each connection
+ * once it is idle. Node.js alone would wait for clients that keep their connection open, or that do not read.
  */
 function closeConnectionsAtEnd(
   app: FastifyInstance,
@@ -253,7 +268,8 @@ function closeConnectionsAtEnd(
   app.addHook('preClose', async () => {
     isEnding = true
     openCalls.end()
-    // The timer runs even if the server has closed, because connections of the operator's socket can still be open.
+    // The timer runs even if the server has closed, because connections of the operator's socket can still be
+    // open.
     setTimeout(() => server.closeAllConnections(), node.limits.deadlineMs).unref()
     await Promise.race([port.close(), linger()])
     // If this process was paused, requests have arrived meanwhile. Let Node.js read them.
@@ -265,7 +281,8 @@ function closeConnectionsAtEnd(
     if (isEnding) reply.header('connection', 'close')
     done(null, payload)
   })
-  // Event streams sent their headers before the shutdown started, so the hook above did not close their connections.
+  // Event streams sent their headers before the shutdown started, so the hook above did not close their
+  // connections.
   app.addHook('onResponse', (_request, _reply, done) => {
     if (hasLingered) setImmediate(closeIdle)
     done()

@@ -1,6 +1,7 @@
-// Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a request waits
-// for its client's turn (fair-scheduler.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
-// the encoding, and each part of the response (parts.ts). call-memory.ts limits the bytes that wait between these steps.
+// Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a
+// request waits for its client's turn (fair-scheduler.ts): parsing (connection.ts), the handler, the
+// selection from the state (`ServiceNode`), the encoding, and each part of the response (parts.ts).
+// call-memory.ts limits the bytes that wait between these steps.
 //
 // All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.
 
@@ -20,10 +21,11 @@ import { addGauges } from '../../service/metrics.ts'
 declare module 'fastify' {
   interface FastifyReply {
     /**
-     * Sends the result of `build` with backpressure: a long response waits while its client is reading others.
+     * Sends the result of `build` with backpressure: a long response waits while its client is reading
+     * others.
      *
-     * @param build returns the encoded response, or the object whose `toJSON` gives it. It runs in the client's turn, and
-     *   again after a wait, so it must change nothing
+     * @param build returns the encoded response, or the object whose `toJSON` gives it. It runs in the
+     *   client's turn, and again after a wait, so it must change nothing
      */
     sendRepeatable(build: () => Promise<string | Buffer | { toJSON(): unknown }>): Promise<void>
   }
@@ -69,8 +71,9 @@ export function boundClients(
   server.prependListener('request', (request, response) =>
     connections.get(request.socket)?.begin(request, response),
   )
-  // The process sees progress only when the kernel takes more data. The kernel buffers megabytes, and takes more only
-  // after the client has read a third of them. Over a slow network, this takes many seconds, so the time must be long.
+  // The process sees progress only when the kernel takes more data. The kernel buffers megabytes, and takes
+  // more only after the client has read a third of them. Over a slow network, this takes many seconds, so the
+  // time must be long.
   server.setTimeout(unreadMs, (socket: Socket) => {
     if (connections.get(socket)?.isWaiting !== true) socket.destroy()
   })
@@ -91,14 +94,18 @@ export function boundClients(
     await backpressure.respond(connection, { requestBytes, build, send })
   })
 
-  /** Skips the steps of a read whose client has left. Otherwise, closed connections could pile up any amount of work. */
+  /**
+   * Skips the steps of a read whose client has left. Otherwise, closed connections could pile up any amount
+   * of work.
+   */
   const runUnlessLeft = (request: FastifyRequest, stage: Stage, step: () => void): void =>
     scheduler.run(findClient(request), stage, () => {
       const isRead = request.method === 'GET' || request.method === 'HEAD'
       if (!(request.raw.socket.destroyed && (isRead || request.routeOptions.config.isSafe))) step()
     })
 
-  // The body already counts for the identity. Otherwise, it could displace other clients that have the same address.
+  // The body already counts for the identity. Otherwise, it could displace other clients that have the same
+  // address.
   app.addHook('preParsing', (request, _, payload, done) => {
     const connection = connections.get(request.raw.socket)
     // Public routes have no identity.

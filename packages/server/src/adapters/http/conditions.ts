@@ -31,7 +31,8 @@ export function conditionOf({
 }
 
 function revisionOf(tag: string): number {
-  // A proxy that compresses responses, such as nginx, makes their tags weak. They still name the same revision.
+  // A proxy that compresses responses, such as nginx, makes their tags weak. They still name the same
+  // revision.
   const revision = /^(?:W\/)?"(\d+)"$/.exec(tag)?.[1]
   if (Number.isSafeInteger(Number(revision))) return Number(revision)
   return fail(`If-Match must be * or one revision in quotes, such as "7" (got ${tag})`)

@@ -37,8 +37,8 @@ function describeFrameworkError(
   if (statusCode === 415) {
     return new RequestError(415, 'bad-request', 'Send JSON, with the header content-type: application/json')
   }
-  // The message starts with `body/` or `querystring/` and the path of the wrong field. Without a path, omit this
-  // prefix.
+  // The message starts with `body/` or `querystring/` and the path of the wrong field. Without a path, omit
+  // this prefix.
   return new RequestError(statusCode, 'bad-request', message.replaceAll(/(body|querystring)\/ /g, ''))
 }
 

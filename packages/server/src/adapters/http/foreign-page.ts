@@ -1,18 +1,21 @@
-// Recognizes requests that foreign web pages send through a user's browser. A service without tokens trusts everybody
-// who can reach it. Without this check, any web page that such a person opens could use the service, too.
+// Recognizes requests that foreign web pages send through a user's browser. A service without tokens trusts
+// everybody who can reach it. Without this check, any web page that such a person opens could use the
+// service, too.
 
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import { isLoopback } from './listen.ts'
 
-/** How browsers may reach this service. `localhost`, addresses and this host's own name are always allowed. */
+/**
+ * How browsers may reach this service. `localhost`, addresses and this host's own name are always allowed.
+ */
 export interface OwnNames {
   /** Further host names of this service, in lower case. */
   readonly hosts: readonly string[]
   /**
-   * Returns the URLs of all nodes. Pages from these URLs may use this node, so that a page still works after the node
-   * that served it has failed.
+   * Returns the URLs of all nodes. Pages from these URLs may use this node, so that a page still works after
+   * the node that served it has failed.
    */
   urls(): readonly string[]
 }
@@ -29,7 +32,8 @@ export function denialOfForeignPage(request: Head, names: OwnNames): string | nu
   if (host !== undefined && !isOurs(asked?.hostname ?? '', names)) {
     return `This service does not know the host name '${host}'. If that is its name, ${advice(asked)}`
   }
-  // Anybody on the network can forge a page without TLS, and the browser would send its client certificate for it.
+  // Anybody on the network can forge a page without TLS, and the browser would send its client certificate
+  // for it.
   if (hasTls(request) && page?.protocol === 'http:' && !isLoopback(page.hostname.replace(/^\[|\]$/g, ''))) {
     return `The page of ${origin} has no TLS, so it needs an access token. Or open it with https://`
   }

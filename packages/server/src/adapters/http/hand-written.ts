@@ -14,8 +14,8 @@ import type { Routes } from './schemas.ts'
 declare module '../../service/define-service.ts' {
   interface AdapterOptions<M extends Machine, Context> {
     /**
-     * Adds hand-written routes, as a fastify plugin whose hooks and parsers apply only to these. Prefer operations. During
-     * an upgrade, a node has only the routes of the newest version.
+     * Adds hand-written routes, as a fastify plugin whose hooks and parsers apply only to these. Prefer
+     * operations. During an upgrade, a node has only the routes of the newest version.
      */
     readonly routes?: (app: Routes, host: RouteHost<M, Context>) => unknown
   }
@@ -26,16 +26,19 @@ export interface RouteHost<M extends Machine = Machine, Context = unknown> {
   readonly node: ServiceNode<M>
   /** The result of the service's `setup`. */
   readonly context: Context
-  /** Remote procedure calls. To speak gRPC, set `rpc.served` before `routes` returns. Otherwise the node accepts no HTTP/2. */
+  /**
+   * Remote procedure calls. To speak gRPC, set `rpc.served` before `routes` returns. Otherwise the node
+   * accepts no HTTP/2.
+   */
   readonly rpc: RpcHost
   /**
-   * Runs code as that of an operation: with the caller, the header `Idempotency-Key`, `?stale` and the service's
-   * `statuses`. The input of each command must follow from the request alone.
+   * Runs code as that of an operation: with the caller, the header `Idempotency-Key`, `?stale` and the
+   * service's `statuses`. The input of each command must follow from the request alone.
    */
   run<Result>(reply: FastifyReply, code: (call: Call<M, Context>) => Result): Promise<Awaited<Result>>
   /**
-   * Call this if a long response keeps the current state until it is sent. Data that later commands replace then counts against
-   * the node's memory for calls, and the client may be disconnected.
+   * Call this if a long response keeps the current state until it is sent. Data that later commands replace
+   * then counts against the node's memory for calls, and the client may be disconnected.
    */
   keepState(reply: FastifyReply): void
 }

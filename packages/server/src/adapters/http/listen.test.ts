@@ -1,4 +1,5 @@
-// In a worker of node:cluster, as under pm2, the primary process listens instead, unless a listener is `exclusive`.
+// In a worker of node:cluster, as under pm2, the primary process listens instead, unless a listener is
+// `exclusive`.
 
 import { rejects } from 'node:assert'
 import { readdirSync, readFileSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -72,7 +73,9 @@ test('symbolic links still resolve after a socket file was created or deleted', 
   const folder = realpathSync(temporaryFolder('links'))
   const require = createRequire(import.meta.url)
 
-  /** Prepares a module behind a link, as pnpm installs them. Returns a check that Node.js finds its real path. */
+  /**
+   * Prepares a module behind a link, as pnpm installs them. Returns a check that Node.js finds its real path.
+   */
   function linkModule(name: string): () => void {
     const module = join(folder, `${name}.cjs`)
     const link = join(folder, `link-to-${name}.cjs`)

@@ -1,7 +1,7 @@
 // Lets servers listen at ports and at private socket files.
 //
-// Each listener is `exclusive`. Otherwise, the primary process of node:cluster, as under pm2, would listen for its workers.
-// It would pass the connections to one port on to different nodes.
+// Each listener is `exclusive`. Otherwise, the primary process of node:cluster, as under pm2, would listen
+// for its workers. It would pass the connections to one port on to different nodes.
 
 import { once } from 'node:events'
 import { chmodSync, linkSync, mkdtempSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
@@ -39,26 +39,30 @@ export const socketUrl = (path: string): string => `unix:${pathToFileURL(path).p
 /** Whether a server with this `host` accepts connections to all local addresses. */
 export const isWildcard = (host: string): boolean => ['0.0.0.0', '::'].includes(host)
 
-/** Whether only this host can use a name or an address. A port for IPv6 reports IPv4 addresses as `::ffff:127.0.0.1`. */
+/**
+ * Whether only this host can use a name or an address. A port for IPv6 reports IPv4 addresses as
+ * `::ffff:127.0.0.1`.
+ */
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || (isIP(host) !== 0 && /^(::ffff:)?127\./.test(host))
 
 /**
- * Listens at a socket file that only its owner and root can use. Replaces the socket of a process that was killed.
- * Returns the function that stops the server, and deletes the file.
+ * Listens at a socket file that only its owner and root can use. Replaces the socket of a process that was
+ * killed. Returns the function that stops the server, and deletes the file.
  *
- * @throws {Error} the folder does not exist or belongs to another user, another kind of file has this name, or another
- *   process listens there or may do so
+ * @throws {Error} the folder does not exist or belongs to another user, another kind of file has this name,
+ *   or another process listens there or may do so
  */
 export async function listenPrivately(server: Server, path: string): Promise<() => void> {
   if (statSync(path, { bigint: true, throwIfNoEntry: false })?.isSocket()) {
-    // Two services on this host may have the same path by mistake. If the second replaced the socket of the first,
-    // `quorate force` could reach the wrong group.
+    // Two services on this host may have the same path by mistake. If the second replaced the socket of the
+    // first, `quorate force` could reach the wrong group.
     if (await isListening(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
     removeSocket(path)
   }
-  // `listen` creates the file with the process's umask, and other users could connect before a chmod(2). The socket
-  // therefore starts in a folder that they cannot enter. Unlike a rename, the link never replaces another file.
+  // `listen` creates the file with the process's umask, and other users could connect before a chmod(2). The
+  // socket therefore starts in a folder that they cannot enter. Unlike a rename, the link never replaces
+  // another file.
   const folder = mkdtempSync(`${dirname(path)}/.`)
   const hidden = join(folder, 's')
   try {
@@ -84,8 +88,8 @@ export async function listenPrivately(server: Server, path: string): Promise<() 
 }
 
 /**
- * Deletes a socket file, if it exists. `rmSync` would stat it first, and after a stat of a socket, Node.js 20 fails to
- * follow symbolic links in its next import.
+ * Deletes a socket file, if it exists. `rmSync` would stat it first, and after a stat of a socket, Node.js 20
+ * fails to follow symbolic links in its next import.
  */
 function removeSocket(path: string): void {
   try {
@@ -95,10 +99,15 @@ function removeSocket(path: string): void {
   }
 }
 
-/** The size of `sun_path` in unix(7), without its last zero. Node.js 20 would silently shorten a longer path. */
+/**
+ * The size of `sun_path` in unix(7), without its last zero. Node.js 20 would silently shorten a longer path.
+ */
 const pathBytesMax = process.platform === 'linux' ? 107 : 103
 
-/** @throws {Error} it is unknown whether a process listens, for example because the socket belongs to another user */
+/**
+ * @throws {Error} it is unknown whether a process listens, for example because the socket belongs to another
+ * user
+ */
 function isListening(path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = connect(path, () => {

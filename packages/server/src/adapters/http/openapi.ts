@@ -163,7 +163,10 @@ interface DescribedSchema {
   readonly jsonSchema?: Record<Side, (options: object) => object>
 }
 
-/** Returns the JSON Schema of an input or a result. It allows anything if the schema's library cannot describe it. */
+/**
+ * Returns the JSON Schema of an input or a result. It allows anything if the schema's library cannot describe
+ * it.
+ */
 function describeSchema(schema: Schema, side: Side): object {
   const unknown = (why: string): object => ({
     description: `The schema of this value cannot be shown: ${why}`,

@@ -1,5 +1,5 @@
-// The operator's socket. It is a file that only root and the user of the service can open, so everybody who uses it
-// counts as an operator. It serves the same requests as the port.
+// The operator's socket. It is a file that only root and the user of the service can open, so everybody who
+// uses it counts as an operator. It serves the same requests as the port.
 
 import { createServer } from 'node:net'
 import type { FastifyInstance } from 'fastify'

@@ -6,7 +6,10 @@ import { RequestError } from '../../errors.ts'
 import { allow } from './access.ts'
 import type { Routes } from './schemas.ts'
 
-/** The page uses only its own files. It may send requests to any node, because the node that served it may fail. */
+/**
+ * The page uses only its own files. It may send requests to any node, because the node that served it may
+ * fail.
+ */
 const policy =
   "default-src 'self'; connect-src http: https: ws: wss:; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 

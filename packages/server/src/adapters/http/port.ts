@@ -1,5 +1,6 @@
-// The TCP port of a node. It accepts connections, takes off their TLS, and hands them to the server of their protocol.
-// That server does not listen itself. So the port can start to use TLS, or move to other addresses, while it is in use.
+// The TCP port of a node. It accepts connections, takes off their TLS, and hands them to the server of their
+// protocol. That server does not listen itself. So the port can start to use TLS, or move to other addresses,
+// while it is in use.
 
 import { constants } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
@@ -12,13 +13,18 @@ import { isLoopback, listen } from './listen.ts'
 export interface PortLimits {
   /** A further connection replaces that of a stranger. If there is none, it is closed immediately. */
   readonly connectionsMax: number
-  /** Maximum number of connections whose protocol is not known yet, because they are silent or in their handshake. */
+  /**
+   * Maximum number of connections whose protocol is not known yet, because they are silent or in their
+   * handshake.
+   */
   readonly arrivalsMax: number
   /** Time after which such a connection is closed, in milliseconds. */
   readonly arrivalMs: number
 }
 
-/** If clients could use up all open files, the process would crash. With `--dev`, three nodes share the limit. */
+/**
+ * If clients could use up all open files, the process would crash. With `--dev`, three nodes share the limit.
+ */
 export function readPortLimits(): PortLimits {
   // Only Linux has this file.
   const limits = existsSync('/proc/self/limits') ? readFileSync('/proc/self/limits', 'utf8') : ''
@@ -33,7 +39,10 @@ const handshakeByte = 0x16
 /** A client of HTTP/2 starts with these bytes, also within TLS. No request of HTTP/1 does. */
 const http2Start = Buffer.from('PRI')
 
-/** Reads the first bytes of a connection, which tell its protocol, and puts them back. The socket is then paused. */
+/**
+ * Reads the first bytes of a connection, which tell its protocol, and puts them back. The socket is then
+ * paused.
+ */
 function peek(socket: Socket, use: (bytes: Buffer) => void, before: Buffer = Buffer.alloc(0)): void {
   socket.once('data', (more: Buffer) => {
     const bytes = before.length === 0 ? more : Buffer.concat([before, more])
@@ -96,7 +105,8 @@ export class Port {
       // `listen` throws the others.
       if (error.syscall === 'accept') listener.failed(error)
     })
-    // Only after this event does an HTTP server keep a list of its connections, and limit the time of their requests.
+    // Only after this event does an HTTP server keep a list of its connections, and limit the time of their
+    // requests.
     http.emit('listening')
   }
 
@@ -115,8 +125,8 @@ export class Port {
   /**
    * Sets the certificate for new connections. `null` switches TLS off.
    *
-   * @param clientsCa the CA whose client certificates the port asks for. Clients need not send one, and browsers
-   *   ask their user only if they have one of this CA
+   * @param clientsCa the CA whose client certificates the port asks for. Clients need not send one, and
+   *   browsers ask their user only if they have one of this CA
    */
   secure(pair: TlsPair | null, clientsCa?: string): void {
     this.#tls =
@@ -212,8 +222,8 @@ export class Port {
 }
 
 /**
- * Returns the oldest connections of the addresses that have the most, so that one host cannot keep the others out. It
- * returns one in 64, because it looks at all of them.
+ * Returns the oldest connections of the addresses that have the most, so that one host cannot keep the others
+ * out. It returns one in 64, because it looks at all of them.
  *
  * @param connections the oldest comes first
  */
@@ -228,6 +238,9 @@ function chooseToClose<T>(connections: readonly T[], findAddress: (connection: T
   return ranked.slice(-Math.ceil(ranked.length / 64)).map(({ connection }) => connection)
 }
 
-/** Names a connection. A TLS socket has the same name as the socket below it, to which it has no public reference. */
+/**
+ * Names a connection. A TLS socket has the same name as the socket below it, to which it has no public
+ * reference.
+ */
 const describeEnds = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
   `${remoteAddress} ${remotePort} ${localAddress}`

@@ -1,5 +1,5 @@
-// Reads the path, query and body of a request. A route receives exactly what the client meant, or the request is
-// rejected.
+// Reads the path, query and body of a request. A route receives exactly what the client meant, or the request
+// is rejected.
 
 import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/internal'
 import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
@@ -21,11 +21,13 @@ export function readRequests(app: FastifyInstance): void {
   app.setValidatorCompiler(compileValidator)
   app.decorateRequest('jsonSize', null)
   addJsonParser(app, plainJson)
-  // Routes that declare no query parameters reject all. Public routes accept them, because monitors may add some.
+  // Routes that declare no query parameters reject all. Public routes accept them, because monitors may add
+  // some.
   app.addHook('onRoute', ({ schema, config }) => {
     if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
   })
-  // Names are filled in only after the route was chosen. Otherwise, they could bypass a proxy's rules for paths.
+  // Names are filled in only after the route was chosen. Otherwise, they could bypass a proxy's rules for
+  // paths.
   app.addHook('preValidation', (request, _, done) => {
     if (request.routeOptions.config.role === null) return done()
     checkEncoding(request.url)
@@ -67,7 +69,10 @@ function checkEncoding(url: string): void {
   }
 }
 
-/** Validates with zod. Also rejects an empty parameter that zod has turned into 0: a script's variable may be unset. */
+/**
+ * Validates with zod. Also rejects an empty parameter that zod has turned into 0: a script's variable may be
+ * unset.
+ */
 const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
   const validate = (given: unknown) => {
     const { data: value, error } = route.schema.safeParse(given)
@@ -92,7 +97,11 @@ export const describeIssues = (part: string, { issues }: z.ZodError): string =>
     .map(({ path, message }) => `${part}/${path.join('/').slice(0, 200)} ${message.slice(0, 500)}`)
     .join(', ')
 
-/** Returns `undefined` for an empty body: many clients announce JSON, but send none. @throws {RequestError} */
+/**
+ * Returns `undefined` for an empty body: many clients announce JSON, but send none.
+ *
+ * @throws {RequestError}
+ */
 export function parseBody(codec: Codec, body: string, { values }: JsonSize): unknown {
   if (body === '') return undefined
   if (values > jsonValuesMax) {

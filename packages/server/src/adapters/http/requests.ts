@@ -14,7 +14,9 @@ import { readIdempotency } from './idempotency.ts'
 const chooseCodec = (type: string | undefined): Codec =>
   type?.startsWith(typedJson.mediaType) ? typedJson : plainJson
 
-/** Memory of a connection with an open request, and that of a header's name or value, apart from its content. */
+/**
+ * Memory of a connection with an open request, and that of a header's name or value, apart from its content.
+ */
 const bytesOf = { request: 10 * 1024, header: 40 }
 
 export class HttpPeer implements Peer {

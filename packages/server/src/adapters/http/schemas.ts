@@ -46,5 +46,8 @@ const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.s
 /** The errors of a route. Each route adds them to its `response`. */
 export const failures = { default: failure } as const
 
-/** The `tags` of a route that every node has. They move it from the service's OpenAPI document to that of `admin`. */
+/**
+ * The `tags` of a route that every node has. They move it from the service's OpenAPI document to that of
+ * `admin`.
+ */
 export const builtIn: readonly string[] = [adminNamespace]

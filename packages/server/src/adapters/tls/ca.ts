@@ -1,4 +1,5 @@
-// The certificate authority of a group. It is a record of the replicas' metadata, so each node can certify itself.
+// The certificate authority of a group. It is a record of the replicas' metadata, so each node can certify
+// itself.
 
 import type { OnceOptions, Replica } from '@quorate/core'
 import type { Certified } from './certificates.ts'
@@ -11,7 +12,9 @@ type Host = Pick<Replica, 'metadata'>
 export const findCa = ({ metadata }: Host): Certified | undefined =>
   metadata.records.get(recordKey) as Certified | undefined
 
-/** Creations in flight. Concurrent requests share one, because many concurrent creations would block the node. */
+/**
+ * Creations in flight. Concurrent requests share one, because many concurrent creations would block the node.
+ */
 const creations = new WeakMap<Host, Promise<Certified>>()
 
 /** Creates the CA unless the group has one. Returns the group's CA. */

@@ -1,5 +1,6 @@
 // Creates the certificates of a group: that of its CA, of its nodes, and of its clients. All keys are ECDSA
-// P-256, which every TLS client supports. Import this module only when it is needed: the library takes long to load.
+// P-256, which every TLS client supports. Import this module only when it is needed: the library takes long
+// to load.
 
 // The library does not load without this.
 import 'reflect-metadata'
@@ -40,8 +41,8 @@ const always = new Date('2000-01-01T00:00:00Z')
 const never = new Date('9999-12-31T23:59:59Z')
 
 /**
- * Creates a CA. It does not expire: that would lock out all clients one day, and would come years too late for
- * a key that has leaked.
+ * Creates a CA. It does not expire: that would lock out all clients one day, and would come years too late
+ * for a key that has leaked.
  */
 export async function createCa(): Promise<Certified> {
   const keys = await createKeys()

@@ -1,5 +1,5 @@
-// Decides where a node listens, with which certificate, and which URL it advertises. All three follow the group's
-// CA as this replica knows it. So they need no restart, and no majority.
+// Decides where a node listens, with which certificate, and which URL it advertises. All three follow the
+// group's CA as this replica knows it. So they need no restart, and no majority.
 
 import { hostname } from 'node:os'
 import type { Replica } from '@quorate/core'
@@ -19,19 +19,23 @@ export interface EndpointOptions {
    */
   readonly tls?: Tls | null
   /**
-   * URL of this node for clients on other hosts; `null` if they cannot reach it. Default: the URL at which it listens.
+   * URL of this node for clients on other hosts; `null` if they cannot reach it. Default: the URL at which it
+   * listens.
    */
   readonly advertise?: string | null | undefined
   /**
-   * Addresses of this host, for its certificate. The first is in the URL of a node that listens on all addresses.
-   * Default: those of its links in the node list, or else the host name.
+   * Addresses of this host, for its certificate. The first is in the URL of a node that listens on all
+   * addresses. Default: those of its links in the node list, or else the host name.
    */
   readonly addresses?: readonly string[]
 }
 
 interface Settings extends EndpointOptions {
   readonly allowedHosts: readonly string[]
-  /** Whether the node admits clients without a token. It then never opens its port to the network automatically. */
+  /**
+   * Whether the node admits clients without a token. It then never opens its port to the network
+   * automatically.
+   */
   readonly insecure: boolean
   readonly log: Log
   /** Returns the addresses of this node in the current node list. A reload can add a link. */
@@ -40,7 +44,10 @@ interface Settings extends EndpointOptions {
   advertised(url: string | null): void
 }
 
-/** How often a node looks whether its certificate is old or lacks an address, such as one that Pacemaker has moved. */
+/**
+ * How often a node looks whether its certificate is old or lacks an address, such as one that Pacemaker has
+ * moved.
+ */
 const lookIntervalMs = 5_000
 
 /** Age at which a node replaces its certificate: a third of its TTL. */

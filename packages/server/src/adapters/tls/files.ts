@@ -24,7 +24,8 @@ export class Tls extends EventEmitter<{ change: [TlsPair] }> {
   /**
    * Accepts a certificate that is not valid at this time, because the group needs the node's vote.
    *
-   * @throws {Error} a file cannot be read, the key does not belong to the certificate, or a server cannot use them
+   * @throws {Error} a file cannot be read, the key does not belong to the certificate, or a server cannot use
+   * them
    */
   constructor(paths: TlsPaths) {
     super()
@@ -44,7 +45,8 @@ export class Tls extends EventEmitter<{ change: [TlsPair] }> {
   /**
    * Reads the files again.
    *
-   * @throws {Error} as the constructor, or the certificate is not valid at this time. The old pair stays in use
+   * @throws {Error} as the constructor, or the certificate is not valid at this time. The old pair stays in
+   * use
    */
   reload(): void {
     try {

@@ -16,7 +16,8 @@ export function listNames(given: readonly string[]): string[] {
 }
 
 /**
- * Returns a name as clients compare it. Omits a name that no URL can have: strict clients would reject the certificate.
+ * Returns a name as clients compare it. Omits a name that no URL can have: strict clients would reject the
+ * certificate.
  */
 function normalize(name: string): string[] {
   const url = `https://${isIPv6(name) ? `[${name}]` : name}`

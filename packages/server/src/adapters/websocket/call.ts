@@ -169,7 +169,10 @@ export class WebSocketCall implements Peer, PartSource {
     }
   }
 
-  /** Until its authentication, a call counts for the connection's address, or for the identity of an earlier call. */
+  /**
+   * Until its authentication, a call counts for the connection's address, or for the identity of an earlier
+   * call.
+   */
   #countFor(client: string): void {
     if (client === this.client.client) return
     this.client.client = client
@@ -285,7 +288,10 @@ export class WebSocketCall implements Peer, PartSource {
   }
 }
 
-/** A call as the scheduler, the memory for calls and backpressure see it. An overflow ends the call, and not its connection. */
+/**
+ * A call as the scheduler, the memory for calls and backpressure see it. An overflow ends the call, and not
+ * its connection.
+ */
 class CallHolder implements Holder, Responder {
   client: string
   isOpen = true

@@ -1,5 +1,5 @@
-// One WebSocket of a client. It reads messages only in the client's turn, and only while the node has room for more
-// calls and the client reads its responses.
+// One WebSocket of a client. It reads messages only in the client's turn, and only while the node has room
+// for more calls and the client reads its responses.
 
 import type { IncomingMessage } from 'node:http'
 import {
@@ -35,7 +35,9 @@ const unsentLengthMax = 64 * 1024
 /** Memory of a piece that the parser keeps, apart from its content. */
 const pieceOverheadBytes = 400
 
-/** Interval of the pongs that tell a client, whose pings are not read, that the node lives. In milliseconds. */
+/**
+ * Interval of the pongs that tell a client, whose pings are not read, that the node lives. In milliseconds.
+ */
 const busyPongMs = 100
 
 /** After `closing`, a call may still be on its way for this many milliseconds. */
@@ -112,7 +114,9 @@ export class WebSocketConnection implements Holder {
     }, lingerMs).unref()
   }
 
-  /** Closes the connection if it is idle, or its client has died. The ping also keeps proxies from closing it. */
+  /**
+   * Closes the connection if it is idle, or its client has died. The ping also keeps proxies from closing it.
+   */
   checkHealth(): void {
     const nowMs = performance.now()
     const { unreadMs } = this.options
@@ -124,7 +128,11 @@ export class WebSocketConnection implements Holder {
     else if (isWritable) this.outbox.ping()
   }
 
-  /** Call this while the call's message is being read. @throws {RequestError} as `Admission.admit`, and `forbidden` */
+  /**
+   * Call this while the call's message is being read.
+   *
+   * @throws {RequestError} as `Admission.admit`, and `forbidden`
+   */
   admit(target: Target): Promise<Admitted> {
     const admitted = this.#admissions.get(target) ?? this.#authenticate(target)
     this.#admissions.set(target, admitted)
@@ -162,7 +170,8 @@ export class WebSocketConnection implements Holder {
   #receive(frame: Buffer): void {
     this.#partialBytes = 0
     const messages: string[] = []
-    // Each message is decoded alone. A slice of one string would keep the whole frame in memory while its call waits.
+    // Each message is decoded alone. A slice of one string would keep the whole frame in memory while its
+    // call waits.
     for (let start = 0; start <= frame.length && messages.length <= frameLimits.messagesMax; ) {
       const found = frame.indexOf(separatorByte, start)
       const end = found === -1 ? frame.length : found

@@ -1,7 +1,8 @@
 // Sends a node's messages on one WebSocket. Those of one turn of the event loop share a frame.
 //
-// Short messages go first. Long responses and streams take turns with their parts, and only a small window of these is on
-// the way. Otherwise, the renewal of a lock would wait behind the megabytes that kernels and proxies buffer.
+// Short messages go first. Long responses and streams take turns with their parts, and only a small window of
+// these is on the way. Otherwise, the renewal of a lock would wait behind the megabytes that kernels and
+// proxies buffer.
 
 import { messageSeparator } from '@quorate/client/internal'
 import type { WebSocket } from 'ws'
@@ -14,11 +15,16 @@ export interface PartSource {
   nextPart(): string | null
 }
 
-/** Characters of parts in one frame, and those on the way. The pong to a ping after them confirms their arrival. */
+/**
+ * Characters of parts in one frame, and those on the way. The pong to a ping after them confirms their
+ * arrival.
+ */
 const partLengths = { frame: 64 * 1024, window: 256 * 1024 }
 
 export class Outbox {
-  /** True while the node does not read this connection, and so sees no pongs. Only TCP then limits the parts. */
+  /**
+   * True while the node does not read this connection, and so sees no pongs. Only TCP then limits the parts.
+   */
   ignoresWindow = false
   readonly #webSocket: WebSocket
   readonly #socket: PacedSocket
@@ -27,7 +33,9 @@ export class Outbox {
   readonly #sources = new Set<PartSource>()
   #frame = ''
   #isFlushDue = false
-  /** Total length of the parts so far, at the last ping, and at the last ping that the client has received. */
+  /**
+   * Total length of the parts so far, at the last ping, and at the last ping that the client has received.
+   */
   readonly #parts = { sent: 0, pinged: 0, confirmed: 0 }
 
   /** @param onChange called after each attempt to send a frame */

@@ -1,7 +1,8 @@
 // `GET /websocket`: one connection for all calls of a client (docs/internals/websocket.md).
 //
-// The handshake is an ordinary route, so that it passes the checks and limits of HTTP. A listener for the event `upgrade`
-// would bypass them, and would also take the requests of clients that only offer `h2c`, as Java's does.
+// The handshake is an ordinary route, so that it passes the checks and limits of HTTP. A listener for the
+// event `upgrade` would bypass them, and would also take the requests of clients that only offer `h2c`, as
+// Java's does.
 
 import { frameLimits, webSocketPath } from '@quorate/client/internal'
 import { QuorateError } from '@quorate/core'

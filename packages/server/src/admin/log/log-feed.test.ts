@@ -39,7 +39,8 @@ function stage() {
 }
 
 /**
- * Returns the indexes of an event's records, the number of missed entries, and whether the history has started over.
+ * Returns the indexes of an event's records, the number of missed entries, and whether the history has
+ * started over.
  */
 function read([update]: ReturnType<ReturnType<typeof follow>['next']>): unknown {
   if (update === undefined) return null

@@ -14,8 +14,8 @@ import type { logUpdate } from './schemas.ts'
 const pauseMs = 250
 
 /**
- * An update starts with the newest entries of a batch. Once it has this many records, the older entries of the batch are
- * left out.
+ * An update starts with the newest entries of a batch. Once it has this many records, the older entries of
+ * the batch are left out.
  */
 const recordsMax = 50
 

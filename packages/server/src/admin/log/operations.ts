@@ -26,10 +26,15 @@ const path = z
   .default([])
   .describe('Names on the way to a part of the state, such as ["store","entries"]')
 
-/** A page of changes ends after this many characters of JSON, because the node does nothing else while it sends them. */
+/**
+ * A page of changes ends after this many characters of JSON, because the node does nothing else while it
+ * sends them.
+ */
 const changesLengthMax = 500_000
 
-/** Searches that one operator may run at the same time. Each keeps what it has found in memory until it ends. */
+/**
+ * Searches that one operator may run at the same time. Each keeps what it has found in memory until it ends.
+ */
 const searchesMax = 8
 
 const tooManySearches = (name: string, most: number): RequestError =>

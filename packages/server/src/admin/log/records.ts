@@ -1,5 +1,5 @@
-// Converts an entry of the log to records for readers: one for each command, timer, outcome of an effect, membership
-// change and upgrade.
+// Converts an entry of the log to records for readers: one for each command, timer, outcome of an effect,
+// membership change and upgrade.
 
 import type { LogRecord } from '@quorate/client'
 import type { HistoryEntry, HistoryRecord } from '@quorate/core'
@@ -42,7 +42,9 @@ function detailOf(outcome: HistoryRecord['outcome']): unknown {
   return { code, message, ...(data !== undefined && { data: shown(data) }) }
 }
 
-/** Returns whether a value or one of its parts equals this text, for example the key that a command changes. */
+/**
+ * Returns whether a value or one of its parts equals this text, for example the key that a command changes.
+ */
 export function mentions(value: unknown, text: string): boolean {
   if (value === text) return true
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false

@@ -17,7 +17,8 @@ export function partAt(state: unknown, path: readonly string[]): unknown {
   let part = state
   for (const name of path) {
     part = childOf(part, name)
-    // Stop early: the path may have thousands of further names, and a search calls this function for each log entry.
+    // Stop early: the path may have thousands of further names, and a search calls this function for each log
+    // entry.
     if (part === nothing) break
   }
   return part
@@ -28,7 +29,8 @@ function childOf(part: unknown, name: string): unknown {
   if (Array.isArray(part) || kindOf(part) === 'object') {
     return Object.hasOwn(part as object, name) ? Reflect.get(part as object, name) : nothing
   }
-  // The name of a set's item is its position. The name of a map's key is its JSON, unless the key is a string.
+  // The name of a set's item is its position. The name of a map's key is its JSON, unless the key is a
+  // string.
   if (part instanceof Map || part instanceof Set) {
     for (const [key, child] of childrenOf(part)) if (key === name) return child
   }

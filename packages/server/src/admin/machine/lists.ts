@@ -1,5 +1,5 @@
-// Searches in the tables, timers and effects of a machine. The node does nothing else meanwhile, so each search is
-// limited in its work and in the size of its response.
+// Searches in the tables, timers and effects of a machine. The node does nothing else meanwhile, so each
+// search is limited in its work and in the size of its response.
 
 import type { EffectInfo, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import type { IndexKey, Replica, Table } from '@quorate/core'
@@ -21,7 +21,9 @@ const examinedMax = 50_000
 /** A search ends once it has decoded this many bytes of inputs. */
 const decodedBytesMax = 1_000_000
 
-/** Returns the rows whose key starts with `search`. With an index, its keys count instead: see `findByIndex`. */
+/**
+ * Returns the rows whose key starts with `search`. With an index, its keys count instead: see `findByIndex`.
+ */
 export function listRows(
   table: AnyTable,
   { index, search, limit }: Search & { readonly index?: string | undefined },
@@ -41,7 +43,10 @@ const showRows = (rows: ReadonlyMap<string, unknown>, isCut: boolean): MachineLi
   isCut,
 })
 
-/** Yields the rows with a number or boolean that equals `search`, and then those with a string that starts with it. */
+/**
+ * Yields the rows with a number or boolean that equals `search`, and then those with a string that starts
+ * with it.
+ */
 function* findByIndex(table: AnyTable, index: string, search: string): Iterable<readonly [string, unknown]> {
   if (search === '') return yield* table.whereRange(index)
   if (/^-?\d+$/.test(search)) yield* table.where(index, BigInt(search))

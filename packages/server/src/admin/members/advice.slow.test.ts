@@ -1,5 +1,5 @@
-// An operator who knows nothing does what the messages say, after each history of failures and under each policy. The
-// group must become healthy, and keep its data unless the message has warned of a loss.
+// An operator who knows nothing does what the messages say, after each history of failures and under each
+// policy. The group must become healthy, and keep its data unless the message has warned of a loss.
 
 import type { ForceOrder, QuorumPolicy } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
@@ -49,7 +49,10 @@ async function forceAsAdvised(replica: Counter, order: ForceOrder): Promise<void
   await force(replica, suggested, hangMs)
 }
 
-/** Follows the status of a node until it works, without starting other nodes. Returns whether that took `force`. */
+/**
+ * Follows the status of a node until it works, without starting other nodes. Returns whether that took
+ * `force`.
+ */
 async function continueAlone(hosts: Hosts, nodeid: number, seen: Set<string>): Promise<boolean> {
   const replica = hosts.replica(nodeid)
   await settle(hosts, nodeid)

@@ -72,7 +72,10 @@ class Group {
     await waitUntil(() => this.voters === voters)
   }
 
-  /** Checks that the voters stay as they are, although this node is up to date for three turns of the autopilot. */
+  /**
+   * Checks that the voters stay as they are, although this node is up to date for three turns of the
+   * autopilot.
+   */
   async assertStay(voters: string, standby: number): Promise<void> {
     await waitUntil(() => this.node(1).replica.status.upToDate.includes(standby))
     await sleep(3_500)

@@ -1,5 +1,5 @@
-// Adjusts the voters automatically: they follow the node list, and standbys replace voters that stay away. Each node
-// watches the group, and the working voter with the lowest id acts. It never forces.
+// Adjusts the voters automatically: they follow the node list, and standbys replace voters that stay away.
+// Each node watches the group, and the working voter with the lowest id acts. It never forces.
 
 import type { NodeReport } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
@@ -27,7 +27,10 @@ const outdatedCodes: readonly string[] = ['Aborted', 'DeadlineExceeded', 'NoQuor
 export class Autopilot {
   readonly #options: AutopilotOptions
   readonly #ends: readonly (() => void)[]
-  /** For how long each voter has been away. Only time with a majority counts, so that slow starters keep their votes. */
+  /**
+   * For how long each voter has been away. Only time with a majority counts, so that slow starters keep their
+   * votes.
+   */
   #awayMs = new Map<number, number>()
   /** Cancels the change in flight; `null` if there is none. */
   #acting: AbortController | null = null
@@ -36,8 +39,8 @@ export class Autopilot {
   constructor(options: AutopilotOptions) {
     this.#options = options
     const timer = setInterval(() => this.#tick(), intervalMs)
-    // A plan is right only for the members, voters and removals that it was made for. A change that has started
-    // continues.
+    // A plan is right only for the members, voters and removals that it was made for. A change that has
+    // started continues.
     const cancel = (): void => this.#acting?.abort()
     const events = ['view', 'voters', 'metadata'] as const
     this.#ends = [
@@ -121,7 +124,10 @@ export class Autopilot {
     await replica.admin.changeVoters({ add, remove, deadlineMs, signal })
   }
 
-  /** A node that drained before it stopped is expected back, and work waits for it. That ends with its removal. */
+  /**
+   * A node that drained before it stopped is expected back, and work waits for it. That ends with its
+   * removal.
+   */
   async #endDrains(listed: readonly number[]): Promise<void> {
     const { replica } = this.#options
     const { drains, members } = replica.status

@@ -73,8 +73,8 @@ const logEveryMs = 1_000
 const namedMax = 10
 
 /**
- * Lets the work of a node finish before the node stops. Returns after `timeoutMs` at the latest, or when `hurry` fires.
- * The drain ends with the next start.
+ * Lets the work of a node finish before the node stops. Returns after `timeoutMs` at the latest, or when
+ * `hurry` fires. The drain ends with the next start.
  *
  * @throws {QuorateError} the replica has stopped on its own
  */

@@ -10,7 +10,10 @@ import { define, nodeid } from '../define.ts'
 import { describeFinding, explainOutage } from '../status/operator-messages.ts'
 
 const deadlineMs = 10_000
-/** In a new ring, Corosync reports its quorum a moment after the members. So an obstacle counts only after this time. */
+/**
+ * In a new ring, Corosync reports its quorum a moment after the members. So an obstacle counts only after
+ * this time.
+ */
 const settleMs = 1_000
 const pollMs = 20
 

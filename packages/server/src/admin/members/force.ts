@@ -58,7 +58,10 @@ export const forceCommand = define.command({
   },
 })
 
-/** With `votequorum`, one node may suffice for the old group (2b of R5.21). This node cannot see its corosync.conf. */
+/**
+ * With `votequorum`, one node may suffice for the old group (2b of R5.21). This node cannot see its
+ * corosync.conf.
+ */
 const describeReturn = (nodeid: number): string =>
   `keep the host of node ${nodeid} off until this node runs and the network between them works. If it gets a quorum ` +
   'without this node, it may continue with its old data, and grant the same locks. Never help it to a quorum, even if ' +
@@ -74,8 +77,9 @@ const onlySocket = (): string =>
   `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
 
 /**
- * Time that `force` waits if the replica reports an ordinary epoch, or the same kind of obstacle as before the order.
- * That report may come from an older round. The round that carries out the order may still succeed.
+ * Time that `force` waits if the replica reports an ordinary epoch, or the same kind of obstacle as before
+ * the order. That report may come from an older round. The round that carries out the order may still
+ * succeed.
  */
 const forcedRoundMs = 2_000
 
@@ -87,8 +91,8 @@ export interface ForcedReplica extends Pick<Replica, 'on' | 'status'> {
 }
 
 /**
- * Forces a group to continue; see `replica.admin.force`. Returns its members and voters. `primary` is `false` if the order
- * has taken effect, but the group has no majority yet.
+ * Forces a group to continue; see `replica.admin.force`. Returns its members and voters. `primary` is `false`
+ * if the order has taken effect, but the group has no majority yet.
  *
  * @throws {RequestError} nothing is forced; says why
  * @throws {QuorateError} the replica has ended
@@ -104,7 +108,8 @@ export async function force(
   const { generation: before } = replica.status
   const obstacle = await firstOutcome(replica, order, deadlineMs)
   const { primary, members, voters, generation } = replica.status
-  // After the order has taken effect, the group can still have an obstacle, for example if a voter has just left.
+  // After the order has taken effect, the group can still have an obstacle, for example if a voter has just
+  // left.
   if (generation !== before) return { primary, members, voters }
   if (obstacle === null) throw new RequestError(409, 'rejected', overtaken())
   if (obstacle === 'undecided') throw new RequestError(504, 'undecided', undecidedMessage(deadlineMs))
@@ -112,7 +117,8 @@ export async function force(
 }
 
 /**
- * Rejects an order that is needless, cannot work, or lacks a confirmation. Suggests one that the node accepts.
+ * Rejects an order that is needless, cannot work, or lacks a confirmation. Suggests one that the node
+ * accepts.
  *
  * @throws {RequestError} `rejected`, `no-quorum`, `siblings`, `unconfirmed`
  */
@@ -140,8 +146,8 @@ function checkOrder(order: Order, status: ReplicaStatus): void {
 }
 
 /**
- * Checks an order in a view with sibling generations (R5.53). Only a node of the chosen side accepts it, because the
- * others do not know whether the voters of that side are present.
+ * Checks an order in a view with sibling generations (R5.53). Only a node of the chosen side accepts it,
+ * because the others do not know whether the voters of that side are present.
  */
 function checkChoice(
   order: Order,
@@ -189,7 +195,9 @@ function completeOrder(
   return { why: isMinority ? why : null, better }
 }
 
-/** Returns the voters that an order drops for good. With the policy `majority`, the group can add them again. */
+/**
+ * Returns the voters that an order drops for good. With the policy `majority`, the group can add them again.
+ */
 const listDropped = (order: Order, { voters: { policy, nodeids } }: ReplicaStatus): number[] =>
   policy === 'majority' ? [] : nodeids.filter((nodeid) => order.voters?.includes(nodeid) === false)
 
@@ -218,16 +226,16 @@ const instead =
   'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
 
 /**
- * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or a round
- * has carried it out or rejected it (R5.30). If the group still has no majority after that, the operator must send the
- * order again (docs/protocol/limits.md).
+ * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or
+ * a round has carried it out or rejected it (R5.30). If the group still has no majority after that, the
+ * operator must send the order again (docs/protocol/limits.md).
  */
 const undecidedMessage = (deadlineMs: number): string =>
   `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`
 
 /**
- * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns its
- * obstacle, or `'undecided'` if it has none at the deadline.
+ * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns
+ * its obstacle, or `'undecided'` if it has none at the deadline.
  *
  * @throws {RequestError} `bad-request`
  */
@@ -246,8 +254,8 @@ async function firstOutcome(
       }
       const reportObstacle = (): void => {
         const { obstacle } = replica.status
-        // `null` means that the replica may still become part of a majority before the deadline, for example in a new
-        // view. So keep waiting.
+        // `null` means that the replica may still become part of a majority before the deadline, for example
+        // in a new view. So keep waiting.
         if (obstacle !== null) resolve(obstacle)
       }
       ends.push(
@@ -264,7 +272,8 @@ async function firstOutcome(
           else resolve(obstacle)
         }),
       )
-      // In the same view, the replica does not report an unchanged obstacle again. So read the status at the deadline.
+      // In the same view, the replica does not report an unchanged obstacle again. So read the status at the
+      // deadline.
       after(deadlineMs, () => resolve(replica.status.obstacle ?? 'undecided'))
       replica.admin.force(order)
     })

@@ -1,5 +1,5 @@
-// Hosts in one process, which stop, lose power and boot. Their quorum is that of Corosync with `two_node`, or with
-// `last_man_standing`: a host that has booted waits for all others once, and is quorate from then on.
+// Hosts in one process, which stop, lose power and boot. Their quorum is that of Corosync with `two_node`, or
+// with `last_man_standing`: a host that has booted waits for all others once, and is quorate from then on.
 
 import {
   defineMachine,

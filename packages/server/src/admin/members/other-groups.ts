@@ -1,5 +1,6 @@
-// The services of a cluster tell each other their voters, so that no host is removed while one of them needs its vote.
-// They share one process group for this. It thus also works on a host that does not run the other service.
+// The services of a cluster tell each other their voters, so that no host is removed while one of them needs
+// its vote. They share one process group for this. It thus also works on a host that does not run the other
+// service.
 
 import { parseJson } from '@quorate/client/internal'
 import { CorosyncError } from '@quorate/cmap-config'
@@ -45,7 +46,8 @@ export class OtherGroups {
   }
 
   /**
-   * Starts to announce the voters of this group. If Corosync takes this process for another member, it keeps trying.
+   * Starts to announce the voters of this group. If Corosync takes this process for another member, it keeps
+   * trying.
    *
    * @throws {Error} as `Transport.join`
    */

@@ -1,4 +1,5 @@
-// The safeguard of `force`: asks the other nodes whether they continue as the majority, although Corosync has lost them.
+// The safeguard of `force`: asks the other nodes whether they continue as the majority, although Corosync has
+// lost them.
 
 import { isIPv6 } from 'node:net'
 import type { NodeReport } from '@quorate/client'
@@ -25,11 +26,13 @@ interface Probe {
 /**
  * Checks that no other node is part of a majority. Returns warnings about what this could not rule out.
  *
- * @throws {RequestError} `majority-elsewhere`; `node-unverified`: a node accepts connections, but its state is unknown
+ * @throws {RequestError} `majority-elsewhere`; `node-unverified`: a node accepts connections, but its state
+ * is unknown
  */
 export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Promise<string[]> {
   const { conflict, members } = node.replica.status
-  // Siblings in the view take part in the round that chooses between them, so they cannot continue separately.
+  // Siblings in the view take part in the round that chooses between them, so they cannot continue
+  // separately.
   const siblings = conflict?.reason === 'siblings' ? conflict.sides.flat() : []
   const present = [
     node.nodeid,

@@ -1,4 +1,5 @@
-// Chooses the next automatic change of the voters. docs/operations/cluster.md, "Who votes", has the rules for operators.
+// Chooses the next automatic change of the voters. docs/operations/cluster.md, "Who votes", has the rules for
+// operators.
 
 import { z } from 'zod'
 
@@ -45,8 +46,9 @@ export interface VoterChange {
 }
 
 /**
- * Returns the next change, or `null` if there is nothing to do. A change adds and removes at most one node each. It
- * never lowers the number of failures that the group survives, unless it removes a node that is no longer listed.
+ * Returns the next change, or `null` if there is nothing to do. A change adds and removes at most one node
+ * each. It never lowers the number of failures that the group survives, unless it removes a node that is no
+ * longer listed.
  */
 export function planChange(situation: Situation, { followNodeList, max }: VoterSettings): VoterChange | null {
   const { voters, listed, working, gone, standbys } = situation
@@ -63,8 +65,8 @@ export function planChange(situation: Situation, { followNodeList, max }: VoterS
   }
   for (const nodeid of gone) {
     const change = { add: standby, remove: [nodeid], reason: `node ${nodeid} has been away for too long` }
-    // Without a standby, this helps only if the number of voters is even: three of four survive no further failure,
-    // and three of three survive one. The node must get its vote back when it returns.
+    // Without a standby, this helps only if the number of voters is even: three of four survive no further
+    // failure, and three of three survive one. The node must get its vote back when it returns.
     const canReturn = standby.length > 0 || (followNodeList && voters.length <= max)
     if (canReturn && tolerance(change) > tolerance({ add: [], remove: [] })) return change
   }

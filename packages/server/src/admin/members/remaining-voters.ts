@@ -1,5 +1,5 @@
-// Decides whether a group works without a node. All commands that stop a voter ask here. Those that take its vote go
-// through `replica.admin.changeVoters`, which checks the new voters.
+// Decides whether a group works without a node. All commands that stop a voter ask here. Those that take its
+// vote go through `replica.admin.changeVoters`, which checks the new voters.
 
 import type { NodeReport, Status } from '@quorate/client'
 

@@ -41,8 +41,8 @@ export const changeVotersCommand = define.command({
 })
 
 /**
- * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than a request
- * may. A removed node stays a standby until an operator adds it.
+ * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than
+ * a request may. A removed node stays a standby until an operator adds it.
  *
  * @throws {RequestError} `rejected`, `bad-request`
  */

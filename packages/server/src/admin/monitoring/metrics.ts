@@ -1,4 +1,5 @@
-// The metrics that every service has. Anybody may read them, so no label contains a name that a client has chosen.
+// The metrics that every service has. Anybody may read them, so no label contains a name that a client has
+// chosen.
 
 import type { Problem } from '@quorate/client'
 import type { Replica } from '@quorate/core'
@@ -81,7 +82,8 @@ export function countEvents(registry: Registry, replica: Replica): void {
 }
 
 /**
- * Measures the storage backend's syncs. The metric stays empty if there is no backend, or if it reports no syncs.
+ * Measures the storage backend's syncs. The metric stays empty if there is no backend, or if it reports no
+ * syncs.
  */
 export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStorage, 'onSync'>> = {}): void {
   const syncs = new Histogram({

@@ -1,4 +1,5 @@
-// The settings of one node that a schema describes, and how their values are read from a map or from the shell.
+// The settings of one node that a schema describes, and how their values are read from a map or from the
+// shell.
 
 import type { Setting, SettingValue } from '@quorate/client'
 import { convertValue, Shape } from '@quorate/cmap-config/internal'

@@ -13,7 +13,9 @@ export interface NodeValues {
   /** Returns the values in force. */
   read(): Readonly<Record<string, unknown>>
   problems(): readonly ConfigProblem[]
-  /** Returns why a value does not fit the other values; `null` if it fits. `undefined` stands for the default. */
+  /**
+   * Returns why a value does not fit the other values; `null` if it fits. `undefined` stands for the default.
+   */
   findConflict(property: string, value: SettingValue | undefined): string | null
   /** Calls `listener` after each change. Returns a function that ends this. */
   subscribe(listener: () => void): () => void

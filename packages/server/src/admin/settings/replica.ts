@@ -1,10 +1,14 @@
-// The limits and timeouts of a replica as settings. `ReplicaLimits` and `ReplicaTimeouts` explain them in more detail.
+// The limits and timeouts of a replica as settings. `ReplicaLimits` and `ReplicaTimeouts` explain them in
+// more detail.
 
 import type { TunableReplica } from '@quorate/cmap-config'
 import type { Replica, ReplicaLimits, ReplicaTimeouts } from '@quorate/core'
 import { z } from 'zod'
 
-/** The other limits and timeouts are internals of the protocol. They keep the values that the replica was opened with. */
+/**
+ * The other limits and timeouts are internals of the protocol. They keep the values that the replica was
+ * opened with.
+ */
 const descriptions = {
   limits: {
     queuedBytesMax:
@@ -28,7 +32,10 @@ const descriptions = {
 
 export const boundKinds = ['limits', 'timeouts'] as const
 
-/** Returns the schema of the limits or the timeouts. Its defaults are the values with which the replica was opened. */
+/**
+ * Returns the schema of the limits or the timeouts. Its defaults are the values with which the replica was
+ * opened.
+ */
 export function describeBounds(kind: keyof typeof descriptions, opened: object): z.ZodObject {
   const properties = Object.entries(descriptions[kind]).map(([name, description]) => [
     name,

@@ -1,4 +1,5 @@
-// All settings that a node knows: those of the machine and of the server, and those that its services declare.
+// All settings that a node knows: those of the machine and of the server, and those that its services
+// declare.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
@@ -122,8 +123,9 @@ export class Settings {
   }
 
   /**
-   * Declares settings of the group that no reducer reads. The replica's metadata has their values. Returns a function
-   * that returns the values as this replica knows them, or `null` while they may still come from corosync.conf.
+   * Declares settings of the group that no reducer reads. The replica's metadata has their values. Returns a
+   * function that returns the values as this replica knows them, or `null` while they may still come from
+   * corosync.conf.
    */
   addForServer<Schema extends z.ZodObject>(prefix: string, schema: Schema): () => z.output<Schema> | null {
     const kept = keepInMetadata(this.#host.replica, prefix, schema)
@@ -148,7 +150,10 @@ export class Settings {
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
-  /** Returns the settings of this node that do not have their default. Entries of records, such as tags, are left out. */
+  /**
+   * Returns the settings of this node that do not have their default. Entries of records, such as tags, are
+   * left out.
+   */
   listChangedOfNode(): Record<string, string> {
     const own = this.#sections.flatMap((section) => (section instanceof NodeSection ? section.list() : []))
     const changed = own.filter((each) => each.default !== null && each.value !== each.default)
@@ -184,8 +189,8 @@ export class Settings {
   }
 
   #add(section: Section, owner?: SettingsOwner): void {
-    // Other parts have other prefixes, and other versions never run at the same time. The group's sections span all
-    // versions, so `trackConfig` itself compares its names with those of its machine.
+    // Other parts have other prefixes, and other versions never run at the same time. The group's sections
+    // span all versions, so `trackConfig` itself compares its names with those of its machine.
     const rivals = [...this.#owners].filter(([other, itsOwner]) =>
       other instanceof SharedSection ? owner === undefined : itsOwner === undefined || itsOwner === owner,
     )

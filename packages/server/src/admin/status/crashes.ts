@@ -18,7 +18,8 @@ export interface Crashes {
 /**
  * Keeps the times of recent crashes in a file, which exists for as long as the node has not stopped cleanly.
  *
- * @param folder `$RUNTIME_DIRECTORY` of a unit with `RuntimeDirectoryPreserve=restart`. Without it, nothing is counted
+ * @param folder `$RUNTIME_DIRECTORY` of a unit with `RuntimeDirectoryPreserve=restart`. Without it, nothing
+ * is counted
  * @param canRollBack whether the CLI has the command `rollback`
  */
 export function countCrashes(folder: string | undefined, canRollBack: boolean): Crashes {

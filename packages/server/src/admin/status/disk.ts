@@ -1,4 +1,5 @@
-// Warns if a node has no disk, if its disk has archived data, and before the disk is full, which stops the replica.
+// Warns if a node has no disk, if its disk has archived data, and before the disk is full, which stops the
+// replica.
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/internal'
@@ -6,7 +7,9 @@ import { cliName, phrase } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
-/** A disk is nearly full if less than this share is free. A new snapshot needs as much room as the old one. */
+/**
+ * A disk is nearly full if less than this share is free. A new snapshot needs as much room as the old one.
+ */
 const freeShareMin = 0.1
 
 /** With this much room, a disk is never nearly full, however large it is. */
@@ -19,8 +22,8 @@ const noStorage = (): FoundProblem => ({
 })
 
 /**
- * A replica archives its data when the group's data replaces it (R5.31), or when its state has diverged. Only the operator can
- * tell whether anything is missing, so the problem lasts for as long as the archive exists.
+ * A replica archives its data when the group's data replaces it (R5.31), or when its state has diverged. Only
+ * the operator can tell whether anything is missing, so the problem lasts for as long as the archive exists.
  */
 export function findArchiveProblems(archiveCount: number): FoundProblem[] {
   if (archiveCount === 0) return []

@@ -75,7 +75,10 @@ export class GroupStatus {
   readonly #slowness = new Slowness()
   #lastTickMs = performance.now()
   #drains = new Map<number, DrainEnd>()
-  /** Number of ticks for which the last check of problems may be older than this node's return to the majority. */
+  /**
+   * Number of ticks for which the last check of problems may be older than this node's return to the
+   * majority.
+   */
   #staleTicks = staleTicksMax
   #ends: readonly (() => void)[] = []
 
@@ -137,7 +140,10 @@ export class GroupStatus {
     await this.#reports.close()
   }
 
-  /** Returns the current status. The keys of effects may contain names, so an identity with prefixes sees none. */
+  /**
+   * Returns the current status. The keys of effects may contain names, so an identity with prefixes sees
+   * none.
+   */
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
     const voting = [...voters.nodeids, ...(voters.next ?? [])]
@@ -189,7 +195,10 @@ export class GroupStatus {
     return { ...status, problems, standing: sumUp(problems, status.nodes) }
   }
 
-  /** Like `show`, for a client. The settings of a node and its lesser problems may contain names and values, too. */
+  /**
+   * Like `show`, for a client. The settings of a node and its lesser problems may contain names and values,
+   * too.
+   */
   showTo(identity: Pick<Identity, 'prefixes'>): Status {
     if (this.#staleTicks > 0) this.problems.check(this.#replica.status)
     const status = this.show(identity)
@@ -276,8 +285,8 @@ export class GroupStatus {
 
   /** Last entry that this node had applied `lagMs` ago; 0 if that is not known. */
   get #appliedBefore(): number {
-    // The oldest sample is usually the lowest. But indexes go down if an operator forces the group to use a shorter
-    // log. All nodes would then seem to lag behind the oldest sample, so take the lowest.
+    // The oldest sample is usually the lowest. But indexes go down if an operator forces the group to use a
+    // shorter log. All nodes would then seem to lag behind the oldest sample, so take the lowest.
     return this.#applied.length > lagIntervals ? Math.min(...this.#applied) : 0
   }
 

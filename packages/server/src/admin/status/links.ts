@@ -1,4 +1,5 @@
-// Corosync's links from this host to the others, as its statistics show them. `status` and `doctor` both read them here.
+// Corosync's links from this host to the others, as its statistics show them. `status` and `doctor` both read
+// them here.
 
 /** One of the networks between this host and another. */
 export interface Link {
@@ -9,11 +10,17 @@ export interface Link {
   readonly isUp: boolean
 }
 
-/** Returns the key of Corosync's statistics that is 1 while a link is connected. Only the transport knet has it. */
+/**
+ * Returns the key of Corosync's statistics that is 1 while a link is connected. Only the transport knet has
+ * it.
+ */
 export const toLinkKey = (peer: number, link: number | string): string =>
   `stats.knet.node${peer}.link${link}.connected`
 
-/** Returns the links in these statistics, sorted by link and peer. Ignores other keys, and the loopback link of `self`. */
+/**
+ * Returns the links in these statistics, sorted by link and peer. Ignores other keys, and the loopback link
+ * of `self`.
+ */
 export function readLinks(stats: Iterable<readonly [key: string, value: unknown]>, self: number): Link[] {
   return [...stats]
     .flatMap(([key, value]) => {

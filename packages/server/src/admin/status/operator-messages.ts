@@ -1,5 +1,5 @@
-// Messages for operators that say why a replica does not work. `whyNot` also returns a code for the reason. Some codes
-// may need a decision by the operator: see docs/operations/deploy.md, section 3.
+// Messages for operators that say why a replica does not work. `whyNot` also returns a code for the reason.
+// Some codes may need a decision by the operator: see docs/operations/deploy.md, section 3.
 
 import type { Problem } from '@quorate/client'
 import { formatBytes } from '@quorate/client/internal'
@@ -14,8 +14,8 @@ export type Finding = Pick<Problem, 'code' | 'message' | 'hint'>
 export const describeFinding = ({ message, hint }: Finding): string => `${message}. ${hint}`
 
 /**
- * Says why a replica cannot respond, and what to do. For a replica that is part of a majority, it says why a read may
- * have timed out.
+ * Says why a replica cannot respond, and what to do. For a replica that is part of a majority, it says why a
+ * read may have timed out.
  */
 export function explainOutage(status: ReplicaStatus): Finding {
   const { ended, primary, members, catchingUp } = status
@@ -80,7 +80,10 @@ export function whyNot(status: ReplicaStatus): readonly [code: string, message: 
 export const nameNodes = (nodeids: readonly number[]): string =>
   `${nodeids.length === 1 ? 'node' : 'nodes'} ${nodeids.join(', ')}`
 
-/** Describes an obstacle, and what to do. The text may name `force` and `fenced`, which every service supports. */
+/**
+ * Describes an obstacle, and what to do. The text may name `force` and `fenced`, which every service
+ * supports.
+ */
 export const describeObstacle = (obstacle: Obstacle): string =>
   describeWithQdevice(obstacle) ?? describe(obstacle, cliName())
 
@@ -89,8 +92,8 @@ export const forceVotersHint = (nodeids: readonly number[]): string =>
   `run "${cliName()} force --voters ${nodeids}" on a node that works`
 
 /**
- * Logs whether the replica can commit, and logs each change: Corosync is down, the majority is lost, the majority is
- * back. The caller must log why a replica has ended. Returns a function that ends the reports.
+ * Logs whether the replica can commit, and logs each change: Corosync is down, the majority is lost, the
+ * majority is back. The caller must log why a replica has ended. Returns a function that ends the reports.
  */
 export function logQuorum(
   replica: Pick<Replica, 'on' | 'status'>,

@@ -13,7 +13,10 @@ const listedMax = 10
 /** A check ends after this many further problems, because it runs each second. */
 const countedMax = 100
 
-/** A problem becomes an event once this many checks in a row have found it. Shorter ones are part of every restart. */
+/**
+ * A problem becomes an event once this many checks in a row have found it. Shorter ones are part of every
+ * restart.
+ */
 const checksMin = 2
 
 /** The events `quorum`, `transfer` and `warning` report these problems of a node. */

@@ -1,12 +1,14 @@
-// Advice for two hosts with a qdevice, where the usual ways to a quorum fail. test/deploy/hosts/qdevice.all.test.ts follows it.
+// Advice for two hosts with a qdevice, where the usual ways to a quorum fail.
+// test/deploy/hosts/qdevice.all.test.ts follows it.
 
 import type { Obstacle } from '@quorate/core'
 
 const cancelWait = 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
 
 /**
- * Corosync never expects fewer votes than this host and the qdevice have together. So the qdevice must first lose its
- * vote, which its daemon does not survive. A second vote for this host would help only without `wait_for_all`.
+ * Corosync never expects fewer votes than this host and the qdevice have together. So the qdevice must first
+ * lose its vote, which its daemon does not survive. A second vote for this host would help only without
+ * `wait_for_all`.
  */
 const disableQdevice =
   'systemctl stop corosync-qdevice && corosync-cmapctl -s quorum.device.votes u32 0 && corosync-quorumtool -e 1'

@@ -16,8 +16,8 @@ const info = (kind: string, message: string, facts: object = {}): NewEvent => ({
 })
 
 /**
- * Records what happens to a replica. The returned function ends the events of the membership: nodes that shut down
- * together would otherwise report each other as missing.
+ * Records what happens to a replica. The returned function ends the events of the membership: nodes that shut
+ * down together would otherwise report each other as missing.
  */
 export function recordReplica(
   replica: Replica,
@@ -99,7 +99,10 @@ function describeEpoch(epoch: ReplicaEventMap['epoch']): NewEvent {
   return { ...info('round', message, epoch), level: isForced ? 'warn' : 'info' }
 }
 
-/** Records each hand-over (R5.44), and each voter that is back (R5.45), once the group has committed its epoch. */
+/**
+ * Records each hand-over (R5.44), and each voter that is back (R5.45), once the group has committed its
+ * epoch.
+ */
 function followHandOvers(replica: Replica, record: (event: NewEvent) => void): void {
   let adopted: ReplicaEventMap['epoch'] | undefined
   let committed: ReplicaEventMap['epoch'] | undefined
@@ -129,7 +132,10 @@ function describeTransfer(node: number, transfer: ReplicaEventMap['transfer']): 
   return info('transfer', message, { node, ...transfer })
 }
 
-/** Returns a function that describes a change of the voters; `null` for the first voters, and while they change. */
+/**
+ * Returns a function that describes a change of the voters; `null` for the first voters, and while they
+ * change.
+ */
 function followVoters(): (voters: ReplicaEventMap['voters']['voters']) => NewEvent | null {
   let last: readonly number[] | undefined
   return ({ nodeids: to, next }) => {

@@ -35,8 +35,8 @@ async function untilNamed(context: Context, ...names: (string | null)[]): Promis
 }
 
 /**
- * Waits until node 1 regards node 2 as silent, or as not silent if `isSilent` is false. Meanwhile, `from` sends the
- * report of node 2 again and again.
+ * Waits until node 1 regards node 2 as silent, or as not silent if `isSilent` is false. Meanwhile, `from`
+ * sends the report of node 2 again and again.
  */
 async function untilSilent(context: Context, isSilent: boolean, from?: Reports): Promise<void> {
   await waitUntil(() => {

@@ -1,5 +1,5 @@
-// Reports that the nodes of a group send each other. Reports have their own process group, so they arrive even
-// without a majority, and delay no command.
+// Reports that the nodes of a group send each other. Reports have their own process group, so they arrive
+// even without a majority, and delay no command.
 
 import type { NodeReport } from '@quorate/client'
 import { parseJson } from '@quorate/client/internal'
@@ -14,7 +14,9 @@ export const intervalMs = 1_000
 /** A node counts as silent if no report of it has arrived for this long. */
 const silentMs = 3_000
 
-/** Longer messages are ignored. Otherwise this node would repeat their content to every client each second. */
+/**
+ * Longer messages are ignored. Otherwise this node would repeat their content to every client each second.
+ */
 const reportBytesMax = 16 * 1024
 
 /** The drain of a node is part of the replicated state, and its links are in the node list. */
@@ -59,7 +61,9 @@ export class Reports {
   readonly #heard = new Map<number, Heard>()
   #channel: Channel | null = null
   #view: View | null = null
-  /** When this node sent its first report since Corosync last delivered anything; `null` if it has sent none. */
+  /**
+   * When this node sent its first report since Corosync last delivered anything; `null` if it has sent none.
+   */
   #pendingMs: number | null = null
   /** The last event that the channel has not accepted yet. */
   #unshared: NewEvent | null = null
@@ -84,8 +88,9 @@ export class Reports {
   }
 
   /**
-   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has delivered the last report. A pause
-   * of this process before that report does not count, because Corosync had nothing to deliver.
+   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has delivered the last
+   * report. A pause of this process before that report does not count, because Corosync had nothing to
+   * deliver.
    */
   get quietMs(): number {
     return this.#pendingMs === null ? 0 : performance.now() - this.#pendingMs + intervalMs
@@ -96,7 +101,10 @@ export class Reports {
     return [...this.#heard.values()].flatMap(({ report }) => report.url ?? [])
   }
 
-  /** Sends the report of this node. If the queue is full, the report is dropped, because the next one follows soon. */
+  /**
+   * Sends the report of this node. If the queue is full, the report is dropped, because the next one follows
+   * soon.
+   */
   send(): void {
     if (this.#channel === null) return
     this.#pendingMs ??= performance.now()
@@ -111,8 +119,8 @@ export class Reports {
   }
 
   /**
-   * Returns the expected nodes, and all other nodes that this one reaches, sorted by node id. Deletes the reports of nodes that
-   * are not returned.
+   * Returns the expected nodes, and all other nodes that this one reaches, sorted by node id. Deletes the
+   * reports of nodes that are not returned.
    */
   nodes(self: number, expected: readonly number[]): HeardReport[] {
     const nowMs = performance.now()

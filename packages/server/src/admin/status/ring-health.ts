@@ -1,7 +1,8 @@
 // Watches this host's Corosync for links that are down, and for rings that keep forming. It asks the daemon's
-// statistics: while rings keep forming, Corosync may deliver neither the reports of other nodes nor a new view.
-// The daemon does not respond from the start of a ring until it has synchronized its services. With a broken pair, the
-// next ring can start first, for minutes. So a daemon that stays silent counts as a sign, too.
+// statistics: while rings keep forming, Corosync may deliver neither the reports of other nodes nor a new
+// view. The daemon does not respond from the start of a ring until it has synchronized its services. With a
+// broken pair, the next ring can start first, for minutes. So a daemon that stays silent counts as a sign,
+// too.
 
 import { type Cmap, type ConfiguredNode, CorosyncError } from '@quorate/cmap-config'
 import { cliName } from '../../service/cli-name.ts'
@@ -17,15 +18,18 @@ const ringsKey = 'stats.srp.operational_entered'
 /** The ring is unstable after a series of this many new ones. A restart of Corosync explains two. */
 const seriesMin = 4
 
-/** A link may be down for this many checks, one per second. The links of a new host come up one after the other. */
+/**
+ * A link may be down for this many checks, one per second. The links of a new host come up one after the
+ * other.
+ */
 const downChecksMax = 5
 
 /** The time for three hosts with Corosync's defaults. It stands in until the replica knows the real value. */
 const defaultFailureDetectionMs = 8_030
 
 /**
- * Advice for a Corosync that hangs. It continues a sentence. A restart alone would first stop Pacemaker, which waits
- * for Corosync for up to 30 minutes.
+ * Advice for a Corosync that hangs. It continues a sentence. A restart alone would first stop Pacemaker,
+ * which waits for Corosync for up to 30 minutes.
  */
 export const hungCorosyncHint = 'run "systemctl kill --signal=KILL corosync; systemctl restart corosync"'
 
@@ -91,7 +95,10 @@ export class RingHealth {
     this.#countDown(check)
   }
 
-  /** The nodes to which no link is up, because they are off, their Corosync is stopped, or the network is broken. */
+  /**
+   * The nodes to which no link is up, because they are off, their Corosync is stopped, or the network is
+   * broken.
+   */
   get unreachable(): number[] {
     return this.#peers.filter((peer) => !this.links.some((each) => each.peer === peer && each.isUp))
   }
@@ -123,8 +130,8 @@ export class RingHealth {
         hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? `${hungCorosyncHint} here` : 'look for packet loss, or a host that pauses'}. ${mtuHint}`,
       }
     }
-    // Both ends of a pair must name the same host, or two operators would stop both. An end that misses several hosts
-    // is the likely cause.
+    // Both ends of a pair must name the same host, or two operators would stop both. An end that misses
+    // several hosts is the likely cause.
     const toStop = unreachable.length > 1 ? this.#self : Math.max(peer, this.#self)
     return {
       code,
@@ -161,7 +168,10 @@ export class RingHealth {
   }
 }
 
-/** Returns the values of those keys that exist. There are none while Corosync is down, which the replica reports. */
+/**
+ * Returns the values of those keys that exist. There are none while Corosync is down, which the replica
+ * reports.
+ */
 async function readKeys(stats: CorosyncStats, keys: readonly string[]): Promise<Map<string, number>> {
   const values = new Map<string, number>()
   for (const key of keys) {

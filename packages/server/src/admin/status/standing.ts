@@ -101,7 +101,10 @@ export class Slowness {
   }
 }
 
-/** A direct connection may be missing for this many checks, one per second. A switch to another link takes less. */
+/**
+ * A direct connection may be missing for this many checks, one per second. A switch to another link takes
+ * less.
+ */
 const unconnectedChecksMax = 15
 
 /** Finds the nodes that work, but have had no direct connection to this one for a while. */
@@ -156,7 +159,8 @@ export function findGroupProblems(
   const own = nodes.find(({ node }) => node === self)
   const isBlocked = own !== undefined && own.state !== 'ready'
   const isStalled = instability !== null || (ring !== null && quietMs > stalledMs)
-  // While the ring is stalled, all nodes seem silent. Without a majority, this node's own problem names the missing.
+  // While the ring is stalled, all nodes seem silent. Without a majority, this node's own problem names the
+  // missing.
   const silent = nodes.filter(
     ({ role, state }) => role === 'voter' && state === 'silent' && !isStalled && !isBlocked,
   )

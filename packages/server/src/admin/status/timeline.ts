@@ -6,15 +6,22 @@ import type { WatchCall } from '../../service/call.ts'
 import type { Feed } from '../../service/operation.ts'
 import type { NewEvent } from '../../service/reports.ts'
 
-/** Events of one kind that are kept. So a job that keeps failing does not push the changes of the ring out. */
+/**
+ * Events of one kind that are kept. So a job that keeps failing does not push the changes of the ring out.
+ */
 const keptMax = 100
 
-/** Events of one kind beyond this rate are only counted. Otherwise, they could fill the journal and the disk. */
+/**
+ * Events of one kind beyond this rate are only counted. Otherwise, they could fill the journal and the disk.
+ */
 const rate = { eventsMax: 100, perMs: 10_000 }
 
 const messageLengthMax = 1_000
 
-/** These kinds quote errors of the service's code, which may contain secrets. Only operators see them, like the log's records. */
+/**
+ * These kinds quote errors of the service's code, which may contain secrets. Only operators see them, like
+ * the log's records.
+ */
 const operatorKinds = ['effect', 'warning']
 
 export class Timeline {
@@ -44,7 +51,9 @@ export class Timeline {
       .sort((a, b) => a.id - b.id)
   }
 
-  /** Returns the feed of one watch: the kept events immediately, even if there are none, and then new ones. */
+  /**
+   * Returns the feed of one watch: the kept events immediately, even if there are none, and then new ones.
+   */
   follow(call: WatchCall): Feed<{ readonly isFirst: boolean; readonly events: GroupEvent[] }> {
     let seen: number | undefined
     this.#subscribers.add(call.wake)

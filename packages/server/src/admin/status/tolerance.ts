@@ -1,4 +1,5 @@
-// Warns if a group survives fewer failures than its cluster suggests. Otherwise, only the first failure would show this.
+// Warns if a group survives fewer failures than its cluster suggests. Otherwise, only the first failure would
+// show this.
 
 import type { QuorumSettings } from '@quorate/cmap-config'
 import type { VoterSet } from '@quorate/core'

@@ -1,5 +1,5 @@
-// The last URL of each node, as a record in the replica's metadata. Reports would not do: a node that restarts would
-// forget the nodes that are down.
+// The last URL of each node, as a record in the replica's metadata. Reports would not do: a node that
+// restarts would forget the nodes that are down.
 
 import { isIPv6 } from 'node:net'
 import type { LinkAddresses } from '@quorate/cmap-config'
@@ -19,7 +19,9 @@ export function findUrl({ metadata, status }: Replica, nodeid: number): string |
   return record?.groupId === status.groupId ? record.url : null
 }
 
-/** Records the URL of this node, if it has changed. If the group cannot commit now, a later call tries again. */
+/**
+ * Records the URL of this node, if it has changed. If the group cannot commit now, a later call tries again.
+ */
 export async function recordUrl(replica: Replica, url: string | null, deadlineMs: number): Promise<void> {
   const { self, groupId, primary } = replica.status
   if (!primary || findUrl(replica, self.nodeid) === url) return
@@ -31,8 +33,8 @@ export async function recordUrl(replica: Replica, url: string | null, deadlineMs
 }
 
 /**
- * Returns the URL of a node, and the same URL with the address of each other link. A URL whose host is not that of a
- * link, as behind a proxy, is the only one.
+ * Returns the URL of a node, and the same URL with the address of each other link. A URL whose host is not
+ * that of a link, as behind a proxy, is the only one.
  */
 export function listLinkUrls(url: string | null, addresses: LinkAddresses = {}): string[] {
   if (url === null) return []

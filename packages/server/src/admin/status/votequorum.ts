@@ -1,5 +1,5 @@
-// The policy `votequorum` relies on its hosts: on Corosync's quorum settings, and on reports of fencing. This file warns
-// of what a host lacks, before a failure shows it.
+// The policy `votequorum` relies on its hosts: on Corosync's quorum settings, and on reports of fencing. This
+// file warns of what a host lacks, before a failure shows it.
 
 import { existsSync } from 'node:fs'
 import type { QuorumSettings } from '@quorate/cmap-config'
@@ -8,7 +8,10 @@ import type { ServiceNode } from '../../service/service-node.ts'
 import type { Finding } from './operator-messages.ts'
 import { enableQdevice, followQdevice } from './qdevice.ts'
 
-/** Pacemaker's alert agent reports here. The socket exists only with Pacemaker: see debian/quorate-fenced.socket. */
+/**
+ * Pacemaker's alert agent reports here. The socket exists only with Pacemaker: see
+ * debian/quorate-fenced.socket.
+ */
 const fencingSocket = '/run/quorate-fenced'
 
 export function watchVotequorum(node: ServiceNode, settings: { readonly value: QuorumSettings }): void {

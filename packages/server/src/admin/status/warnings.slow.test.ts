@@ -67,7 +67,8 @@ test('states that differ are a critical problem until they agree, and the probes
   match(body, 'quorate_warnings_total{notice="states-differ"} 1')
   equal([(await app.inject('/healthz')).statusCode, (await app.inject('/readyz')).statusCode], [200, 200])
 
-  // The empty nodes replay the log and outvote node 3. To keep its state, an operator would restore a backup instead.
+  // The empty nodes replay the log and outvote node 3. To keep its state, an operator would restore a backup
+  // instead.
   isFixed = true
   await group.crash(2)
   await Promise.all([group.restart(1), group.restart(2)])

@@ -1,11 +1,15 @@
-// Turns the lasting warnings of a replica into problems. A line in the log alone would leave the group looking healthy.
+// Turns the lasting warnings of a replica into problems. A line in the log alone would leave the group
+// looking healthy.
 
 import type { Replica, ReplicaStatus, Warning } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import { forceVotersHint, nameNodes } from './operator-messages.ts'
 
-/** Nothing tells when a failed function works again. So it is a problem for this long, which suffices for an alert. */
+/**
+ * Nothing tells when a failed function works again. So it is a problem for this long, which suffices for an
+ * alert.
+ */
 const failureMs = 3_600_000
 
 /** What has happened since a warning. */
@@ -23,8 +27,8 @@ interface LastingProblem extends FoundProblem {
 }
 
 /**
- * `status`: standing.ts finds the cause in the replica's status for as long as it lasts. `event`: nothing lasts, and
- * only `quorate_warnings_total` shows the warning.
+ * `status`: standing.ts finds the cause in the replica's status for as long as it lasts. `event`: nothing
+ * lasts, and only `quorate_warnings_total` shows the warning.
  */
 type Rule<Kind> = 'status' | 'event' | ((warning: Kind, status: ReplicaStatus) => LastingProblem)
 

@@ -1,5 +1,6 @@
-// Delegations: short-lived tokens with which a command that root has started on the operator's socket continues at the
-// other nodes. Root creates one with the permissions that the command needs. Its holder can only renew and delete it.
+// Delegations: short-lived tokens with which a command that root has started on the operator's socket
+// continues at the other nodes. Root creates one with the permissions that the command needs. Its holder can
+// only renew and delete it.
 
 import { z } from 'zod'
 import { findCa } from '../../adapters/tls/ca.ts'
@@ -9,7 +10,10 @@ import { strict } from '../../service/schemas.ts'
 import { define } from '../define.ts'
 import { credentialFields, readPermissions, sha256 } from './operations.ts'
 
-/** The TTL of a delegation. It is longer than any difference of clocks that the nodes accept without a warning. */
+/**
+ * The TTL of a delegation. It is longer than any difference of clocks that the nodes accept without a
+ * warning.
+ */
 const ttlMs = 600_000
 
 const delegation = z

@@ -26,7 +26,10 @@ export function watchCredentials(node: ServiceNode, endpoint: Endpoint): void {
   node.addProblems(() => findTlsProblems(endpoint), { scope: 'node' })
 }
 
-/** Reports an identity whose last credential expires soon. One for less than a day, such as a link to the page, is meant to. */
+/**
+ * Reports an identity whose last credential expires soon. One for less than a day, such as a link to the
+ * page, is meant to.
+ */
 export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[] {
   const [last] = credentials.toSorted(
     (a, b) => (b.expiresAtMs ?? Number.MAX_VALUE) - (a.expiresAtMs ?? Number.MAX_VALUE),

@@ -1,5 +1,5 @@
-// The operations with which operators manage identities. A client makes its token itself, and sends only the hash. So the
-// token never crosses the network here, and a request can be repeated safely.
+// The operations with which operators manage identities. A client makes its token itself, and sends only the
+// hash. So the token never crosses the network here, and a request can be repeated safely.
 
 import type { Permissions } from '@quorate/client'
 import { z } from 'zod'

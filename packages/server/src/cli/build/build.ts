@@ -12,7 +12,10 @@ import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { checkFileNeeds, renamedGlobals } from './file-needs.ts'
 import { ownBuildGlobal } from './own-build.ts'
 
-/** Prefers the Node.js of Quorate's Debian package, because Debian 12's own is too old. `env` expands the variable. */
+/**
+ * Prefers the Node.js of Quorate's Debian package, because Debian 12's own is too old. `env` expands the
+ * variable.
+ */
 const defaultShebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
 
 interface Options extends Pick<BuildOptions, 'conditions'> {
@@ -23,8 +26,8 @@ interface Options extends Pick<BuildOptions, 'conditions'> {
 }
 
 /**
- * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES module. The
- * module loads no other code, except the built-in modules of Node.js.
+ * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES
+ * module. The module loads no other code, except the built-in modules of Node.js.
  *
  * @throws {Error} the code does not compile, it needs other files, or npm cannot download the native code
  */
@@ -76,7 +79,10 @@ const requireBuiltins: Plugin = {
   },
 }
 
-/** Only our loader of koffi expects an addon as bytes. Other packages get an error, so that they can use their fallback. */
+/**
+ * Only our loader of koffi expects an addon as bytes. Other packages get an error, so that they can use their
+ * fallback.
+ */
 const omitAddons: Plugin = {
   name: 'omit native addons',
   setup({ onLoad }) {
@@ -91,8 +97,8 @@ const omitAddons: Plugin = {
 }
 
 /**
- * Wraps the code in a string, so that Node.js 12 can parse the file, and say that it is too old. Code that runs from a
- * string also has no `import()`. Stack traces have the line numbers of the file.
+ * Wraps the code in a string, so that Node.js 12 can parse the file, and say that it is too old. Code that
+ * runs from a string also has no `import()`. Stack traces have the line numbers of the file.
  */
 function formatFile(shebang: string, name: string, code: string): string {
   const id = createHash('sha256').update(code).digest('hex').slice(0, 8)
@@ -117,7 +123,8 @@ ${code.replaceAll(/\\|`|\$\{/g, '\\$&')}})\`, ${options})(createRequire(path), i
 }
 
 /**
- * npm installs native code only for its own system. This downloads it once for all hosts, and returns its folders.
+ * npm installs native code only for its own system. This downloads it once for all hosts, and returns its
+ * folders.
  *
  * @param manifest path of the package.json whose optional dependencies contain the code
  */

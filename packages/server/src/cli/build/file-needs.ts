@@ -1,5 +1,6 @@
-// Finds the code that looks for files beside itself, such as native addons, templates or workers. A build has no such
-// files. A trial run would not show this, because many packages open them only when they are first used.
+// Finds the code that looks for files beside itself, such as native addons, templates or workers. A build has
+// no such files. A trial run would not show this, because many packages open them only when they are first
+// used.
 
 import type { Metafile } from 'esbuild'
 

@@ -9,7 +9,8 @@ import { type OwnBuild, ownBuild } from './own-build.ts'
 
 const build = ownBuild as OwnBuild
 
-// Packages such as ws look for optional packages in all folders above the file. Any user can create /tmp/node_modules.
+// Packages such as ws look for optional packages in all folders above the file. Any user can create
+// /tmp/node_modules.
 function resolveBuiltin(id: string): string {
   if (isBuiltin(id)) return id
   const message = `Cannot find module '${id}'. A build loads only what it contains, so install the package, import it by a fixed name, and build again`
@@ -26,21 +27,22 @@ Object.assign(Module, { _resolveFilename: resolveBuiltin })
 const { resolve } = import.meta
 import.meta.resolve = (id) => resolve(resolveBuiltin(id))
 
-// Code that was built with --without-files may still compute paths. They lie below the build, even if they go up some
-// levels. The build is a file, so an attacker cannot plant anything there. If the code does open such a path, the error
-// explains itself.
+// Code that was built with --without-files may still compute paths. They lie below the build, even if they go
+// up some levels. The build is a file, so an attacker cannot plant anything there. If the code does open such
+// a path, the error explains itself.
 const nowhere = `${build.path}/was/built/--without-files/but/needs`
 Object.assign(import.meta, { __dirname: nowhere, __filename: `${nowhere}/index.js` })
 
-// The commands get the application's variables as the unit does. Those of Quorate would configure a node, so they are
-// left out. The name of an installed file starts with that of its service. A copy may have any name.
+// The commands get the application's variables as the unit does. Those of Quorate would configure a node, so
+// they are left out. The name of an installed file starts with that of its service. A copy may have any name.
 const names = [basename(build.path).replace(/\..*/, ''), build.name]
 for (const [name, value] of names.flatMap((each) => Object.entries(readSettings(each)))) {
   if (!name.startsWith('QUORATE_')) process.env[name] ??= value
 }
 
 process.on('uncaughtExceptionMonitor', (error) => {
-  // Node.js prints the stack next. But that has no priority, and `install` and `doctor` look for the last error.
+  // Node.js prints the stack next. But that has no priority, and `install` and `doctor` look for the last
+  // error.
   if (isJournal()) console.error(`<3>${plain(`${error}`)}`)
   else if (build.isLoading) {
     console.error(

@@ -1,4 +1,5 @@
-// The parser of all options that are durations. It is not in index.ts, which must load quickly and without the client.
+// The parser of all options that are durations. It is not in index.ts, which must load quickly and without
+// the client.
 
 import { durationForm, parseDuration } from '@quorate/client/base'
 import { InvalidArgumentError } from './index.ts'

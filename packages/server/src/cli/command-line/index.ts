@@ -16,7 +16,9 @@ export { plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
-/** A failure with its own exit code. `runCli` prints the message, unless it is empty, and returns the code. */
+/**
+ * A failure with its own exit code. `runCli` prints the message, unless it is empty, and returns the code.
+ */
 export class CliError extends Error {
   readonly exitCode: number
 
@@ -66,7 +68,8 @@ export async function main(cli: AnyCommand): Promise<void> {
 /** Like `runCli`, for commands that use `io`. Returns 128 + N if signal N has interrupted the command. */
 export async function runWithIo(cli: AnyCommand, args: readonly string[], io: Io): Promise<number> {
   try {
-    // `serve` ignores `io.signal`. If a signal arrived while `serve` was being loaded, the node must not start.
+    // `serve` ignores `io.signal`. If a signal arrived while `serve` was being loaded, the node must not
+    // start.
     io.signal.throwIfAborted()
     return await runCli(cli, args, {
       // Ignore errors: `io` reports output that cannot be written.
@@ -79,11 +82,16 @@ export async function runWithIo(cli: AnyCommand, args: readonly string[], io: Io
   }
 }
 
-/** If a block with `using` throws and its cleanup fails too, a `SuppressedError` hides the cause. Returns that cause. */
+/**
+ * If a block with `using` throws and its cleanup fails too, a `SuppressedError` hides the cause. Returns that
+ * cause.
+ */
 export const findFirstError = (error: unknown): unknown =>
   error instanceof Error && 'suppressed' in error ? findFirstError(error.suppressed) : error
 
-/** Returns the exit code: 0 for success, 2 for wrong arguments, 1 for other errors, or that of a `CliError`. */
+/**
+ * Returns the exit code: 0 for success, 2 for wrong arguments, 1 for other errors, or that of a `CliError`.
+ */
 export async function runCli(
   cli: AnyCommand,
   args: readonly string[],
@@ -117,8 +125,8 @@ export async function runCli(
 }
 
 /**
- * Rejects an empty option or required argument. It would stand for the current folder, or for everything. In a list
- * that follows another argument, only the first word is required.
+ * Rejects an empty option or required argument. It would stand for the current folder, or for everything. In
+ * a list that follows another argument, only the first word is required.
  */
 function rejectEmpty(command: AnyCommand): void {
   const fail = (name: string): never => {
@@ -135,7 +143,10 @@ function rejectEmpty(command: AnyCommand): void {
   }
 }
 
-/** Rejects an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something else. */
+/**
+ * Rejects an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something
+ * else.
+ */
 function rejectOtherEncodings(args: readonly string[]): void {
   const changed = args.find((arg) => arg.includes('\ufffd'))
   const given = '/proc/self/cmdline'
@@ -145,9 +156,9 @@ function rejectOtherEncodings(args: readonly string[]): void {
 }
 
 /**
- * Rejects `job add -- pg_dump -f FILE`, which lacks the job's name. Commander would use `pg_dump` as the name.
- * Removes the second `--` from `job add -- -x -- COMMAND`, which adds a job named `-x`. Commander would treat this
- * `--` as the first word of COMMAND.
+ * Rejects `job add -- pg_dump -f FILE`, which lacks the job's name. Commander would use `pg_dump` as the
+ * name. Removes the second `--` from `job add -- -x -- COMMAND`, which adds a job named `-x`. Commander would
+ * treat this `--` as the first word of COMMAND.
  */
 function handleDashes(
   { args: given, registeredArguments, processedArgs }: AnyCommand,

@@ -20,8 +20,8 @@ export interface Io {
   /** Prints a line to stderr: an error, a warning or a notice. */
   problem(line: string): void
   /**
-   * Shows the progress of long work. Each message replaces the previous one, and an empty one clears the display.
-   * `undefined` without a terminal.
+   * Shows the progress of long work. Each message replaces the previous one, and an empty one clears the
+   * display. `undefined` without a terminal.
    */
   readonly progress: ((text: string) => void) | undefined
   /** True if stdin is a terminal. Ctrl-C then reaches all programs in the foreground, not only this one. */
@@ -29,13 +29,16 @@ export interface Io {
   /** Signals that the process was started to ignore, such as SIGHUP under nohup. */
   readonly ignoredSignals: readonly NodeJS.Signals[]
   /**
-   * Fires when a signal asks the process to end, or when its output cannot be written. `reason` is the name of the
-   * signal. If the output failed, it is `SIGPIPE`.
+   * Fires when a signal asks the process to end, or when its output cannot be written. `reason` is the name
+   * of the signal. If the output failed, it is `SIGPIPE`.
    */
   readonly signal: AbortSignal
 }
 
-/** Time in which a signal counts only once. timeout(1) and npm may send it to this process, and again to its group. */
+/**
+ * Time in which a signal counts only once. timeout(1) and npm may send it to this process, and again to its
+ * group.
+ */
 export const sameSignalMs = 500
 
 interface ProcessIo {

@@ -20,8 +20,9 @@ export const defaultSocket = (group: string): string => `/run/${encodeURICompone
 /**
  * Returns the address of the node on this host. Prefers its socket, which needs no token.
  *
- * While a node is down, any local user can take its port. So a user who is meant to use the socket never falls back to
- * the port: one who has named the socket, and root or the owner if the group has a data directory in /var/lib.
+ * While a node is down, any local user can take its port. So a user who is meant to use the socket never
+ * falls back to the port: one who has named the socket, and root or the owner if the group has a data
+ * directory in /var/lib.
  */
 export function findOwnNode(group: string, port: number): string {
   const named = process.env['QUORATE_OPERATOR']
@@ -40,7 +41,10 @@ function mayWrite(path: string): boolean {
   }
 }
 
-/** Turns the message of a response with the status 401 into one for the shell. Its advice about HTTP is left out. */
+/**
+ * Turns the message of a response with the status 401 into one for the shell. Its advice about HTTP is left
+ * out.
+ */
 export const explainUnauthorized = (message: string): string =>
   `${message.split('. ')[0]}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
 
@@ -84,10 +88,11 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
 export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | 'webSocket' | keyof TlsOptions>
 
 /**
- * Returns the options of a client. The command line takes precedence over the environment. The client reads the files
- * again before it gives up, so a token or certificate can be replaced while a command runs.
+ * Returns the options of a client. The command line takes precedence over the environment. The client reads
+ * the files again before it gives up, so a token or certificate can be replaced while a command runs.
  *
- * @throws {UsageError} a file cannot be read, the token is not a single word, or the key is not that of the certificate
+ * @throws {UsageError} a file cannot be read, the token is not a single word, or the key is not that of the
+ * certificate
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
@@ -131,7 +136,8 @@ function readAgain<Value>(paths: readonly (string | undefined)[], read: () => Va
       ? read()
       : undefined
   } catch {
-    // A file may be missing or incomplete while it is being replaced. The client then reports its original failure.
+    // A file may be missing or incomplete while it is being replaced. The client then reports its original
+    // failure.
     return undefined
   }
 }

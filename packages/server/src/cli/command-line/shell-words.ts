@@ -7,5 +7,7 @@
 export const quote = (words: readonly string[]): string =>
   words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(' ')
 
-/** Leaves the name of a variable outside of the quotes. Otherwise, the shell would look for a program `A=b`. */
+/**
+ * Leaves the name of a variable outside of the quotes. Otherwise, the shell would look for a program `A=b`.
+ */
 const quoted = (word: string): string => `${word.replaceAll("'", `'\\''`).replace(/^(\w+=)?/, "$1'")}'`

@@ -3,15 +3,17 @@
 import { fstatSync, writeFileSync } from 'node:fs'
 import { Writable } from 'node:stream'
 
-/** C0 and C1 controls, the overrides of the writing direction, and Unicode's line and paragraph separators. */
+/**
+ * C0 and C1 controls, the overrides of the writing direction, and Unicode's line and paragraph separators.
+ */
 const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu
 
 /** Keeps a string on one line of a list or table, by replacing all its control characters. */
 export const plain = (line: string): string => line.replace(controls, '\u{fffd}')
 
 /**
- * Returns what to write to stdout or stderr. All output passes through here. A pipe or file gets `data` unchanged. A
- * terminal gets whole lines, with no control characters other than tabs and line endings.
+ * Returns what to write to stdout or stderr. All output passes through here. A pipe or file gets `data`
+ * unchanged. A terminal gets whole lines, with no control characters other than tabs and line endings.
  */
 export function formatFor<Data extends string | Uint8Array>(
   { isTTY }: { readonly isTTY?: boolean },
@@ -24,15 +26,19 @@ export function formatFor<Data extends string | Uint8Array>(
 
 type Output = Writable & { readonly isTTY?: boolean }
 
-/** Exit code if the reader has closed the pipe, as if SIGPIPE had killed the process. Its work may be unfinished. */
+/**
+ * Exit code if the reader has closed the pipe, as if SIGPIPE had killed the process. Its work may be
+ * unfinished.
+ */
 export const closedPipeCode = 141
 
 /**
- * Returns the standard output. If that is a file, Node.js ignores a partial write. So a disk that fills up during the last
- * write would go unnoticed.
+ * Returns the standard output. If that is a file, Node.js ignores a partial write. So a disk that fills up
+ * during the last write would go unnoticed.
  */
 export function openStdout(): Output {
-  // Node.js 20 stops resolving the symbolic links of imports after a plain `stat` of a pipe. `bigint` has its own buffer.
+  // Node.js 20 stops resolving the symbolic links of imports after a plain `stat` of a pipe. `bigint` has its
+  // own buffer.
   if (!fstatSync(1, { bigint: true }).isFile()) return process.stdout
   return new Writable({
     write(chunk: Buffer, _, done) {
@@ -46,7 +52,9 @@ export function openStdout(): Output {
   })
 }
 
-/** Writes to stdout or stderr, as `formatFor` describes. Returns false if the caller should wait for `drain`. */
+/**
+ * Writes to stdout or stderr, as `formatFor` describes. Returns false if the caller should wait for `drain`.
+ */
 export const print = (stream: Output, data: string | Uint8Array): boolean =>
   stream.write(formatFor(stream, data))
 

@@ -90,7 +90,11 @@ export function configCommands(cli: Command, shell: Shell): void {
   }
 }
 
-/** Returns the settings whose names start with `prefix`. @throws {ServiceError} no node responds, or it rejects */
+/**
+ * Returns the settings whose names start with `prefix`.
+ *
+ * @throws {ServiceError} no node responds, or it rejects
+ */
 export const listSettings = (nodes: Nodes, prefix: string, stale = false): Promise<readonly Setting[]> =>
   connectAdmin(nodes).query.settings({ prefix }, { stale })
 

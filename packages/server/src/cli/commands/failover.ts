@@ -1,6 +1,6 @@
-// Failover for root's commands. The operator's socket needs no token, but leads only to this host's node. So a command
-// that runs for long gets a delegation: a short-lived token for the other nodes, with only the permissions that it needs.
-// The token stays in this process, and is sent only over TLS.
+// Failover for root's commands. The operator's socket needs no token, but leads only to this host's node. So
+// a command that runs for long gets a delegation: a short-lived token for the other nodes, with only the
+// permissions that it needs. The token stays in this process, and is sent only over TLS.
 
 import type { Delegation, Permissions } from '@quorate/client'
 import { type NodeResponse, pause } from '@quorate/client/base'
@@ -20,8 +20,8 @@ const responseTimeoutMs = 2_000
 const renewalsPerTtl = 10
 
 /**
- * Orders the URLs of the nodes so that neighbours differ in both node and link. A dead host or a dead network then costs
- * one timeout. A lock has time for only a few.
+ * Orders the URLs of the nodes so that neighbours differ in both node and link. A dead host or a dead network
+ * then costs one timeout. A lock has time for only a few.
  */
 export function alternate(urlsByNode: readonly (readonly string[])[]): string[] {
   const linksMax = Math.max(0, ...urlsByNode.map(({ length }) => length))

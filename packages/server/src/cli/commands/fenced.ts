@@ -1,4 +1,5 @@
-// The command `fenced`: tells the node on this host that another one was switched off. See docs/operations/pacemaker.md.
+// The command `fenced`: tells the node on this host that another one was switched off. See
+// docs/operations/pacemaker.md.
 
 import { type FencingOutcome, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
@@ -116,7 +117,10 @@ async function reportToAll(fencing: Fencing, host: Shell): Promise<void> {
 
 const embeddedHint = 'To reach a node that is embedded in an application, set $QUORATE_OPERATOR to its socket'
 
-/** Returns the installed services, and the node in `QUORATE_OPERATOR`. No unit tells us about an embedded node. */
+/**
+ * Returns the installed services, and the node in `QUORATE_OPERATOR`. No unit tells us about an embedded
+ * node.
+ */
 function listReceivers({ name, group }: Shell): (HostService & { readonly label?: string })[] {
   const services = listServices()
   const socket = process.env['QUORATE_OPERATOR']

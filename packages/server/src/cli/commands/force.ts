@@ -1,4 +1,5 @@
-// The command `force`: lets a group continue without nodes that are lost for good. It uses the operator socket of a node.
+// The command `force`: lets a group continue without nodes that are lost for good. It uses the operator
+// socket of a node.
 
 import { pathToFileURL } from 'node:url'
 import type { ForcedGroup } from '@quorate/client'
@@ -93,7 +94,10 @@ function describe({ primary, members, voters }: ForcedGroup, { name }: Shell): s
 /** The input of the operation `force`. */
 type Order = ForceOrder & { readonly split?: boolean | undefined; readonly yes?: boolean | undefined }
 
-/** Time to wait for the response. The node may first wait 5 s for the missing nodes, and 10 s for the group to continue. */
+/**
+ * Time to wait for the response. The node may first wait 5 s for the missing nodes, and 10 s for the group to
+ * continue.
+ */
 const responseTimeoutMs = 25_000
 
 async function send(path: string, order: Order, shell: Shell): Promise<ForcedGroup> {

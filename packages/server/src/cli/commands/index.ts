@@ -1,5 +1,5 @@
-// The commands that the CLIs of all services have. This file is a separate entry point, because loading the rest
-// of the server would make each command of the shell slow.
+// The commands that the CLIs of all services have. This file is a separate entry point, because loading the
+// rest of the server would make each command of the shell slow.
 
 import type { Command } from '../command-line/index.ts'
 import { configCommands } from './config.ts'

@@ -96,8 +96,8 @@ function warnBeforeStop(status: Status, nodeid: number, shell: Shell): void {
 }
 
 /**
- * Returns the id of the node that the operator means. The node that responds is no safe default, because it may be on
- * any host.
+ * Returns the id of the node that the operator means. The node that responds is no safe default, because it
+ * may be on any host.
  *
  * @throws {UsageError} no node has this host name, or several have it
  */
@@ -114,7 +114,11 @@ export async function findNode(client: GroupClient, given: string | undefined): 
   )
 }
 
-/** Prints what the node still does, until it is drained. @throws {CliError} the time is over, or it was resumed */
+/**
+ * Prints what the node still does, until it is drained.
+ *
+ * @throws {CliError} the time is over, or it was resumed
+ */
 async function followDrain(
   client: GroupClient,
   first: DrainResponse,

@@ -1,5 +1,5 @@
-// A command acts on one group, but the loss of a host hits all of them. So a command names the other services that need
-// attention, too.
+// A command acts on one group, but the loss of a host hits all of them. So a command names the other services
+// that need attention, too.
 
 import { ServiceError, type Status } from '@quorate/client'
 import { type HostService, listServices } from '../host/services.ts'

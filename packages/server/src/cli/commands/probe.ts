@@ -3,8 +3,8 @@
 import { errorOf, type Node, type NodeRequest, NoResponse } from '@quorate/client/internal'
 
 /**
- * Sends a request to all nodes concurrently. Returns `null` as soon as one responds with the status, and otherwise the
- * failure of each.
+ * Sends a request to all nodes concurrently. Returns `null` as soon as one responds with the status, and
+ * otherwise the failure of each.
  */
 export function probeAny(nodes: readonly Node[], request: NodeRequest, status = 200): Promise<string | null> {
   const probe = async (node: Node): Promise<null> => {

@@ -1,4 +1,5 @@
-// Connects the commands to the nodes: the connection options, their environment variables, and error messages.
+// Connects the commands to the nodes: the connection options, their environment variables, and error
+// messages.
 
 import { once } from 'node:events'
 import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
@@ -61,15 +62,17 @@ export function createShell(service: ServiceInfo, io: Io): Shell {
   return shell
 }
 
-/** A person waits, so a command gives up soon if no node responds. But it survives the death of another host. */
+/**
+ * A person waits, so a command gives up soon if no node responds. But it survives the death of another host.
+ */
 const timeouts = { deadlineMs: 1_000, outageDeadlineMs: 60_000 }
 
 /** How long a client may take to close its sessions after a signal, in milliseconds. */
 const closeMs = 2_000
 
 /**
- * Closes a client at the end of a block. After a signal, does not wait for long, because a person waits for the
- * terminal. Any session that remains open expires automatically.
+ * Closes a client at the end of a block. After a signal, does not wait for long, because a person waits for
+ * the terminal. Any session that remains open expires automatically.
  */
 export const closing = (client: Closable, { signal }: Io): AsyncDisposable => ({
   async [Symbol.asyncDispose]() {
@@ -135,8 +138,8 @@ export function withoutRepeats(print: (line: string) => void): (line: string) =>
 /**
  * Calls `use` with a client, and closes the client afterwards.
  *
- * @param needs the permissions of a command that runs for long. If it starts on the operator's socket, it then continues
- * through the other nodes while this host's node is down
+ * @param needs the permissions of a command that runs for long. If it starts on the operator's socket, it
+ * then continues through the other nodes while this host's node is down
  * @throws {CliError} the service rejects a request, or no node responds
  * @throws the reason of `shell.signal`, if it fires before `use` ends
  */
@@ -159,7 +162,9 @@ export async function withClient<Client extends Closable>(
   }
 }
 
-/** Gives the error of a service its exit code, and a hint about what to do. Returns other errors unchanged. */
+/**
+ * Gives the error of a service its exit code, and a hint about what to do. Returns other errors unchanged.
+ */
 export const forShell = (error: unknown, service: ServiceInfo): unknown =>
   error instanceof ServiceError ? new CliError(exitCodeOf(error), explain(error, service)) : error
 
@@ -174,8 +179,8 @@ const exitCodeOf = ({ code }: ServiceError): number => exitCodes[code] ?? 1
 export function explain(error: ServiceError, { name, group, port, startHint }: ServiceInfo): string {
   const { code, message } = error
   if (code === 'unauthorized') return explainUnauthorized(message)
-  // The message can start with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
-  // URL, the location is literally `params/*`: omit it.
+  // The message can start with the location of the wrong value. Shorten `body/retries` to `retries`. For a
+  // key in the URL, the location is literally `params/*`: omit it.
   if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')
   if (code !== 'unavailable') return message
   const isOwnNode = error.outcome !== 'unknown' && message.includes(`${findOwnNode(group, port)}: connect`)

@@ -29,7 +29,10 @@ export function showStatus(command: Command, shell: Shell, textOf: (status: Stat
   )
 }
 
-/** Returns the status of the first node. If that has no majority, prefers the status of another node that has one. */
+/**
+ * Returns the status of the first node. If that has no majority, prefers the status of another node that has
+ * one.
+ */
 async function askAll(nodes: Nodes, { problem }: Shell): Promise<Status> {
   const first = await connectAdmin(nodes).query.status()
   const better = first.quorum ? null : await askMajority(nodes)

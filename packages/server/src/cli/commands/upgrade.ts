@@ -71,7 +71,10 @@ export async function waitForSwitch({ admin }: GroupClient, shell: Shell, done: 
 
 type Rollout = Pick<Status, 'upgrade' | 'nodes'>
 
-/** Returns the nodes that keep the group from a higher version: absent voters, and nodes without a newer build. */
+/**
+ * Returns the nodes that keep the group from a higher version: absent voters, and nodes without a newer
+ * build.
+ */
 const listMissing = ({ upgrade, nodes }: Rollout): NodeReport[] =>
   nodes.filter(({ state, role, machineVersion }) =>
     state === 'silent' ? role === 'voter' : machineVersion <= upgrade.machineVersion,

@@ -1,12 +1,13 @@
-// The users of the running Corosync, and the power that this gives them. See "Corosync runs as root" in SECURITY.md.
+// The users of the running Corosync, and the power that this gives them. See "Corosync runs as root" in
+// SECURITY.md.
 
 import { existsSync } from 'node:fs'
 import { execute } from './execute.ts'
 import { readIfExists } from './files.ts'
 
 /**
- * Returns whether Corosync is kept from writing any file for its clients; `null` if this user cannot see its process.
- * Looks at the process, because a drop-in takes effect only when Corosync restarts.
+ * Returns whether Corosync is kept from writing any file for its clients; `null` if this user cannot see its
+ * process. Looks at the process, because a drop-in takes effect only when Corosync restarts.
  */
 export function isSandboxed(pid: number): boolean | null {
   const [mounts, status] = ['mounts', 'status'].map((name) => readIfExists(`/proc/${pid}/${name}`))
@@ -25,7 +26,10 @@ export interface Admission {
   readonly isStray: boolean
 }
 
-/** The output of `corosync-cmapctl`. A client can forge lines in `all`, because a string may contain line breaks. */
+/**
+ * The output of `corosync-cmapctl`. A client can forge lines in `all`, because a string may contain line
+ * breaks.
+ */
 interface PrintedKeys {
   /** For the prefix `uidgid.` */
   readonly all: string

@@ -32,7 +32,10 @@ export interface ListedNode {
   readonly foreign: readonly string[]
 }
 
-/** Returns the nodes in this host's corosync.conf. Empty if the host is not part of a cluster, or this user cannot read it. */
+/**
+ * Returns the nodes in this host's corosync.conf. Empty if the host is not part of a cluster, or this user
+ * cannot read it.
+ */
 export async function readNodeList(): Promise<ListedNode[]> {
   const conf = await readFile(corosyncPaths.conf, 'utf8').catch(() => '')
   if (!existsSync(corosyncPaths.key)) return []

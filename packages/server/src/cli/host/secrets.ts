@@ -22,14 +22,20 @@ export const isExposed = (path: string): boolean =>
 const allows = (path: string, bits: number): boolean =>
   (statSync(path).mode & bits) !== 0 && (path === '/' || allows(dirname(path), othersEnter))
 
-/** Returns a file if it exists, and the copies that editors and dpkg have left beside it, such as `NAME.dpkg-old`. */
+/**
+ * Returns a file if it exists, and the copies that editors and dpkg have left beside it, such as
+ * `NAME.dpkg-old`.
+ */
 export const listWithCopies = (path: string): string[] =>
   readdirSync(dirname(path))
     .filter((name) => name.replace(/[.~].*/, '') === basename(path))
     .map((name) => join(dirname(path), name))
     .filter((each) => existsSync(each) && statSync(each).isFile())
 
-/** Returns the settings of a service, and the files with credentials that they name. Only root can find the latter. */
+/**
+ * Returns the settings of a service, and the files with credentials that they name. Only root can find the
+ * latter.
+ */
 export function listSecretFiles(service: string): string[] {
   const named = Object.entries(readSettings(service))
     .filter(([name, value]) => secretName.test(name) && !/PUB/.test(name) && value.startsWith('/'))
@@ -40,8 +46,9 @@ export function listSecretFiles(service: string): string[] {
 const secretName = /(KEY|SECRET|TOKEN|PASS|PASSWORD|CREDENTIALS)_?(FILE|PATH)?$/
 
 /**
- * Closes a file of settings to other users. A service needs no access, because systemd reads the file for it. A missing
- * file is created, because an editor would create it for all to read. debian/quorate.postinst follows the same rule.
+ * Closes a file of settings to other users. A service needs no access, because systemd reads the file for it.
+ * A missing file is created, because an editor would create it for all to read. debian/quorate.postinst
+ * follows the same rule.
  *
  * @returns the files that were open to all, or belonged to another user
  */

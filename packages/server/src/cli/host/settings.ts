@@ -16,7 +16,10 @@ export function readSettings(name: string): Readonly<Record<string, string>> {
 
 const assignment = /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)"|((?:[^\n\\]|\\.)*))/gms
 
-/** Follows `EnvironmentFile=` in systemd.exec(5). Unlike in a shell or a .env file, `#` and `$` in a value mean nothing. */
+/**
+ * Follows `EnvironmentFile=` in systemd.exec(5). Unlike in a shell or a .env file, `#` and `$` in a value
+ * mean nothing.
+ */
 export function parseSettings(text: string): Record<string, string> {
   const resolve = (value: string, escapes: RegExp): string =>
     value.replace(escapes, (_, character) => (character === '\n' ? '' : character))

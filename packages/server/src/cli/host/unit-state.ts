@@ -23,7 +23,10 @@ export function readUnit(name: string): Readonly<Record<string, string>> | null 
 
 export const hasServiceUnit = (name: string): boolean => readUnit(name) !== null
 
-/** Returns the last error that the service has logged since a time in milliseconds since 1970; empty if there is none. */
+/**
+ * Returns the last error that the service has logged since a time in milliseconds since 1970; empty if there
+ * is none.
+ */
 export const readLastError = (name: string, sinceMs: number): string =>
   ask(
     'journalctl',
@@ -46,7 +49,10 @@ export const unresponsive = (name: string): ServiceProblem => ({
   hint: `See "journalctl --unit=${name}"`,
 })
 
-/** Call this if the service does not respond. Returns `null` if the host has no unit, or systemd sees no problem. */
+/**
+ * Call this if the service does not respond. Returns `null` if the host has no unit, or systemd sees no
+ * problem.
+ */
 export function findServiceProblem(name: string): ServiceProblem | null {
   const { ActiveState: state = 'active', SubState: step, NRestarts: restarts } = readUnit(name) ?? {}
   const log = `see "journalctl --unit=${name}"`

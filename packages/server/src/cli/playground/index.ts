@@ -1,4 +1,5 @@
-// Exports of `@quorate/server/internal/playground`: the parts of `--dev`, for a playground with a tour or another stage.
+// Exports of `@quorate/server/internal/playground`: the parts of `--dev`, for a playground with a tour or
+// another stage.
 
 export { openLog } from '../log.ts'
 export { actions, nodeids, Playground, type TourStep } from './playground.ts'

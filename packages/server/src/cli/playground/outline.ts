@@ -5,7 +5,10 @@ import type { CombinedMachine, Machine } from '@quorate/core'
 
 /** One version of a machine. Its keys are phrases such as `reducer 'buy'`. */
 export interface Outline {
-  /** The type of each top-level field in the initial state, such as `a number`. Saved data fits only the same type. */
+  /**
+   * The type of each top-level field in the initial state, such as `a number`. Saved data fits only the same
+   * type.
+   */
   readonly types: Readonly<Record<string, string>>
   /** A digest of each function's source. It does not cover the functions that one calls. */
   readonly code: Readonly<Record<string, string>>

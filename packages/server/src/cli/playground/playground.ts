@@ -72,7 +72,8 @@ export class Playground {
   }
 
   /**
-   * Causes a fault or repairs it, after all earlier actions. Does nothing if the node is in that state already.
+   * Causes a fault or repairs it, after all earlier actions. Does nothing if the node is in that state
+   * already.
    *
    * @throws {RequestError} `last-copies`: the group could not recover from this wipe
    */

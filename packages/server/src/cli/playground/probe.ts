@@ -1,5 +1,5 @@
-// The playground's part within a node. It reports the replica's log and events, and slows down its disk and its
-// transfers, which are otherwise too fast to watch.
+// The playground's part within a node. It reports the replica's log and events, and slows down its disk and
+// its transfers, which are otherwise too fast to watch.
 
 import type { InspectedEntry, Machine, Storage, Transport } from '@quorate/core'
 import { asJson } from '@quorate/core/internal/tools'

@@ -1,7 +1,7 @@
 // `--dev --storage`: the data and the token of a playground survive the restart after each save.
 //
-// Edited code cannot repeat the log. So a process that stops replaces the log by a snapshot, while it still has the old code.
-// The next process adapts this snapshot to its machine, and gives it to all nodes.
+// Edited code cannot repeat the log. So a process that stops replaces the log by a snapshot, while it still
+// has the old code. The next process adapts this snapshot to its machine, and gives it to all nodes.
 
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
@@ -17,7 +17,10 @@ import { findMisfit, listEdits, type Outline, outlineVersions } from './outline.
 import { nodeids } from './playground.ts'
 import type { Disks, Stage } from './stage.ts'
 
-/** The errors of a machine that cannot use the saved data, each with its reason. `null`: the message is the reason. */
+/**
+ * The errors of a machine that cannot use the saved data, each with its reason. `null`: the message is the
+ * reason.
+ */
 const misfits: Partial<Record<QuorateErrorCode, string | null>> = {
   MachineChanged: null,
   UnknownReducer: null,
@@ -44,7 +47,10 @@ export class SavedData {
     this.#log = log
   }
 
-  /** Opens a stage with the saved data, which it saves again when it closes. Data that does not fit is moved aside. */
+  /**
+   * Opens a stage with the saved data, which it saves again when it closes. Data that does not fit is moved
+   * aside.
+   */
   async openStage(open: (disks: Disks) => Promise<Stage>): Promise<Stage> {
     await this.#prepare()
     const stage = await open({
@@ -126,7 +132,8 @@ export class SavedData {
   }
 
   /**
-   * Replaces the storage of each node by a snapshot of the newest state. Each write is atomic, and all have the same data.
+   * Replaces the storage of each node by a snapshot of the newest state. Each write is atomic, and all have
+   * the same data.
    *
    * @param misfit fails with this reason, but only once it is certain that no other process uses the data
    */
@@ -145,7 +152,8 @@ export class SavedData {
         this.#log.warn(`The setting ${name} returns to its default: ${reason}`),
       )
       const end = endOf(newest)
-      // With another id, services would take the save for a restore. The jobs would then wait for an operator.
+      // With another id, services would take the save for a restore. The jobs would then wait for an
+      // operator.
       const { group } = newest.record
       // The source comes last. After an interrupted save, it still has the newest log.
       const source = contents.indexOf(newest)
@@ -162,6 +170,8 @@ export class SavedData {
   }
 }
 
-/** The log of the latest epoch has all confirmed commands. A node that has not run since a save has no epoch. */
+/**
+ * The log of the latest epoch has all confirmed commands. A node that has not run since a save has no epoch.
+ */
 const compareLogs = (a: Stored, b: Stored): number =>
   a.record.epoch.ballot.number - b.record.epoch.ballot.number || endOf(a).index - endOf(b).index

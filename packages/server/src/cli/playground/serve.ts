@@ -1,5 +1,5 @@
-// Runs a playground until Ctrl-C. It has a dedicated HTTP server, so that the page works while all nodes are down, and
-// so that no node has a route that causes faults.
+// Runs a playground until Ctrl-C. It has a dedicated HTTP server, so that the page works while all nodes are
+// down, and so that no node has a route that causes faults.
 
 import { timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
@@ -20,7 +20,10 @@ import type { Stage } from './stage.ts'
 export interface PlaygroundOptions {
   /** Starts the nodes. They must accept requests from the page at this URL. */
   openStage(playgroundUrl: string): Promise<Stage>
-  /** Port of the first node. The playground listens on 127.0.0.1, after the three nodes. 0 stands for any free port. */
+  /**
+   * Port of the first node. The playground listens on 127.0.0.1, after the three nodes. 0 stands for any free
+   * port.
+   */
   readonly port: number
   readonly log: Logger
   /** The token of nodes that keep their data. Default: a new one. */
@@ -42,7 +45,8 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
   const token = savedToken ?? generateToken()
   const app = Fastify({ forceCloseConnections: true }).withTypeProvider<ZodTypeProvider>()
   let playground: Playground | undefined
-  // Requests wait for the nodes. After an error status, the `EventSource` of an open page would never reconnect.
+  // Requests wait for the nodes. After an error status, the `EventSource` of an open page would never
+  // reconnect.
   let markStarted = (): void => {}
   const started = new Promise<void>((resolve) => {
     markStarted = resolve
@@ -87,7 +91,8 @@ function addRoutes(app: Routes, token: string, playground: () => Playground): vo
   })
   pageRoutes(app, async () => nameNodes(await loadPageFiles(), listUrls(playground())))
 
-  // Neither other users of this host nor foreign pages know the token. `EventSource` cannot send it in a header.
+  // Neither other users of this host nor foreign pages know the token. `EventSource` cannot send it in a
+  // header.
   const querystring = z.object({ token: z.string().default(''), slow: z.stringbool().default(false) })
   const guarded = {
     async preHandler({ query }: { readonly query: unknown }): Promise<void> {

@@ -79,7 +79,8 @@ export async function openMemoryStage<M extends Machine>(
     kind: 'memory',
     url: (node) => group.url(node),
     async addToken(token) {
-      // On a busy machine, this process can pause for longer than a call's deadline, for example while a compiler runs.
+      // On a busy machine, this process can pause for longer than a call's deadline, for example while a
+      // compiler runs.
       for (;;) {
         try {
           await Promise.all(group.nodes.map(({ replica }) => replica.ready()))

@@ -13,16 +13,16 @@ export interface StartOptions extends Pick<NodeOptions, Inherited> {
   /** The data directory. Default: none, so the data is lost when all nodes stop. */
   readonly storage?: string | undefined
   /**
-   * True: runs three nodes and the playground in this process, without Corosync. They have their own subfolder of
-   * `storage`, and ignore `directPort`, `advertise`, `policy`, `acceptHistory` and the path in `operator`. Their ports
-   * need the token that the playground prints. Default: false.
+   * True: runs three nodes and the playground in this process, without Corosync. They have their own
+   * subfolder of `storage`, and ignore `directPort`, `advertise`, `policy`, `acceptHistory` and the path in
+   * `operator`. Their ports need the token that the playground prints. Default: false.
    */
   readonly dev?: boolean | undefined
   /** Path of the operator's socket; `null` opens none. Default: `/run/GROUP/operator`. */
   readonly operator?: string | null | undefined
   /**
-   * Port for clients with a token, the web page and the metrics. 0 stands for any free one. Default: none. With `dev`,
-   * the default is 8090, and the other nodes and the playground use the next three ports.
+   * Port for clients with a token, the web page and the metrics. 0 stands for any free one. Default: none.
+   * With `dev`, the default is 8090, and the other nodes and the playground use the next three ports.
    */
   readonly port?: number | undefined
   /** Address of `port`. Default: 127.0.0.1, and all addresses while the group has TLS enabled. */
@@ -32,13 +32,18 @@ export interface StartOptions extends Pick<NodeOptions, Inherited> {
   /** Prefix of the service's keys in Corosync's map. Default: `quorate.GROUP.` */
   readonly configPrefix?: string | undefined
   /**
-   * `null` discards the log. Default: the standard output, as text with `dev`, under systemd and at a terminal, and
-   * otherwise as JSON.
+   * `null` discards the log. Default: the standard output, as text with `dev`, under systemd and at a
+   * terminal, and otherwise as JSON.
    */
   readonly log?: Logger | null | undefined
-  /** Returns shell commands, which `dev` prints. It gets the URLs of the three ports, and an operator's token. */
+  /**
+   * Returns shell commands, which `dev` prints. It gets the URLs of the three ports, and an operator's token.
+   */
   readonly examples?: ((urls: readonly string[], token: string) => readonly string[]) | undefined
-  /** Cancels a start that waits, as it does while another process holds this node's vote. Has no effect afterwards. */
+  /**
+   * Cancels a start that waits, as it does while another process holds this node's vote. Has no effect
+   * afterwards.
+   */
   readonly signal?: AbortSignal | undefined
 }
 

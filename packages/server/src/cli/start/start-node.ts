@@ -1,4 +1,5 @@
-// Starts a node with everything that it needs on its host. `serve` adds a command line, signals and systemd to this.
+// Starts a node with everything that it needs on its host. `serve` adds a command line, signals and systemd
+// to this.
 
 import { checkSignalOption, type Machine, type Replica } from '@quorate/core'
 import { createLog } from '../../overload/log-limits.ts'
@@ -12,8 +13,8 @@ import type { NodeDrainOptions, Running, StartOptions } from './options.ts'
 /** The result of `startNode`. */
 export interface StartedNode<M extends Machine> extends AsyncDisposable {
   /**
-   * The `urls` for clients in this process. They lead to the operator's socket, so these clients need no token, and act
-   * as an operator. Empty with `operator: null`.
+   * The `urls` for clients in this process. They lead to the operator's socket, so these clients need no
+   * token, and act as an operator. Empty with `operator: null`.
    */
   readonly urls: readonly string[]
   /** With `dev`, this is the replica of node 1. A restart in the playground replaces it. */
@@ -21,23 +22,26 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
   /** The node of the whole machine. With `dev`, it belongs to node 1. */
   readonly service: ServiceNode<M>
   /**
-   * Resolves when the node has closed. If the replica stops on its own, for example because its disk has failed, the node
-   * closes, and this promise rejects with the reason. Node.js exits unless you handle this rejection. With `dev`, the
-   * playground continues instead.
+   * Resolves when the node has closed. If the replica stops on its own, for example because its disk has
+   * failed, the node closes, and this promise rejects with the reason. Node.js exits unless you handle this
+   * rejection. With `dev`, the playground continues instead.
    */
   readonly closed: Promise<void>
   /**
-   * Takes no new jobs or effects, and lets the running ones finish. Only the first call counts, so call it before `close`
-   * to change the deadline. Has no effect with `dev`.
+   * Takes no new jobs or effects, and lets the running ones finish. Only the first call counts, so call it
+   * before `close` to change the deadline. Has no effect with `dev`.
    */
   drain(options?: NodeDrainOptions): Promise<void>
-  /** Drains the node, responds to its open requests, and closes it. Close its clients first. You may call it again. */
+  /**
+   * Drains the node, responds to its open requests, and closes it. Close its clients first. You may call it
+   * again.
+   */
   close(): Promise<void>
 }
 
 /**
- * Starts a node on this host's Corosync, with the defaults of `serve`. It reads no arguments, handles no signals, and
- * never calls `process.exit`. It does not wait for the other nodes: `node.replica.ready()` does.
+ * Starts a node on this host's Corosync, with the defaults of `serve`. It reads no arguments, handles no
+ * signals, and never calls `process.exit`. It does not wait for the other nodes: `node.replica.ready()` does.
  *
  * ```ts
  * await using node = await startNode(lockService, { storage: '/var/lib/shop' })
@@ -46,7 +50,8 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
  *
  * @throws {CorosyncError} Corosync does not run, or does not admit this user
  * @throws {QuorateError} `Aborted`: the signal has cancelled the start; or another error of `openReplica`
- * @throws {Error} the data directory, the socket or a port is in use or not accessible. Nothing stays open after an error
+ * @throws {Error} the data directory, the socket or a port is in use or not accessible. Nothing stays open
+ * after an error
  */
 export async function startNode<M extends Machine>(
   service: Service<M>,

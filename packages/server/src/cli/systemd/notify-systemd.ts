@@ -28,7 +28,9 @@ const statusEvents: readonly ReplicaEventName[] = [
 /** Its subscribers run before a replica blocks the event loop, unlike the listeners of `replica.on`. */
 const busyChannel = channel('quorate:busy')
 
-/** Longest time for which a migration, or the restoring of a snapshot, may block the event loop: ten minutes. */
+/**
+ * Longest time for which a migration, or the restoring of a snapshot, may block the event loop: ten minutes.
+ */
 const busyUsecMax = 600_000_000
 
 /**
@@ -38,11 +40,11 @@ const busyUsecMax = 600_000_000
  * - `STATUS=` with each change
  * - `WATCHDOG=1` twice in each `WatchdogSec=` of the unit, if that is set
  *
- * The watchdog messages come from the event loop, so systemd ends a process whose event loop is blocked. The messages
- * also end when the replica has stopped on its own, since the service is useless without it. Until the replica is
- * ready, each message extends the start timeout. Without this, systemd would end the service on the first host to boot,
- * while it waits for a majority. A migration or the restoring of a snapshot may block the event loop for up to ten
- * minutes.
+ * The watchdog messages come from the event loop, so systemd ends a process whose event loop is blocked. The
+ * messages also end when the replica has stopped on its own, since the service is useless without it. Until
+ * the replica is ready, each message extends the start timeout. Without this, systemd would end the service
+ * on the first host to boot, while it waits for a majority. A migration or the restoring of a snapshot may
+ * block the event loop for up to ten minutes.
  *
  * Outside of a unit with `Type=notify`, this does nothing.
  *
@@ -68,8 +70,8 @@ const replayChannel = channel('quorate:replay')
 const replayStepUsec = 90_000_000
 
 /**
- * Runs `open`, and extends systemd's start timeout for as long as the replay of the stored log makes progress. Without
- * this, systemd would kill a replica with a long replay at each start.
+ * Runs `open`, and extends systemd's start timeout for as long as the replay of the stored log makes
+ * progress. Without this, systemd would kill a replica with a long replay at each start.
  *
  * ```ts
  * const replica = await notifyReplay(() => openReplica(options))
@@ -190,8 +192,8 @@ function statusText({
 }
 
 /**
- * Returns how many microseconds systemd waits for a watchdog message before it ends this process. Returns `null` if
- * systemd expects no messages from this process.
+ * Returns how many microseconds systemd waits for a watchdog message before it ends this process. Returns
+ * `null` if systemd expects no messages from this process.
  */
 function watchdogUsec(): number | null {
   const { WATCHDOG_USEC: text, WATCHDOG_PID: pid } = process.env
@@ -213,8 +215,8 @@ function watchdogUsec(): number | null {
 type Send = (assignments: Readonly<Record<string, string | number>>) => void
 
 /**
- * Returns a function that sends messages as sd_notify(3) does: assignments, one per line, in a datagram. An error does
- * not end the service. The first of several errors in a row causes a warning.
+ * Returns a function that sends messages as sd_notify(3) does: assignments, one per line, in a datagram. An
+ * error does not end the service. The first of several errors in a row causes a warning.
  *
  * @param socket value of NOTIFY_SOCKET: a path, or `@name` in the abstract namespace
  */

@@ -95,7 +95,10 @@ const schemaFailed = (name: string, cause: unknown): ServiceBug =>
     cause,
   )
 
-/** A problem that a schema reports. zod and valibot name the type that they expect, and zod the problems of a union. */
+/**
+ * A problem that a schema reports. zod and valibot name the type that they expect, and zod the problems of a
+ * union.
+ */
 interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
   readonly expected?: unknown
@@ -149,7 +152,10 @@ function tryParse(schema: Schema, name: string, root: Root): readonly Issue[] {
   }
 }
 
-/** Returns the conversions that remove an issue; `null` if its value is not the plain form of the expected type. */
+/**
+ * Returns the conversions that remove an issue; `null` if its value is not the plain form of the expected
+ * type.
+ */
 function planRepairs(root: object, base: readonly unknown[], issue: Issue): (() => void)[] | null {
   const keys = [...base, ...issuePathOf(issue)]
   for (const branch of issue.errors ?? []) {

@@ -1,5 +1,5 @@
-// Encodes the results of operations. Thousands of calls may wait for one change. If they return the same frozen object,
-// they share its JSON.
+// Encodes the results of operations. Thousands of calls may wait for one change. If they return the same
+// frozen object, they share its JSON.
 
 import type { Change } from '@quorate/client'
 import { type Codec, plainJson } from '@quorate/client/internal'

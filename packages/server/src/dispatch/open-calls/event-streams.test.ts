@@ -95,8 +95,8 @@ test('a closed feed is not asked for events, even if a heartbeat was sent just b
   stream.resume()
   await turn()
   mock.timers.tick(4_990)
-  // `wake` sets a timer, which would ask the feed after its pause. But the heartbeat is sent first, and then this
-  // test closes the stream.
+  // `wake` sets a timer, which would ask the feed after its pause. But the heartbeat is sent first, and then
+  // this test closes the stream.
   wake()
   mock.timers.tick(10)
   await turn()

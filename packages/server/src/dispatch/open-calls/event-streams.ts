@@ -1,5 +1,5 @@
-// Server-sent events. A service writes the next events only when the client can receive them. So a slow client does not
-// fill the memory of the node (C6.5).
+// Server-sent events. A service writes the next events only when the client can receive them. So a slow
+// client does not fill the memory of the node (C6.5).
 
 import { Readable } from 'node:stream'
 import type { FairScheduler } from '../../overload/fair-scheduler.ts'
@@ -13,13 +13,16 @@ export const eventText = (name: string, data: unknown): string =>
 /** The events for one client. */
 export interface EventFeed {
   /**
-   * Returns the next events, in the format of `eventText`, or `''` if there are none at present. Called when the client
-   * can receive more. `null` ends the stream.
+   * Returns the next events, in the format of `eventText`, or `''` if there are none at present. Called when
+   * the client can receive more. `null` ends the stream.
    */
   next(): string | null
   /** Returns events that can take the place of a heartbeat, or `''`. */
   heartbeat?(): string
-  /** Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts down. */
+  /**
+   * Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts
+   * down.
+   */
   close(): void
 }
 
@@ -37,12 +40,12 @@ export interface StreamOptions {
 }
 
 /**
- * Returns the events of a feed as a stream. The adapter destroys it when the client has gone. When the node shuts down,
- * the stream ends after its client has received what is buffered.
+ * Returns the events of a feed as a stream. The adapter destroys it when the client has gone. When the node
+ * shuts down, the stream ends after its client has received what is buffered.
  *
  * @param open returns the feed for this client. The feed must call `wake` when it has new events
- * @param needsMajority true if the events must be up to date. The client then receives only one event, `no-quorum`,
- *   while this node has no majority (C1.8)
+ * @param needsMajority true if the events must be up to date. The client then receives only one event,
+ *   `no-quorum`, while this node has no majority (C1.8)
  * @throws {RequestError} `too-many-streams`
  */
 export function openEventStream(
@@ -66,8 +69,8 @@ export function openEventStream(
 const interruptMs = 1_000
 
 /**
- * Ends a response whose credential no longer counts. A stream gets the last event `reauthenticate`, from which its client
- * learns that the node has not failed (C5.6).
+ * Ends a response whose credential no longer counts. A stream gets the last event `reauthenticate`, from
+ * which its client learns that the node has not failed (C5.6).
  *
  * @param result the result of the call, if it has one yet
  * @param cut closes the response. It may be called after the response has ended
@@ -84,9 +87,10 @@ const unreadMax = 16 * 1024
 const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
 
 /**
- * The streams of a node share a leaky bucket, because a write costs as much CPU time as a command. After a write, a stream
- * pauses until the bucket has drained, and then sends its new events together. So streams coalesce events only under
- * load: above about 2,000 writes or 10 MB per second. A stream that is catching up does not pause.
+ * The streams of a node share a leaky bucket, because a write costs as much CPU time as a command. After a
+ * write, a stream pauses until the bucket has drained, and then sends its new events together. So streams
+ * coalesce events only under load: above about 2,000 writes or 10 MB per second. A stream that is catching up
+ * does not pause.
  */
 export class StreamPacer {
   /** Time at which the recent writes of all streams are paid off. */

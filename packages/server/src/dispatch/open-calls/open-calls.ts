@@ -1,5 +1,5 @@
-// The calls that stay open at a node, whatever their protocol is. A short call ends soon anyway. These need a quota (C6.2),
-// and must be told when the node loses its majority or shuts down (C1.8).
+// The calls that stay open at a node, whatever their protocol is. A short call ends soon anyway. These need a
+// quota (C6.2), and must be told when the node loses its majority or shuts down (C1.8).
 
 import type { QuorateError } from '@quorate/core'
 import { RequestError } from '../../errors.ts'

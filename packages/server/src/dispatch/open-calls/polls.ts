@@ -1,5 +1,5 @@
-// Requests with delayed responses (long polls). They are resolved when there is news, when their time is over, or when
-// the node shuts down (C1.7).
+// Requests with delayed responses (long polls). They are resolved when there is news, when their time is
+// over, or when the node shuts down (C1.7).
 
 import { QuorateError } from '@quorate/core'
 import type { HttpLimits } from '../../overload/limits.ts'
@@ -8,7 +8,9 @@ import type { OpenCalls } from './open-calls.ts'
 
 const atOnce = AbortSignal.abort()
 
-/** Time between checks for a majority. The majority is missing for a moment whenever a node joins or leaves. */
+/**
+ * Time between checks for a majority. The majority is missing for a moment whenever a node joins or leaves.
+ */
 const majorityCheckMs = 50
 
 export interface PollOptions {
@@ -23,7 +25,8 @@ export interface PollOptions {
  *
  * @param act waits for news, and returns the response. When the signal fires, it must stop waiting
  * @throws {RequestError} `too-many-polls`
- * @throws {QuorateError} this node has lost its majority meanwhile. The outcome of a command is then `unknown`
+ * @throws {QuorateError} this node has lost its majority meanwhile. The outcome of a command is then
+ * `unknown`
  */
 export async function holdPoll<T>(
   { openCalls, limits, majority }: PollOptions,
@@ -57,8 +60,8 @@ export async function holdPoll<T>(
 }
 
 /**
- * Throws if this node has lost its majority, whatever `act` has returned or thrown. Its state may be outdated, so
- * `act` may report that a session or lock does not exist, although the group has it.
+ * Throws if this node has lost its majority, whatever `act` has returned or thrown. Its state may be
+ * outdated, so `act` may report that a session or lock does not exist, although the group has it.
  */
 function checkMajority(hasMajority: boolean, reason: unknown, isCommand: boolean): void {
   const isLost = reason instanceof QuorateError

@@ -134,7 +134,10 @@ export class ReadCall implements QueryCall {
     })
   }
 
-  /** After its command, a call continues even without its client, because its code may have to complete the change (C1.6). */
+  /**
+   * After its command, a call continues even without its client, because its code may have to complete the
+   * change (C1.6).
+   */
   get #requester(): Requester {
     return this.hasSubmitted ? clientName(this.#peer.client) : this.#peer.client
   }
@@ -208,7 +211,10 @@ export class CommandCall extends ReadCall implements Call {
     return new Proxy(this, submitters)
   }
 
-  /** Returns how far a call has got that has failed. Its client is told so, and code that still runs must not change it. */
+  /**
+   * Returns how far a call has got that has failed. Its client is told so, and code that still runs must not
+   * change it.
+   */
   fail(): Progress {
     this.#hasFailed = true
     return this.progress
@@ -216,7 +222,8 @@ export class CommandCall extends ReadCall implements Call {
 
   /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
-    // A retry of the call would get the first command's old outcome, but would compute the second from the new state (C1.4).
+    // A retry of the call would get the first command's old outcome, but would compute the second from the
+    // new state (C1.4).
     if (this.hasSubmitted) {
       throw new ServiceBug(
         500,
@@ -241,14 +248,20 @@ export class CommandCall extends ReadCall implements Call {
     })
   }
 
-  /** Returns the result of the operation's code. If that has not awaited its command, the call shares its outcome. */
+  /**
+   * Returns the result of the operation's code. If that has not awaited its command, the call shares its
+   * outcome.
+   */
   async finish(returned: unknown): Promise<unknown> {
     const result = await returned
     if (this.#ignored !== null) await this.#ignored
     return result
   }
 
-  /** Returns the key by which the group recognizes the copies of this call's command; `undefined` if the call has none. */
+  /**
+   * Returns the key by which the group recognizes the copies of this call's command; `undefined` if the call
+   * has none.
+   */
   identify(command: string, retryOn?: string): Idempotency | undefined {
     const checked = this.#checked
     return (
@@ -257,7 +270,8 @@ export class CommandCall extends ReadCall implements Call {
         key: this.#idempotency.key,
         sequence: this.#idempotency.sequence,
         notAfterMs: this.#idempotency.notAfterMs,
-        // The request as the client sent it: a schema or the code may add another random value to each copy (C1.5).
+        // The request as the client sent it: a schema or the code may add another random value to each copy
+        // (C1.5).
         fingerprint: checked === null ? undefined : [checked.name, command, checked.input.given],
         retryOn,
         isOperator: !hasShare(this.identity),
@@ -288,8 +302,9 @@ export class CommandCall extends ReadCall implements Call {
   }
 
   /**
-   * All attempts share one idempotency key, and the group remembers the rejection only of the last one (R10.8). So a
-   * client that retries gets an earlier success immediately, and no copy succeeds after the client was told otherwise.
+   * All attempts share one idempotency key, and the group remembers the rejection only of the last one
+   * (R10.8). So a client that retries gets an earlier success immediately, and no copy succeeds after the
+   * client was told otherwise.
    */
   async #submitWhenAllowed(
     { on, when }: Retry,

@@ -1,5 +1,5 @@
-// The reducers' determinism guard, for functions that run again only after a change of what they have read. If such a
-// function read the clock, its result would go stale in silence.
+// The reducers' determinism guard, for functions that run again only after a change of what they have read.
+// If such a function read the clock, its result would go stale in silence.
 
 import { QuorateError } from '@quorate/core'
 import { guardByDefault, runGuarded } from '@quorate/core/internal'
@@ -9,7 +9,10 @@ const explain = (call: string): string =>
   `${call} is forbidden here, because the function runs again only if the state changes, and must return the same on ` +
   'each node. Let a command or a timer (ctx.schedule) change the state, or leave this step to the client'
 
-/** Returns `select` with the guard, unless NODE_ENV is `production`. A forbidden call then throws `query-failed`. */
+/**
+ * Returns `select` with the guard, unless NODE_ENV is `production`. A forbidden call then throws
+ * `query-failed`.
+ */
 export function guardRead<State, T>(name: string, select: (state: State) => T): (state: State) => T {
   if (!guardByDefault()) return select
   return (state) => {

@@ -4,7 +4,10 @@ import type { NewEvent } from '../../service/reports.ts'
 
 const slowMs = 1000
 
-/** Returns `select` with a stopwatch. A call that takes a second or more becomes a warning in the timeline and the log. */
+/**
+ * Returns `select` with a stopwatch. A call that takes a second or more becomes a warning in the timeline and
+ * the log.
+ */
 export function reportIfSlow<State, T>(
   node: { record(event: NewEvent): void },
   name: string,

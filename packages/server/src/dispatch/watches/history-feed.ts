@@ -1,8 +1,9 @@
-// Streams that resume. Every replica has the same state after the same entry, and keeps its last states in its history. So
-// a client only needs to know its position in the log: any node can continue from there.
+// Streams that resume. Every replica has the same state after the same entry, and keeps its last states in
+// its history. So a client only needs to know its position in the log: any node can continue from there.
 //
-// A stream keeps no more than its client does: a position, and a cursor within the current step. It takes each state from
-// the history when it needs it. So a client that reads slowly, or not at all, keeps nothing alive.
+// A stream keeps no more than its client does: a position, and a cursor within the current step. It takes
+// each state from the history when it needs it. So a client that reads slowly, or not at all, keeps nothing
+// alive.
 
 import type { History } from '@quorate/core'
 import { RequestError } from '../../errors.ts'
@@ -47,8 +48,8 @@ export abstract class HistoryFeed implements EventFeed {
   }
 
   /**
-   * Yields events until the client is up to date, or `''` to allow a pause. The caller can abandon it after each. So it
-   * must note its progress before it yields. `null` ends the stream.
+   * Yields events until the client is up to date, or `''` to allow a pause. The caller can abandon it after
+   * each. So it must note its progress before it yields. `null` ends the stream.
    */
   protected abstract continue(): Iterable<string | null>
 
@@ -104,7 +105,10 @@ function parsePosition(position: string): Position {
   throw new RequestError(400, 'bad-request', `last-event-id must be the id of an event (got '${position}')`)
 }
 
-/** Reports each event that the client may see. It never skips one: if the history lacks an entry, the stream ends (C5.3). */
+/**
+ * Reports each event that the client may see. It never skips one: if the history lacks an entry, the stream
+ * ends (C5.3).
+ */
 export class MachineEvents extends HistoryFeed {
   readonly #includes: (event: unknown) => boolean
   /** Number of events of the next entry that were already sent or left out. */
@@ -112,7 +116,10 @@ export class MachineEvents extends HistoryFeed {
   /** True if one of them was sent. Otherwise, a position would tell the client when others have events. */
   #owesPosition = false
 
-  /** @throws {RequestError} `too-old`, `superseded`, `bad-request`: this node cannot continue from the position */
+  /**
+   * @throws {RequestError} `too-old`, `superseded`, `bad-request`: this node cannot continue from the
+   * position
+   */
   constructor(includes: (event: unknown) => boolean, options: FeedOptions) {
     super(options)
     this.#includes = includes

@@ -1,5 +1,5 @@
-// The watch of a function of the state. Whenever something has changed that the function has read, it leads the client from
-// its position to this node's current state. So a slow client skips the states in between.
+// The watch of a function of the state. Whenever something has changed that the function has read, it leads
+// the client from its position to this node's current state. So a slow client skips the states in between.
 
 import { createHash } from 'node:crypto'
 import { Selection } from '@quorate/core/internal'
@@ -21,7 +21,9 @@ export class LiveQuery extends HistoryFeed {
   /** `null` if the client gets the rows as they are. */
   readonly #shown: ShownRows | null
   #step: Step | null = null
-  /** True until the client knows that it is up to date. It gets a position then, even if nothing has changed. */
+  /**
+   * True until the client knows that it is up to date. It gets a position then, even if nothing has changed.
+   */
   #isOpening = true
 
   constructor(select: (state: unknown) => unknown, shown: ShownRows | null, options: FeedOptions) {
@@ -43,7 +45,10 @@ export class LiveQuery extends HistoryFeed {
     }
   }
 
-  /** A slow client may need longer for its first list than the history lasts. It gets the changes in between then. */
+  /**
+   * A slow client may need longer for its first list than the history lasts. It gets the changes in between
+   * then.
+   */
   #mustEvaluate({ changes }: Step): boolean {
     const { first, last } = this.options.history
     if (changes === null) this.#skipUnchanged()

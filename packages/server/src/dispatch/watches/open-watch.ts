@@ -33,7 +33,9 @@ class StreamCall extends ReadCall implements WatchCall {
   }
 }
 
-/** The stream ends when the group switches to another version, and its client then opens that version's watch. */
+/**
+ * The stream ends when the group switches to another version, and its client then opens that version's watch.
+ */
 export async function openWatch(
   checked: CheckedCall<WatchOperation>,
   options: StreamOptions & { readonly failures: Failures },
@@ -121,7 +123,8 @@ async function followLog(
 ): Promise<EventFeed> {
   const { node, wake } = call
   const { name, request } = checked
-  // After this read, the replica has applied every entry that the client can have seen at another node (C5.1).
+  // After this read, the replica has applied every entry that the client can have seen at another node
+  // (C5.1).
   await call.read(() => undefined)
   if (node.isOutdated) throw versionSwitched()
   const { waits, replica } = node
@@ -150,7 +153,10 @@ function showRows({ show }: Followed, { name, request }: CheckedCall, call: Stre
   return new ShownRows((...given) => timed(given), id)
 }
 
-/** Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other callbacks. */
+/**
+ * Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other
+ * callbacks.
+ */
 function runCallback(callback: () => unknown, report: (error: unknown) => void): void {
   try {
     const result = callback()

@@ -1,11 +1,12 @@
 // The rows of a watch as its `show` filters and reshapes them.
 //
-// A stream does not remember what it has sent. To learn what the client has, it shows the earlier row again, in the earlier
-// state. So any node can resume the stream, and a change costs the same however many rows are selected.
+// A stream does not remember what it has sent. To learn what the client has, it shows the earlier row again,
+// in the earlier state. So any node can resume the stream, and a change costs the same however many rows are
+// selected.
 //
-// In return, `show` runs only for rows that have changed. To notice other changes, each stream would need a read set for
-// each row, or would have to show all rows after each command. So whatever `show` reads of the state must change together
-// with its row. Outside of production, `check` looks for violations in a sample.
+// In return, `show` runs only for rows that have changed. To notice other changes, each stream would need a
+// read set for each row, or would have to show all rows after each command. So whatever `show` reads of the
+// state must change together with its row. Outside of production, `check` looks for violations in a sample.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Change } from '@quorate/client'
@@ -35,7 +36,8 @@ export class ShownRows {
   /**
    * Like `Selection.compare`, but leaves out the changes that the client cannot see.
    *
-   * @param hasAllRows false during the first list. A row may then move into the listed part of an index, and look the same
+   * @param hasAllRows false during the first list. A row may then move into the listed part of an index, and
+   * look the same
    */
   *compare(
     selection: Selection,
@@ -56,7 +58,10 @@ export class ShownRows {
     }
   }
 
-  /** Shows the sample with a state that records reads. A change of these then wakes the stream, which calls `check`. */
+  /**
+   * Shows the sample with a state that records reads. A change of these then wakes the stream, which calls
+   * `check`.
+   */
   trackSample(selection: Selection, state: unknown, recording: unknown): void {
     for (const [key, row] of this.#sample(selection, state)) this.show(row, key, recording)
   }

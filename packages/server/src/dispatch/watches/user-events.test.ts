@@ -27,7 +27,10 @@ const selective = defineService({
 })
 const options = { log: null, limits: patientLimits, insecure: false }
 
-/** Replays the events after a position, in each way that a node offers. Returns the events up to `end`, or the status. */
+/**
+ * Replays the events after a position, in each way that a node offers. Returns the events up to `end`, or the
+ * status.
+ */
 async function replay(url: string, token: string, position: string): Promise<(string | number)[]> {
   using socket = await RawSocket.open(url)
   const overHttp = async (method: string) => {

@@ -55,7 +55,10 @@ export async function playSeed(job: SeedJob): Promise<SeedResult> {
   }
 }
 
-/** `simulate` has already shrunk its run, and put it into the message. The file may have its own copy of the class. */
+/**
+ * `simulate` has already shrunk its run, and put it into the message. The file may have its own copy of the
+ * class.
+ */
 function describeError(error: unknown): string | undefined {
   const { name, message, stack = `${error}` } = Object(error) as Partial<Error>
   return name === 'SimulationFailure' ? message : stack

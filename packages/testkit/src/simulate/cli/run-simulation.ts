@@ -32,10 +32,12 @@ interface PlayOptions extends RunSimulationOptions {
 }
 
 /**
- * Plays seeds of a file whose default export calls `simulateService` or `simulate`. They run in other processes, so that the
- * timers and sockets of your test runner stay untouched. Returns the sum of their counts, and prints what never ran.
+ * Plays seeds of a file whose default export calls `simulateService` or `simulate`. They run in other
+ * processes, so that the timers and sockets of your test runner stay untouched. Returns the sum of their
+ * counts, and prints what never ran.
  *
- * @throws {Error} a run has failed, and the message has its seed and its report; or a command has never succeeded
+ * @throws {Error} a run has failed, and the message has its seed and its report; or a command has never
+ * succeeded
  */
 export async function runSimulation(
   file: string | URL,

@@ -1,4 +1,5 @@
-// The CLI `quorate-simulate`. It does without the server's helpers for command lines, because a bare replica's project lacks them.
+// The CLI `quorate-simulate`. It does without the server's helpers for command lines, because a bare
+// replica's project lacks them.
 
 import { existsSync } from 'node:fs'
 import inspector from 'node:inspector'

@@ -95,7 +95,10 @@ function checkPlan(plan: unknown): void {
   for (const [place, step] of steps.entries()) checkWhole(`plan.steps[${place}]`, step, 0)
 }
 
-/** Checks that `value` has the form of `example`: a number, a boolean, a list of numbers, or an object of these. */
+/**
+ * Checks that `value` has the form of `example`: a number, a boolean, a list of numbers, or an object of
+ * these.
+ */
 function checkLike(path: string, value: unknown, example: unknown): void {
   if (typeof example === 'number') checkWhole(path, value, 0)
   else if (typeof example === 'boolean') {

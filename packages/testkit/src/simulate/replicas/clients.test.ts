@@ -1,4 +1,5 @@
-// Tests that `ObservedState` reports each command once: with the entry that applied it, and not when it is repeated.
+// Tests that `ObservedState` reports each command once: with the entry that applied it, and not when it is
+// repeated.
 
 import {
   defineMachine,

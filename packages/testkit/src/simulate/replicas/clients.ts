@@ -1,5 +1,5 @@
-// The clients of a user's machine. The user's function `client` decides what they submit and read. Their requests and
-// responses are recorded and checked.
+// The clients of a user's machine. The user's function `client` decides what they submit and read. Their
+// requests and responses are recorded and checked.
 
 import { type Caller, QuorateError, type Rejection } from '@quorate/core'
 import {
@@ -48,12 +48,13 @@ type Input<Command> = Command extends (...input: infer Inputs) => unknown ? Inpu
 type Result<Command> = Command extends (...input: never) => infer Returned ? Returned : never
 
 /**
- * The response to a command or read. It never arrives if the replica crashes first, or loses its session, or if the
- * group runs a version that rejects the request.
+ * The response to a command or read. It never arrives if the replica crashes first, or loses its session, or
+ * if the group runs a version that rejects the request.
  */
 export interface SimulatedResponse<Value, State, Commands> {
   /**
-   * Continues with the result, when the clients of the same node act next. Use the `client` that the functions receive.
+   * Continues with the result, when the clients of the same node act next. Use the `client` that the
+   * functions receive.
    *
    * ```ts
    * submit('allocate', 'ann').andThen((lease, { submit }) => submit('renew', lease.token))
@@ -79,7 +80,10 @@ export interface SimulatedClient<State, Commands> {
   ): SimulatedResponse<Result<Commands[Name]>, State, Commands>
   /** Reads linearizably. `name` tells the model what was read. */
   read<Value>(name: string, select: (state: State) => Value): SimulatedResponse<Value, State, Commands>
-  /** Returns a client whose reducers get `caller` as `ctx.caller`. So do those of the client that `andThen` receives. */
+  /**
+   * Returns a client whose reducers get `caller` as `ctx.caller`. So do those of the client that `andThen`
+   * receives.
+   */
   as(caller: Caller): SimulatedClient<State, Commands>
 }
 
@@ -90,7 +94,10 @@ export interface SimulatedReplica<State> {
   readonly state: State
   /** Cluster time at that entry, in milliseconds. */
   readonly nowMs: number
-  /** Events emitted since the last call of the invariant. After a restart, a replica can emit some of them again. */
+  /**
+   * Events emitted since the last call of the invariant. After a restart, a replica can emit some of them
+   * again.
+   */
   readonly events: readonly SimulatedEvent[]
 }
 
@@ -102,13 +109,19 @@ export interface SimulatedEvent {
 
 /** The clients and the invariant of one version of a machine. */
 interface VersionOptions<State, Commands, Previous> {
-  /** Lets the clients of one replica submit and read. Called again and again in the faulty phase, and around an upgrade. */
+  /**
+   * Lets the clients of one replica submit and read. Called again and again in the faulty phase, and around
+   * an upgrade.
+   */
   readonly client: (client: SimulatedClient<State, Commands>) => void
-  /** Describes what is wrong with the replicas, or returns `undefined`. Called after each step that applies an entry. */
+  /**
+   * Describes what is wrong with the replicas, or returns `undefined`. Called after each step that applies an
+   * entry.
+   */
   readonly invariant?: (replicas: readonly SimulatedReplica<State>[]) => string | undefined | false
   /**
-   * `client`, `invariant` and `previous` for the machine's `previous` version. They replace the others while a replica
-   * runs that version. Required if the machine has `migrate`.
+   * `client`, `invariant` and `previous` for the machine's `previous` version. They replace the others while
+   * a replica runs that version. Required if the machine has `migrate`.
    */
   readonly previous?: PreviousClientOptions<Previous>
 }
@@ -119,7 +132,10 @@ export type PreviousClientOptions<M> =
 
 export interface ClientOptions<State, Commands, Previous = undefined>
   extends VersionOptions<State, Commands, Previous> {
-  /** Called before each run, also while a failure is shrunk. Reset here what `client` and `invariant` remember. */
+  /**
+   * Called before each run, also while a failure is shrunk. Reset here what `client` and `invariant`
+   * remember.
+   */
   readonly beforeRun?: () => void
   /** Sequential model of the machine. At the end of a run, the history of all clients must follow it. */
   readonly model?: SimulatedModel
@@ -169,7 +185,10 @@ interface Command {
   operation: RecordedOperation<SimulatedInput, unknown>
 }
 
-/** An operation with its place in the log. At one index, commands are ordered by their numbers, and reads follow. */
+/**
+ * An operation with its place in the log. At one index, commands are ordered by their numbers, and reads
+ * follow.
+ */
 interface Placed {
   readonly index: Index
   readonly number: number
@@ -177,14 +196,18 @@ interface Placed {
 }
 
 const afterCommands = Number.MAX_SAFE_INTEGER
-/** In the faulty phase, an upgrade starts after this many commands. So `migrate` gets more than the initial state. */
+/**
+ * In the faulty phase, an upgrade starts after this many commands. So `migrate` gets more than the initial
+ * state.
+ */
 const commandsBeforeUpgrade = 10
 /** In the calm phase, the clients of each replica act this often after the switch. */
 const turnsAfterUpgrade = 20
 
 /**
- * Lets the user's clients act, and records their requests, responses, and places in the log. Each request must see
- * everything that was confirmed before it started (I6). Finally, the model must allow the history in the log's order.
+ * Lets the user's clients act, and records their requests, responses, and places in the log. Each request
+ * must see everything that was confirmed before it started (I6). Finally, the model must allow the history in
+ * the log's order.
  */
 export class ClientsWorkload implements Workload {
   readonly guard = true
@@ -257,8 +280,8 @@ export class ClientsWorkload implements Workload {
   }
 
   /**
-   * A switch needs all voters, so it mostly happens in the calm phase. Clients act at each restart, so that requests are
-   * in flight at the switch. They also act after it, so that they use the migrated state.
+   * A switch needs all voters, so it mostly happens in the calm phase. Clients act at each restart, so that
+   * requests are in flight at the switch. They also act after it, so that they use the migrated state.
    */
   actAtRest(): boolean {
     const { setting, census, programs, replicas, world, instant } = this.#group
@@ -276,7 +299,9 @@ export class ClientsWorkload implements Workload {
     return true
   }
 
-  /** Returns the functions for the version that a replica runs, or else those for the next one that has some. */
+  /**
+   * Returns the functions for the version that a replica runs, or else those for the next one that has some.
+   */
   #findVersion({ nodeid, loop }: Replica): Version {
     const running = loop.replicated.versions.machine || this.#group.programs.of(nodeid).version
     return this.#versions.find(({ view }) => view.machine.version >= running) as Version
@@ -305,7 +330,9 @@ export class ClientsWorkload implements Workload {
     }
   }
 
-  /** A response arrives while a replica is in the middle of a step. So the client continues at its next turn. */
+  /**
+   * A response arrives while a replica is in the middle of a step. So the client continues at its next turn.
+   */
   #await<Value>(asker: Asker, nodeid: number, ask: (onResponse: OnResponse) => void): AnyResponse<Value> {
     const listeners: Parameters<AnyResponse<Value>['andThen']>[] = []
     ask((response) => {
@@ -350,7 +377,8 @@ export class ClientsWorkload implements Workload {
       .map(({ nodeid, loop: { replicated } }) => ({
         nodeid,
         index: replicated.index,
-        // Before its first entry, a replica has the initial state of its own build, which may be another version.
+        // Before its first entry, a replica has the initial state of its own build, which may be another
+        // version.
         state:
           replicated.index === 0 ? view.initial : view.select(replicated.state, replicated.versions.machine),
         nowMs: replicated.timeMs,
@@ -488,7 +516,9 @@ export interface AppliedEntry {
   readonly index: Index
   readonly states: readonly [before: unknown, after: unknown]
   readonly body: EntryBody
-  /** Responses to the commands of this entry, except repeated ones that an earlier entry has already applied. */
+  /**
+   * Responses to the commands of this entry, except repeated ones that an earlier entry has already applied.
+   */
   readonly responses: readonly StoredOutcome[]
   readonly hasFiredTimers: boolean
 }

@@ -1,11 +1,15 @@
-// The cluster manager of a group with the policy `votequorum`. It fences nodes, and stops them for maintenance.
+// The cluster manager of a group with the policy `votequorum`. It fences nodes, and stops them for
+// maintenance.
 
 import { handOverOf } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
 
-/** A report may follow each of these: the node is switched off, or only its Corosync or its process stops (R5.22). */
+/**
+ * A report may follow each of these: the node is switched off, or only its Corosync or its process stops
+ * (R5.22).
+ */
 const fencings = ['powerLoss', 'daemonDeath', 'daemonDeath', 'crash'] as const
 const fenceOneIn = 4
 /** The manager cuts and repairs the network often, so that a run has several outages and returns in a row. */
@@ -33,8 +37,8 @@ export function manage(group: Group, replica: Replica, random: Random): void {
 }
 
 /**
- * Stops the processes that have handed over (R5.44). In the calm phase, none gives up. So a hand-over that never ends
- * violates I7.
+ * Stops the processes that have handed over (R5.44). In the calm phase, none gives up. So a hand-over that
+ * never ends violates I7.
  */
 export function stopLeaving({ world, replicas, census }: Group): void {
   const { calm, random } = world.environment

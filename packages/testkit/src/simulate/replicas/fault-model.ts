@@ -31,11 +31,11 @@ const isBefore = (a: Epoch, b: Epoch): boolean =>
 /**
  * The losses of stores that a run permits.
  *
- * - `survivable`: those from which the group must recover automatically (docs/protocol/invariants.md). A majority of
- *   the voters keeps the group's data. With the policy `votequorum`, all voters keep it, because a single voter can
- *   continue the group, and then only its store has the latest entries.
- * - `all-but-one`: one voter keeps its store, however old that is. The group may then have to wait for its operator,
- *   but must not lose a committed entry on its own.
+ * - `survivable`: those from which the group must recover automatically (docs/protocol/invariants.md). A
+ *   majority of the voters keeps the group's data. With the policy `votequorum`, all voters keep it, because
+ *   a single voter can continue the group, and then only its store has the latest entries.
+ * - `all-but-one`: one voter keeps its store, however old that is. The group may then have to wait for its
+ *   operator, but must not lose a committed entry on its own.
  *
  * During a change, the limit holds for the old voters and for the new ones.
  */
@@ -45,9 +45,15 @@ export type LossLimit = 'survivable' | 'all-but-one'
 export class FaultModel {
   /** The last epoch that has committed an entry, and all later ones. The group may continue any of them. */
   #epochs: Epoch[]
-  /** By node: the generation of the group that its store contains. Nodes that have lost their store are left out. */
+  /**
+   * By node: the generation of the group that its store contains. Nodes that have lost their store are left
+   * out.
+   */
   readonly #remembered = new Map<number, Ballot>()
-  /** The latest generation. A voter with an earlier one counts as blank, because an operator has given up its data. */
+  /**
+   * The latest generation. A voter with an earlier one counts as blank, because an operator has given up its
+   * data.
+   */
   #latest = noBallot
   #hasArchived = false
   /** True once a loss was not `survivable`. */

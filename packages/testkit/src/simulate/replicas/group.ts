@@ -1,5 +1,5 @@
-// Data that all replicas of one run share: the setting, the versions of the machine, the invariants, the counters, and
-// the clients.
+// Data that all replicas of one run share: the setting, the versions of the machine, the invariants, the
+// counters, and the clients.
 
 import {
   type Incarnation,
@@ -33,7 +33,10 @@ export class Group {
   readonly census: Census = new Census()
   /** The latest replica of each node. Wrongly configured nodes (strangers) are not included. */
   readonly replicas: Map<number, Replica> = new Map()
-  /** The voters in the configuration, which a process reads at its start. An operator lists a node before adding it. */
+  /**
+   * The voters in the configuration, which a process reads at its start. An operator lists a node before
+   * adding it.
+   */
   configured: VoterSet
   /** True once an operator has forced a round. From then on, replicas may have archived their state. */
   hasForced = false
@@ -61,8 +64,8 @@ export class Group {
   }
 
   /**
-   * Records that a request has completed, and returns the instant of the response. Checks that the request saw
-   * everything that was confirmed before it started (I6).
+   * Records that a request has completed, and returns the instant of the response. Checks that the request
+   * saw everything that was confirmed before it started (I6).
    */
   confirm({ nodeid, state }: Replica, what: 'read' | 'write', index: Index, invokedAt: number): number {
     const confirmation = { what, index, invokedAt, returnedAt: ++this.instant }
@@ -83,7 +86,10 @@ export interface Workload {
   act(replica: Replica, random: Random): void
   /** Returns false while no build may be replaced. Default: true. */
   mayUpgrade?(phase: 'faults' | 'calm'): boolean
-  /** Called whenever the calm phase is at rest. Returns true if clients have acted, so that the phase must continue. */
+  /**
+   * Called whenever the calm phase is at rest. Returns true if clients have acted, so that the phase must
+   * continue.
+   */
   actAtRest?(): boolean
   /** Called in the calm phase: submits something that must get a response. */
   ask(replica: Replica): void

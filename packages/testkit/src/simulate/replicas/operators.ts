@@ -13,13 +13,15 @@ const changeOneIn = 6
 const withdrawnOneIn = 8
 
 /**
- * Lets an operator order a change of the voters at this replica, or withdraw the order (docs/protocol, R5.39). Half
- * of the orders add or remove one node, and the others name any nodes. The operator does not check whether they run.
+ * Lets an operator order a change of the voters at this replica, or withdraw the order (docs/protocol,
+ * R5.39). Half of the orders add or remove one node, and the others name any nodes. The operator does not
+ * check whether they run.
  */
 export function changeVoters(group: Group, { isStarted, state, loop }: Replica, random: Random): void {
   const { setting, census, configured, invariants } = group
   if (!setting.changes || !isStarted || !random.oneIn(changeOneIn)) return
-  // The list in the configuration must not change before the group has started, because a bootstrap needs equal lists.
+  // The list in the configuration must not change before the group has started, because a bootstrap needs
+  // equal lists.
   if (!invariants.generations.hasCommits) return
   if (state.change !== null && random.oneIn(withdrawnOneIn)) {
     census.count('change of the voters withdrawn')
@@ -36,11 +38,16 @@ export function changeVoters(group: Group, { isStarted, state, loop }: Replica, 
   loop.input({ type: 'change', change: { from, to } })
 }
 
-/** While the voters change, each step is followed by one of these faults with probability `1 / strikeOneIn`. */
+/**
+ * While the voters change, each step is followed by one of these faults with probability `1 / strikeOneIn`.
+ */
 const strikes = ['crash', 'crash', 'powerLoss', 'partition', 'partition', 'ringAlone', 'heal'] as const
 const strikeOneIn = 150
 
-/** Causes additional faults during a change of the voters, because a change is too short to meet many by chance. */
+/**
+ * Causes additional faults during a change of the voters, because a change is too short to meet many by
+ * chance.
+ */
 export function strikeDuringChange({ world, faultModel, setting }: Group): void {
   const { calm, random } = world.environment
   if (calm || !faultModel.isChanging || !random.oneIn(strikeOneIn)) return
@@ -48,8 +55,8 @@ export function strikeDuringChange({ world, faultModel, setting }: Group): void 
 }
 
 /**
- * Restarts a process that has never met its group, and lists none of the current voters. It is a stranger to the group
- * until it has read the new configuration (R5.28).
+ * Restarts a process that has never met its group, and lists none of the current voters. It is a stranger to
+ * the group until it has read the new configuration (R5.28).
  */
 export function restartOutdated({ replicas, world, census }: Group): void {
   const all = [...replicas.values()]
@@ -64,16 +71,16 @@ export function restartOutdated({ replicas, world, census }: Group): void {
 }
 
 /**
- * A hasty operator usually gives the order for a forced round to a replica that cannot continue. With probability
- * `1 / anyReplicaOneIn`, any replica can get the order.
+ * A hasty operator usually gives the order for a forced round to a replica that cannot continue. With
+ * probability `1 / anyReplicaOneIn`, any replica can get the order.
  */
 const anyReplicaOneIn = 6
 /** With probability `1 / namesLogOneIn`, a hasty operator also chooses the log that the group continues. */
 const namesLogOneIn = 3
 
 /**
- * Lets a hasty operator force a round (docs/protocol, R5.30), mostly at a replica that cannot continue. At the
- * same time, a majority may work in another partition.
+ * Lets a hasty operator force a round (docs/protocol, R5.30), mostly at a replica that cannot continue. At
+ * the same time, a majority may work in another partition.
  */
 export function forceInHaste(group: Group, random: Random): void {
   if (group.setting.operator !== 'hasty') return
@@ -89,8 +96,9 @@ export function forceInHaste(group: Group, random: Random): void {
 const apartOneIn = 25
 
 /**
- * Lets a hasty operator force this replica, and another one outside of its view. Single orders rarely result in sibling
- * generations (R5.50). If the run changes voters, each side keeps only its own, so that it can commit.
+ * Lets a hasty operator force this replica, and another one outside of its view. Single orders rarely result
+ * in sibling generations (R5.50). If the run changes voters, each side keeps only its own, so that it can
+ * commit.
  */
 export function forceApart(group: Group, replica: Replica, random: Random): void {
   const { operator, changes, disks } = group.setting
@@ -112,8 +120,8 @@ const mayForce = ({ world }: Group, { nodeid, isStarted, state }: Replica): bool
 const listPresent = ({ state }: Replica): number[] => state.view?.members.map(({ nodeid }) => nodeid) ?? []
 
 /**
- * Lets an operator force a round because of an obstacle that the group cannot remove itself. Does nothing while a
- * forced round is running. Called only while all voters are present.
+ * Lets an operator force a round because of an obstacle that the group cannot remove itself. Does nothing
+ * while a forced round is running. Called only while all voters are present.
  */
 export function removeObstacle(group: Group, replica: Replica): void {
   const { round } = replica.state
@@ -123,8 +131,8 @@ export function removeObstacle(group: Group, replica: Replica): void {
 }
 
 /**
- * Lets an operator choose one of the sibling generations that a replica reports (R5.53). Returns false if no replica
- * reports any.
+ * Lets an operator choose one of the sibling generations that a replica reports (R5.53). Returns false if no
+ * replica reports any.
  */
 export function chooseSibling(group: Group): boolean {
   const { random } = group.world.environment
@@ -154,14 +162,17 @@ function force(group: Group, replica: Replica, logOf: number | null, voters: Vot
 
 type Choices<T> = { readonly [Name in keyof T]?: readonly number[] }
 
-/** `tune` draws a new value with probability `1 / changedOneIn` for each limit and timeout that it can change. */
+/**
+ * `tune` draws a new value with probability `1 / changedOneIn` for each limit and timeout that it can change.
+ */
 const changedOneIn = 3
 /** Upper limit for the bytes of one replica's open commands. */
 const openBytesMax = 1024
 
 /**
- * Returns the limits and timeouts for a new process. The sizes of chunks are drawn here, because `replica.admin.tune` cannot
- * change them. The limits of backlog and log are often lowered here, because no run would reach their defaults.
+ * Returns the limits and timeouts for a new process. The sizes of chunks are drawn here, because
+ * `replica.admin.tune` cannot change them. The limits of backlog and log are often lowered here, because no
+ * run would reach their defaults.
  */
 export function openingBounds(setting: Setting, random: Random): ReplicaBounds {
   const { limits, timeouts } = setting
@@ -176,8 +187,8 @@ export function openingBounds(setting: Setting, random: Random): ReplicaBounds {
 }
 
 /**
- * Changes some limits and timeouts of one replica while it runs, or restores them (docs/guides/configuration.md, "Local
- * settings of a replica"). Some timeouts become far too short.
+ * Changes some limits and timeouts of one replica while it runs, or restores them
+ * (docs/guides/configuration.md, "Local settings of a replica"). Some timeouts become far too short.
  */
 export function tune({ setting, census }: Group, replica: Replica | undefined, random: Random): void {
   if (replica?.isStarted !== true) return
@@ -196,8 +207,8 @@ export function tune({ setting, census }: Group, replica: Replica | undefined, r
 }
 
 /**
- * Returns the values from which `tune` chooses. Limits of messages never exceed their initial values, so that the other
- * nodes can receive the messages. The backlog always has room for the entries of all replicas.
+ * Returns the values from which `tune` chooses. Limits of messages never exceed their initial values, so that
+ * the other nodes can receive the messages. The backlog always has room for the entries of all replicas.
  */
 function limitChoices(setting: Setting) {
   const { limits: opened } = setting
@@ -241,8 +252,8 @@ const atOnceMax = 3
 
 /**
  * Decides which build each node runs. The group is upgraded under load, a few nodes at a time.
- * Sometimes a node is downgraded. It may then be unable to run what the group has agreed on (docs/protocol, R5.33
- * and R5.34).
+ * Sometimes a node is downgraded. It may then be unable to run what the group has agreed on (docs/protocol,
+ * R5.33 and R5.34).
  */
 export class Programs {
   readonly #machines: readonly Machine[]
@@ -303,7 +314,10 @@ export class Programs {
     return this.#places.get(nodeid) ?? 0
   }
 
-  /** Restarts a node with another version. Returns false if the fault model forbids it, or there is no such version. */
+  /**
+   * Restarts a node with another version. Returns false if the fault model forbids it, or there is no such
+   * version.
+   */
   #replace(nodeid: number, place: number): boolean {
     if (place > this.#last) return false
     this.#group.world.cause('crash', nodeid)

@@ -1,4 +1,5 @@
-// Plays one run: replicas in a simulated world, with clients, operators and wrongly configured nodes (strangers).
+// Plays one run: replicas in a simulated world, with clients, operators and wrongly configured nodes
+// (strangers).
 
 import type { Loop, Machine } from '@quorate/core/internal/simulation'
 import { type Plan, type RunOptions, type RunResult, runPlan, wholePlan } from '../run.ts'
@@ -18,7 +19,9 @@ import { type InvariantName, Violation } from './violation.ts'
 
 export interface SeedOptions {
   readonly seed: number
-  /** The replicas' event loop, for example a copy with a deliberate bug (seeded fault). Default: the original. */
+  /**
+   * The replicas' event loop, for example a copy with a deliberate bug (seeded fault). Default: the original.
+   */
   readonly Loop?: typeof Loop | undefined
   /** By default, all steps of the faulty phase are played. */
   readonly plan?: Plan | undefined
@@ -77,8 +80,8 @@ export function play(options: PlayOptions): Played {
     disturb: (nodeid, random) => {
       forceInHaste(group, random)
       tune(group, replicas.get(nodeid), random)
-      // Half of the time, only voters are upgraded. The group can then raise its version while a learner is away. When
-      // the learner returns, its build is too old.
+      // Half of the time, only voters are upgraded. The group can then raise its version while a learner is
+      // away. When the learner returns, its build is too old.
       if (group.workload.mayUpgrade?.('faults') ?? true) {
         group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
       }
@@ -103,8 +106,8 @@ export function play(options: PlayOptions): Played {
 }
 
 /**
- * After a forced round, the protocol does not notice every loss of a majority (R5.20). And the restarts of the calm
- * phase stand for an operator's careful upgrade.
+ * After a forced round, the protocol does not notice every loss of a majority (R5.20). And the restarts of
+ * the calm phase stand for an operator's careful upgrade.
  */
 function chooseLossLimit({ setting, hasForced, world }: Group): LossLimit {
   return setting.losesMajority && !hasForced && !world.environment.calm ? 'all-but-one' : 'survivable'

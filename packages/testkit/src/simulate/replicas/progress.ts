@@ -1,6 +1,6 @@
-// I7: once faults have stopped, the group recovers within a bounded number of steps and rounds. All replicas are then
-// in one epoch, with one log and one time of day, all requests of clients have a response, and all orders to change the
-// voters are carried out or outdated.
+// I7: once faults have stopped, the group recovers within a bounded number of steps and rounds. All replicas
+// are then in one epoch, with one log and one time of day, all requests of clients have a response, and all
+// orders to change the voters are carried out or outdated.
 
 import { awaitsVote, type State } from '@quorate/core/internal/simulation'
 import type { World } from '../world/world.ts'
@@ -12,7 +12,10 @@ import { replicaCount } from './setting.ts'
 import { isStranger, repairStrangers } from './strangers.ts'
 import { Violation } from './violation.ts'
 
-/** Maximum number of steps in the calm phase. Most runs take up to 5,200. An upgrade of seven voters took 30,000. */
+/**
+ * Maximum number of steps in the calm phase. Most runs take up to 5,200. An upgrade of seven voters took
+ * 30,000.
+ */
 export const calmStepsMax = 60_000
 /** Maximum number of rounds in the calm phase. Thousands of runs took at most 15. */
 const calmRoundsMax = 40
@@ -111,8 +114,8 @@ export class Progress {
     if (obstacle.reason !== 'bootstrap' && obstacle.reason !== 'groups') return false
     // The cause may be a stranger: a node with a wrong configuration. So all strangers are corrected first.
     if (repairStrangers(this.#group)) return false
-    // If entries were committed and no round was forced, such an obstacle is a defect. The simulated operator then does
-    // not remove it, so that the run fails (I7).
+    // If entries were committed and no round was forced, such an obstacle is a defect. The simulated operator
+    // then does not remove it, so that the run fails (I7).
     if (!hasForced && invariants.generations.hasCommits) return false
     census.count('all voters blank, but another replica knows the group: waits for the operator')
     return true
@@ -138,7 +141,10 @@ export class Progress {
     return true
   }
 
-  /** Returns whether no quorum of the voters' clocks is ahead of a replica's time of day, or behind it (R11.4). */
+  /**
+   * Returns whether no quorum of the voters' clocks is ahead of a replica's time of day, or behind it
+   * (R11.4).
+   */
   #hasTimeOfDay(): boolean {
     const replicas = [...this.#group.replicas.values()]
     const walls = replicas.filter(({ state }) => state.role === 'voter').map(({ wallMs }) => wallMs)

@@ -11,9 +11,9 @@ const seeds = 500
 const steps = 1500
 
 /**
- * Kinds that never occur. Replicas never send a command that would be passed over (R10.5). The obstacle `groups` occurs
- * if a coordinator must choose between two groups (R5.26). In simulated runs, only wrongly configured nodes (strangers)
- * belong to a second group, which coordinators ignore (R5.25, R5.26).
+ * Kinds that never occur. Replicas never send a command that would be passed over (R10.5). The obstacle
+ * `groups` occurs if a coordinator must choose between two groups (R5.26). In simulated runs, only wrongly
+ * configured nodes (strangers) belong to a second group, which coordinators ignore (R5.25, R5.26).
  */
 const unreachable: readonly ReplicaEventKind[] = ['command passed over', 'obstacle: groups']
 /** Kinds that occur in only one of hundreds or thousands of seeds. */

@@ -1,5 +1,5 @@
-// The simulation of the protocol itself (`npm run simulate`). A seed determines the setting, the faults, and what
-// clients do.
+// The simulation of the protocol itself (`npm run simulate`). A seed determines the setting, the faults, and
+// what clients do.
 
 import type { Context } from '@quorate/core'
 import {
@@ -55,7 +55,9 @@ const timePhaseOneIn = 2
 const holdOneIn = 2
 const remoteClientsOneIn = 3
 
-/** Clients of `testMachine`. The machine returns the index of each command, to check the invariants I5 and I6. */
+/**
+ * Clients of `testMachine`. The machine returns the index of each command, to check the invariants I5 and I6.
+ */
 export class TestWorkload implements Workload {
   /** The determinism guard is off for speed. */
   readonly guard = false
@@ -91,7 +93,9 @@ export class TestWorkload implements Workload {
     for (let count = random.below(atOnceMax); count >= 0; count--) this.#actOnce(replica, random)
   }
 
-  /** After a failed trial, changes the state, and causes a new view in which the group tries again (R5.43). */
+  /**
+   * After a failed trial, changes the state, and causes a new view in which the group tries again (R5.43).
+   */
   actAtRest(): boolean {
     if (this.#operator?.actAtRest()) return true
     const { replicas, world } = this.#group
@@ -199,7 +203,8 @@ function defineVersion(version: number): Machine<TestState> {
   const previous = version > 1 ? defineVersion(version - 1) : undefined
   const write = (state: TestState, name: CommandName, context: Context): Ordered => {
     state.count += 1
-    // Each version computes another hash. So a replica that applies an entry with the wrong version gets another state.
+    // Each version computes another hash. So a replica that applies an entry with the wrong version gets
+    // another state.
     state.mix = (Math.imul(state.mix ^ name.origin, 29 + 2 * version) + name.place) | 0
     context.emit({ what: 'command', name })
     return { index: context.index }

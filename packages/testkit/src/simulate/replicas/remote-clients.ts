@@ -1,5 +1,6 @@
-// Clients outside of the group, with client ids and sequence numbers (R10.12). Their connections break before, during and
-// after a commit. So they repeat each command through any replica, and old copies arrive at any later time.
+// Clients outside of the group, with client ids and sequence numbers (R10.12). Their connections break
+// before, during and after a commit. So they repeat each command through any replica, and old copies arrive
+// at any later time.
 
 import type { Context } from '@quorate/core'
 import { type KeyedInput, keyedCommand } from '@quorate/core/internal/simulation'
@@ -14,13 +15,19 @@ export interface RemoteCommand {
   readonly notAfterMs: number
 }
 
-/** For each client, the numbers of its applied commands, and the cluster time until which the group keeps its record. */
+/**
+ * For each client, the numbers of its applied commands, and the cluster time until which the group keeps its
+ * record.
+ */
 export type RemoteState = Record<string, { sequences: readonly number[]; keptUntilMs: number }>
 
 /** A record outlives the latest deadline of its commands by this time (R10.12). */
 const graceMs = 10_000
 
-/** The reducer `remote`. It reports a command that it gets twice, or after a later one that the group must remember. */
+/**
+ * The reducer `remote`. It reports a command that it gets twice, or after a later one that the group must
+ * remember.
+ */
 export function applyRemote(
   applied: RemoteState,
   { client, sequence, notAfterMs }: RemoteCommand,

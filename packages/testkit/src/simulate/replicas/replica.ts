@@ -1,5 +1,5 @@
-// One simulated replica, and the requests of its clients. The replica runs the event loop that is used in production,
-// but its clock, network and storage are simulated.
+// One simulated replica, and the requests of its clients. The replica runs the event loop that is used in
+// production, but its clock, network and storage are simulated.
 
 import type { QuorateError } from '@quorate/core'
 import {
@@ -44,7 +44,9 @@ export class Replica implements Subject, LoopListener {
     watch(this.loop, this.nodeid, (step) => this.#look(step))
   }
 
-  /** Starts a replica. If the node's build is too old for its storage, the newest build is installed first. */
+  /**
+   * Starts a replica. If the node's build is too old for its storage, the newest build is installed first.
+   */
   static start(place: Place, group: Group): Replica {
     try {
       return new Replica(place, group)
@@ -212,8 +214,8 @@ export class Replica implements Subject, LoopListener {
 
   #archived(): void {
     this.#group.faultModel.archived(this.nodeid)
-    // The fault model now counts the replica as blank. If the replica has adopted an epoch in the same step, report
-    // that epoch again.
+    // The fault model now counts the replica as blank. If the replica has adopted an epoch in the same step,
+    // report that epoch again.
     if (!this.state.blank) this.#adopted()
   }
 

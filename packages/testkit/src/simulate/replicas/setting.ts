@@ -1,6 +1,6 @@
-// The setting of a run: size of the group, disks, limits, and the mistakes of operators. The seed determines what the
-// caller does not choose. So a range of seeds covers small and large groups, with and without disks, and with limits so
-// low that runs reach them.
+// The setting of a run: size of the group, disks, limits, and the mistakes of operators. The seed determines
+// what the caller does not choose. So a range of seeds covers small and large groups, with and without disks,
+// and with limits so low that runs reach them.
 
 import type { ReplicaBounds, VoterSet } from '@quorate/core'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'
@@ -9,7 +9,9 @@ import { mixSeeds, Random } from '../world/random.ts'
 export interface Setting extends ReplicaBounds {
   /** The first voters. */
   readonly voters: VoterSet
-  /** Number of nodes that may vote, but are not among the first voters. Their ids follow those of the voters. */
+  /**
+   * Number of nodes that may vote, but are not among the first voters. Their ids follow those of the voters.
+   */
   readonly standbys: number
   /** True if the first configuration lists the standbys, too. `votersMax` then chooses the first voters. */
   readonly listsStandbys: boolean
@@ -17,7 +19,10 @@ export interface Setting extends ReplicaBounds {
   /** True if an operator changes the voters at random. */
   readonly changes: boolean
   readonly disks: boolean
-  /** True if the run may lose more stores than the protocol can survive. The group must then wait for its operator. */
+  /**
+   * True if the run may lose more stores than the protocol can survive. The group must then wait for its
+   * operator.
+   */
   readonly losesMajority: boolean
   /** Voters that make a ring quorate: more than half of them, or any one, as with corosync's `two_node`. */
   readonly quorate: 'majority' | 'any'

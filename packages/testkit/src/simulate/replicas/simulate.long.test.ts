@@ -1,5 +1,5 @@
-// Tests `simulate` with machines as users write them. Correct machines must pass. Failures of wrong machines must be
-// found and shrunk, and the shrunk plan must fail again.
+// Tests `simulate` with machines as users write them. Correct machines must pass. Failures of wrong machines
+// must be found and shrunk, and the shrunk plan must fail again.
 
 import { QuorateError, Rejection } from '@quorate/core'
 import { defineMachine } from '@quorate/core/internal/simulation'
@@ -57,7 +57,10 @@ const client: Options['client'] = ({ submit, read, random, waiting }) => {
   else submit('add', 1 + random.below(9))
 }
 
-/** The client from the README, but a read is wrong with probability `1 / wrongOneIn`. If `wrongOneIn` is 0, none is. */
+/**
+ * The client from the README, but a read is wrong with probability `1 / wrongOneIn`. If `wrongOneIn` is 0,
+ * none is.
+ */
 function readsAndAdds(wrongOneIn: number): Options['client'] {
   return ({ submit, read, random, waiting }) => {
     if (waiting > 3) return
@@ -91,7 +94,9 @@ test('a machine that does not follow its model fails', () => {
   assert.match(violation, /^I6: the model does not allow the history/)
 })
 
-/** With each of these seeds, dozens of reads are answered. A read without an answer cannot violate the model. */
+/**
+ * With each of these seeds, dozens of reads are answered. A read without an answer cannot violate the model.
+ */
 for (const seed of [3, 9]) {
   test(`a run with seed ${seed} fails if the model refuses every read`, () => {
     const step: SimulatedModel['step'] = (value, input, output) =>

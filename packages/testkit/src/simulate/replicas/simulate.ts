@@ -33,8 +33,8 @@ interface RunsOptions {
   /** Whether nodes have disks. By default each seed decides. */
   readonly disks?: boolean
   /**
-   * Whether the group starts with the oldest of the machine's `previous` versions, and is upgraded node by node. By
-   * default, the runs with odd seeds do that, if the machine has `previous`.
+   * Whether the group starts with the oldest of the machine's `previous` versions, and is upgraded node by
+   * node. By default, the runs with odd seeds do that, if the machine has `previous`.
    */
   readonly upgrade?: boolean
   /** Missing fields are taken from `denseFaults`. */
@@ -44,8 +44,8 @@ interface RunsOptions {
   /** Plan of a {@link SimulationFailure}. Only this run is played, and `seed` and `seeds` are ignored. */
   readonly plan?: Plan
   /**
-   * Commands that need not succeed in any run. Any other command that was submitted must succeed at least once. Write
-   * `previous.NAME` for a command of `previous.client`.
+   * Commands that need not succeed in any run. Any other command that was submitted must succeed at least
+   * once. Write `previous.NAME` for a command of `previous.client`.
    */
   readonly neverSucceeds?: readonly string[]
 }
@@ -59,16 +59,19 @@ export interface SimulationResult {
   readonly commands: CommandCounts
   /** The option with this name. */
   readonly neverSucceeds: readonly string[]
-  /** The machine's functions that no seed ran, such as `timer expire`. `simulateService` also lists faults. */
+  /**
+   * The machine's functions that no seed ran, such as `timer expire`. `simulateService` also lists faults.
+   */
   readonly neverRan?: readonly string[] | undefined
 }
 
 const shrinkRunsMax = 300
 
 /**
- * Runs replicas of `machine` on virtual time and a simulated Corosync. There are partitions, lost messages, crashes,
- * lost and full disks, processes that hang, clocks that jump, and daemons that die. Each seed is one run. After a phase
- * of faults, the group must recover. The protocol's invariants and yours are checked after each step.
+ * Runs replicas of `machine` on virtual time and a simulated Corosync. There are partitions, lost messages,
+ * crashes, lost and full disks, processes that hang, clocks that jump, and daemons that die. Each seed is one
+ * run. After a phase of faults, the group must recover. The protocol's invariants and yours are checked after
+ * each step.
  *
  * ```ts
  * import { defineMachine } from '@quorate/core'
@@ -91,14 +94,14 @@ const shrinkRunsMax = 300
  * })
  * ```
  *
- * If the machine has `previous`, half of the runs play a rolling upgrade. They fail if a migration fails, or if the group
- * never switches.
+ * If the machine has `previous`, half of the runs play a rolling upgrade. They fail if a migration fails, or
+ * if the group never switches.
  *
- * A run performs no effects, and does not wait for long timers or leases. The functions that never ran are printed, and
- * returned as `neverRan`. Test them with `MachineStage`, `VirtualCluster` or `simulateService`.
+ * A run performs no effects, and does not wait for long timers or leases. The functions that never ran are
+ * printed, and returned as `neverRan`. Test them with `MachineStage`, `VirtualCluster` or `simulateService`.
  *
- * Equal options give equal runs, on every version of Node. The determinism guard is on, as in development: a reducer
- * that uses a clock or random numbers fails with an error that names them.
+ * Equal options give equal runs, on every version of Node. The determinism guard is on, as in development: a
+ * reducer that uses a clock or random numbers fails with an error that names them.
  *
  * @throws {QuorateError} `BadOption`: an option is wrong, and the message says which
  * @throws {SimulationFailure} a run has violated an invariant. The error has the seed and a shrunk plan. Its

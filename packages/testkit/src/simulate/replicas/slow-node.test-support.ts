@@ -1,5 +1,6 @@
-// A simulated group with the default timeouts, in which one node is slow and nothing else fails. A client writes at a
-// healthy node, and the run measures for how long that node cannot commit. All invariants are checked meanwhile.
+// A simulated group with the default timeouts, in which one node is slow and nothing else fails. A client
+// writes at a healthy node, and the run measures for how long that node cannot commit. All invariants are
+// checked meanwhile.
 
 import type { ReplicaLimits } from '@quorate/core'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/internal'

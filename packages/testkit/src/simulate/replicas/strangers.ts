@@ -1,6 +1,6 @@
-// Strangers: nodes that use the group's name although they do not belong to it, because their configuration is wrong
-// (docs/protocol, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator then corrects
-// their configuration.
+// Strangers: nodes that use the group's name although they do not belong to it, because their configuration
+// is wrong (docs/protocol, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator
+// then corrects their configuration.
 
 import {
   type LoopListener,
@@ -31,10 +31,10 @@ export const isStranger = ({ setting }: Group, nodeid: number): boolean => nodei
 /**
  * Starts the process of a stranger. It runs the same code as a replica of the group, and has no clients.
  *
- * A stranger can become a member once an operator has corrected its configuration. With `other-voters`, it also joins
- * a group that has started (R5.28). With `other-group`, it can archive the other group's state on its own, and then
- * join (R5.27). As a member, it can be the first to commit an
- * entry, and pass it on as a donor. So the invariants watch it, too.
+ * A stranger can become a member once an operator has corrected its configuration. With `other-voters`, it
+ * also joins a group that has started (R5.28). With `other-group`, it can archive the other group's state on
+ * its own, and then join (R5.27). As a member, it can be the first to commit an entry, and pass it on as a
+ * donor. So the invariants watch it, too.
  */
 export function startStranger(group: Group, place: Place): Subject {
   const { nodeid, pid, clock } = place

@@ -1,6 +1,7 @@
-// The time phase of a run checks leases (I10) and the time of day (I11). These promises need a majority of right clocks,
-// and take days to break. The faulty phase has neither. So this phase takes over the recovered group, corrects all clocks,
-// and plays one situation with random nodes and numbers. The world still chooses the order of all steps.
+// The time phase of a run checks leases (I10) and the time of day (I11). These promises need a majority of
+// right clocks, and take days to break. The faulty phase has neither. So this phase takes over the recovered
+// group, corrects all clocks, and plays one situation with random nodes and numbers. The world still chooses
+// the order of all steps.
 
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
@@ -22,7 +23,10 @@ const skewMs = 1000
 const leapMs = 5000
 /** Time for a TICK, its commit, and perhaps a round. */
 const delayMs = 2500
-/** A jump of cluster time looks like a stall, so a long lease that it cuts short expires up to this much later. */
+/**
+ * A jump of cluster time looks like a stall, so a long lease that it cuts short expires up to this much
+ * later.
+ */
 const graceMs = 33_000
 const ttlMs = 10_000
 const wallErrorsMs = [-365 * dayMs, -hourMs, hourMs, 30 * dayMs, 365 * dayMs]
@@ -140,7 +144,8 @@ export class TimePhase {
 
   *#slowDisks(): Script {
     const syncMs = this.#random.pick([700, 1600, 5000])
-    // R11.12: two commits for each watched second, and two more. A commit may have to wait for the previous sync.
+    // R11.12: two commits for each watched second, and two more. A commit may have to wait for the previous
+    // sync.
     const latestMs = this.#nowMs + ttlMs + (ttlMs / 1000 + 2) * 2 * syncMs
     this.#leases.expect('abandoned', { earliestMs: this.#nowMs + ttlMs - skewMs, latestMs })
     yield* this.#renew(this.#random.pick(this.#nodes), 'abandoned', ttlMs)
@@ -238,7 +243,8 @@ export class TimePhase {
   #drift(rates: readonly number[]): number {
     const rate = this.#random.pick(rates)
     this.#culpritClock?.drift(rate)
-    // I11 is about jumps. Between them, the time of day runs with cluster time, which can follow this clock (R11.7).
+    // I11 is about jumps. Between them, the time of day runs with cluster time, which can follow this clock
+    // (R11.7).
     Object.assign(this.#allowed, { behindMs: never, aheadMs: never })
     return rate
   }

@@ -1,4 +1,5 @@
-// An operator who holds and releases the upgrades of a group, and the check that no entry defies a hold (R5.49).
+// An operator who holds and releases the upgrades of a group, and the check that no entry defies a hold
+// (R5.49).
 
 import { ReplicatedState, upgradeHoldKey } from '@quorate/core/internal/simulation'
 import type { Entry } from '@quorate/core/ports'

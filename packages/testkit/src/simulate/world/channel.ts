@@ -1,5 +1,5 @@
-// The connection of one process to its daemon. It queues what the process has not read yet, and delivers this as events
-// of the transport port. It also takes the messages that the process sends.
+// The connection of one process to its daemon. It queues what the process has not read yet, and delivers this
+// as events of the transport port. It also takes the messages that the process sends.
 
 import type { Member } from '@quorate/core'
 import type { Client, Daemon, Packet, Ring } from '@quorate/core/internal/simulation'
@@ -13,7 +13,10 @@ type Waiting =
   | { readonly kind: 'ring'; readonly ring: Ring }
   | { readonly kind: 'down' }
 
-/** If both connections have something to read, the quorum notification is first with probability 1 / this number. */
+/**
+ * If both connections have something to read, the quorum notification is first with probability 1 / this
+ * number.
+ */
 const quorumFirstOneIn = 4
 
 const group = 'simulated'
@@ -76,8 +79,8 @@ export class Channel implements Client {
   }
 
   /**
-   * The daemon dies, and the process loses the events that it has not read (F10). Chance decides how many of the waiting
-   * events it has read just before.
+   * The daemon dies, and the process loses the events that it has not read (F10). Chance decides how many of
+   * the waiting events it has read just before.
    */
   daemonDied(): void {
     const { random, statistics } = this.#environment
@@ -105,7 +108,8 @@ export class Channel implements Client {
       return true
     }
     const hasWaiting = this.#waiting.length > 0
-    // The process cannot read the new daemon's quorum notifications before it has noticed that the old daemon died.
+    // The process cannot read the new daemon's quorum notifications before it has noticed that the old daemon
+    // died.
     const hearsQuorum = this.#quorum.length > 0 && this.#deaths === 0
     if (hearsQuorum && (!hasWaiting || this.#environment.random.oneIn(quorumFirstOneIn))) this.#takeQuorum()
     else if (hasWaiting) this.#takeWaiting()
@@ -138,7 +142,9 @@ export class Channel implements Client {
     this.#deliver(view)
   }
 
-  /** Delivers `down`. If the daemon dies again before `up`, a second `down` is optional, so chance decides. */
+  /**
+   * Delivers `down`. If the daemon dies again before `up`, a second `down` is optional, so chance decides.
+   */
   #down(): void {
     const isDelivered = this.isUp || (this.#hasEverBegun && this.#environment.random.oneIn(2))
     this.#deaths -= 1
@@ -187,8 +193,9 @@ export class Channel implements Client {
   }
 
   /**
-   * Returns the nodes that can receive a new message, or `null` for all nodes. Corosync can pack a small message
-   * together with the previous one. A node that misses the previous one because of a merge (F2) then misses both.
+   * Returns the nodes that can receive a new message, or `null` for all nodes. Corosync can pack a small
+   * message together with the previous one. A node that misses the previous one because of a merge (F2) then
+   * misses both.
    */
   #assemblers(): Packet['assemblers'] {
     const { last } = this.#daemon.outgoing

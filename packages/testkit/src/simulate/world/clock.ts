@@ -33,7 +33,10 @@ export class NodeClock {
     this.jump(this.rightWallMs() - this.wallMs())
   }
 
-  /** Returns the virtual time in microseconds at which this clock shows `monotonicMs`, unless its rate changes. */
+  /**
+   * Returns the virtual time in microseconds at which this clock shows `monotonicMs`, unless its rate
+   * changes.
+   */
   usAt(monotonicMs: number): number {
     return this.#sinceUs + Math.ceil(((monotonicMs - this.#baseMs) * 1000) / this.#rate)
   }

@@ -1,12 +1,15 @@
-// The direct channel of one node. Its faults are independent of the ring: it can connect nodes that the ring has lost,
-// and fail between nodes of one ring.
+// The direct channel of one node. Its faults are independent of the ring: it can connect nodes that the ring
+// has lost, and fail between nodes of one ring.
 
 import type { Member } from '@quorate/core'
 import { sameMember } from '@quorate/core/internal/simulation'
 import type { DirectDelivery, DirectEvent } from '@quorate/core/ports'
 import type { Environment } from './environment.ts'
 
-/** A node's direct channel. `cut` closes its connections. `silent` drops all messages while the connections stay open. */
+/**
+ * A node's direct channel. `cut` closes its connections. `silent` drops all messages while the connections
+ * stay open.
+ */
 export type DirectState = 'open' | 'cut' | 'silent'
 
 /** One end of the direct channel: the connections and unread messages of one process. */

@@ -1,5 +1,6 @@
-// The disk of one node. Writes complete in order, some time after they were submitted. After a crash, the disk has all
-// completed writes, and perhaps the first few of the others, but never half a write. A disk can be slow, full, or lost.
+// The disk of one node. Writes complete in order, some time after they were submitted. After a crash, the
+// disk has all completed writes, and perhaps the first few of the others, but never half a write. A disk can
+// be slow, full, or lost.
 
 import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/internal/simulation'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
@@ -20,9 +21,15 @@ export interface Written {
 export class DiskLife {
   /** All writes of the process, in order. */
   readonly writes: StorageWrite[] = []
-  /** Total of completed writes after each completion: `[2, 3]` if two writes completed together, and then a third. */
+  /**
+   * Total of completed writes after each completion: `[2, 3]` if two writes completed together, and then a
+   * third.
+   */
   readonly done: number[] = []
-  /** Number of writes on the disk after the process had ended: all completed ones, and perhaps the first few others. */
+  /**
+   * Number of writes on the disk after the process had ended: all completed ones, and perhaps the first few
+   * others.
+   */
   kept = 0
   /** True if the disk lost everything after the process had ended. */
   isLost = false
@@ -87,7 +94,9 @@ export class Disk {
     return written
   }
 
-  /** Called when the process crashes. The first few pending writes may reach the disk. The others are lost. */
+  /**
+   * Called when the process crashes. The first few pending writes may reach the disk. The others are lost.
+   */
   crash(): void {
     const { random, statistics } = this.#environment
     const kept = random.below(this.#pending.length + 1)
@@ -99,7 +108,9 @@ export class Disk {
     this.#syncing = 0
   }
 
-  /** Makes the disk fast again, and gives it room. The writes of a process that has seen an error still fail. */
+  /**
+   * Makes the disk fast again, and gives it room. The writes of a process that has seen an error still fail.
+   */
   repair(): void {
     this.full = false
     this.slowUntilUs = 0

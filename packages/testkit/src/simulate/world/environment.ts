@@ -1,4 +1,5 @@
-// Data that all parts of one world share: virtual time, random numbers, counters, the trace, and the faults of the run.
+// Data that all parts of one world share: virtual time, random numbers, counters, the trace, and the faults
+// of the run.
 
 import type { Member } from '@quorate/core'
 import { describeEvent } from '@quorate/core/internal/simulation'

@@ -1,10 +1,14 @@
-// The network between the nodes: which nodes reach each other, when each packet arrives, and when nodes form a new
-// ring. Real nodes search for each other only for a limited time, so a new ring can lack reachable nodes.
+// The network between the nodes: which nodes reach each other, when each packet arrives, and when nodes form
+// a new ring. Real nodes search for each other only for a limited time, so a new ring can lack reachable
+// nodes.
 
 import { type Daemon, formRing } from '@quorate/core/internal/simulation'
 import type { Environment } from './environment.ts'
 
-/** While faults occur, a healthy ring loses its token and forms again with probability 1 / this number per check. */
+/**
+ * While faults occur, a healthy ring loses its token and forms again with probability 1 / this number per
+ * check.
+ */
 const tokenLossOneIn = 100
 /** Size of a node's receive window, in packets. The window starts with the next packet to deliver. */
 const receiveAhead = 10
@@ -125,7 +129,10 @@ export class Network {
     return fromSameRing
   }
 
-  /** Returns the nodes that form a ring now, usually all reachable ones. Returns none if that ring exists already. */
+  /**
+   * Returns the nodes that form a ring now, usually all reachable ones. Returns none if that ring exists
+   * already.
+   */
   #choose(daemon: Daemon, reachable: readonly Daemon[], fromSameRing: readonly Daemon[]): readonly Daemon[] {
     const { random, calm } = this.#environment
     const chance = random.below(100)

@@ -1,5 +1,5 @@
-// One simulated node: a daemon, a clock, perhaps a disk, and at most one process. The node starts and ends daemon and
-// process, and decides what is lost with them.
+// One simulated node: a daemon, a clock, perhaps a disk, and at most one process. The node starts and ends
+// daemon and process, and decides what is lost with them.
 
 import { Daemon, type ModelDriver } from '@quorate/core/internal/simulation'
 import { NodeClock } from './clock.ts'
@@ -21,7 +21,10 @@ export class Node {
   slowToSendUntilUs = 0
   /** Virtual time until which the node receives nothing. */
   slowToReceiveUntilUs = 0
-  /** Draws the time in microseconds for which the process pauses whenever it has done its work. `null` if it does not. */
+  /**
+   * Draws the time in microseconds for which the process pauses whenever it has done its work. `null` if it
+   * does not.
+   */
   drawPauseUs: (() => number) | null = null
   readonly #environment: Environment
   readonly #options: WorldOptions
@@ -103,8 +106,8 @@ export class Node {
   }
 
   /**
-   * Returns whether the process may end now. A node without a disk loses its store when the process ends, so `mayLose`
-   * must allow the loss.
+   * Returns whether the process may end now. A node without a disk loses its store when the process ends, so
+   * `mayLose` must allow the loss.
    */
   #mayEnd(): boolean {
     if (this.disk !== null || this.#options.mayLose?.(this.nodeid) !== false) return true
@@ -124,7 +127,8 @@ export class Node {
     this.process = null
     this.#pidIsFree = false
     const lost = this.#environment.random.below(3)
-    // A process that closes sends all its messages. A process that dies loses one or two messages that still wait.
+    // A process that closes sends all its messages. A process that dies loses one or two messages that still
+    // wait.
     this.daemon.disconnect(process.channel, lost === 0 ? 'left' : 'process-died', lost)
     this.disk?.crash()
     this.#loseStore()

@@ -1,5 +1,5 @@
-// One process on a node. It acts in turns: it takes some events, some completed writes or a timer, and then settles.
-// The code under test is a `Subject`, which sees the world through its `Place`.
+// One process on a node. It acts in turns: it takes some events, some completed writes or a timer, and then
+// settles. The code under test is a `Subject`, which sees the world through its `Place`.
 
 import type { Clock, Member } from '@quorate/core'
 import type { LoopStorage } from '@quorate/core/internal/simulation'
@@ -18,7 +18,10 @@ export interface Subject {
   event(event: TransportEvent): void
   /** Takes one event of the direct channel. Without this method, the process has no direct channel. */
   direct?(event: DirectEvent): void
-  /** Sends and stores what the subject has held back. Called at the end of each turn, and sometimes between turns. */
+  /**
+   * Sends and stores what the subject has held back. Called at the end of each turn, and sometimes between
+   * turns.
+   */
   settle(): void
 }
 
@@ -163,7 +166,10 @@ export class Process {
     this.#subject.event(event)
   }
 
-  /** Sometimes delays a direct message, and the ring's events for longer. The response then overtakes these events. */
+  /**
+   * Sometimes delays a direct message, and the ring's events for longer. The response then overtakes these
+   * events.
+   */
   #maybeLagBehind({ nodeid }: Member): void {
     const { random, traits, calm, nowUs, direct } = this.#environment
     if (calm || !random.oneIn(traits.ringLagOneIn)) return

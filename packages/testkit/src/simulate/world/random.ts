@@ -1,5 +1,5 @@
-// The random numbers of simulated runs. A seed must give the same run on every host and every version of Node. So do
-// not use functions such as `Math.log`, whose results can differ.
+// The random numbers of simulated runs. A seed must give the same run on every host and every version of
+// Node. So do not use functions such as `Math.log`, whose results can differ.
 
 const two32 = 4_294_967_296
 
@@ -47,7 +47,9 @@ export class Random {
     return count > 0 && this.below(count) === 0
   }
 
-  /** Returns one of `items`. If there are none, the result is `undefined`, although the type does not say so. */
+  /**
+   * Returns one of `items`. If there are none, the result is `undefined`, although the type does not say so.
+   */
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)] as T
   }

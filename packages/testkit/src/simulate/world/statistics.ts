@@ -1,4 +1,5 @@
-// Counts how often each kind of event has occurred. If a kind never occurs, the code that handles it was not tested.
+// Counts how often each kind of event has occurred. If a kind never occurs, the code that handles it was not
+// tested.
 
 import { modelEvents } from '@quorate/core/internal/simulation'
 

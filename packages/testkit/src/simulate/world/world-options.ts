@@ -17,11 +17,17 @@ export interface WorldOptions {
   readonly faults?: Partial<FaultPlan>
   /** Returns whether a node has a disk. By default all have one. */
   readonly hasDisk?: (nodeid: number) => boolean
-  /** An array for the run to fill. It gets one list per disk, with an item for each process that opens the disk. */
+  /**
+   * An array for the run to fill. It gets one list per disk, with an item for each process that opens the
+   * disk.
+   */
   readonly diskLives?: DiskLife[][] | undefined
   /** Returns whether a ring of these nodes is quorate. By default it needs more than half of all nodes. */
   readonly quorate?: (nodeids: readonly number[]) => boolean
-  /** Lets a node's client submit something. Called only in the faulty phase, while the node's process can respond. */
+  /**
+   * Lets a node's client submit something. Called only in the faulty phase, while the node's process can
+   * respond.
+   */
   readonly client?: (nodeid: number, random: Random) => void
   /** Lets the caller cause its own faults. Called under the same conditions as `client`. */
   readonly disturb?: (nodeid: number, random: Random) => void

@@ -1,4 +1,5 @@
-// A small service with one bug at a time. The variable BUG chooses it, and EXPECTED lets the simulation expect its error.
+// A small service with one bug at a time. The variable BUG chooses it, and EXPECTED lets the simulation
+// expect its error.
 
 import { connect } from '@quorate/client'
 import { defineMachine, Table } from '@quorate/core'

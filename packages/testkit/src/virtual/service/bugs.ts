@@ -1,5 +1,5 @@
-// Notices bugs in the user's functions. A node survives them on purpose, and only logs them. So without these checks, a run
-// would pass although a timer throws each time.
+// Notices bugs in the user's functions. A node survives them on purpose, and only logs them. So without these
+// checks, a run would pass although a timer throws each time.
 
 import { AssertionError } from 'node:assert'
 import { inspect } from 'node:util'
@@ -12,7 +12,10 @@ const callerMs = 100
 
 const programmingErrors = [TypeError, ReferenceError, RangeError, SyntaxError, AssertionError]
 
-/** A handler may throw to fail its attempt. So only these errors count as its bugs, also as the cause of another. */
+/**
+ * A handler may throw to fail its attempt. So only these errors count as its bugs, also as the cause of
+ * another.
+ */
 function isProgrammingError(error: unknown, causesLeft = 8): boolean {
   if (error instanceof QuorateError) {
     return ['BadOption', 'InvalidInput', 'Unserializable'].includes(error.code)

@@ -1,5 +1,6 @@
-// The event loop of all processes in a simulation of a service. It runs one event at a time, and lets the promises of that
-// event settle before the next. So all code that runs belongs to a known process, and the order follows from the seed.
+// The event loop of all processes in a simulation of a service. It runs one event at a time, and lets the
+// promises of that event settle before the next. So all code that runs belongs to a known process, and the
+// order follows from the seed.
 
 import { setImmediate as realImmediate } from 'node:timers'
 import type { CancelTimer } from '@quorate/core/ports'
@@ -51,7 +52,9 @@ export class EventLoop implements ClusterClock {
     return new Promise((resolve) => this.setTimer(ms, resolve))
   }
 
-  /** Puts all clocks forward together. Timers that are due meanwhile fire late, and intervals fire only once. */
+  /**
+   * Puts all clocks forward together. Timers that are due meanwhile fire late, and intervals fire only once.
+   */
   leap(ms: number): void {
     this.#nowMs += ms
   }

@@ -1,8 +1,8 @@
 // Lets the timers fire that a run has left behind, even if they are due in days.
 //
-// An idle node has work each second, so living through that time would take too long. Instead, all clocks leap together to
-// the next timer. A timer that repeats must not use up the budget before a distant one is reached. So each timer is waited
-// for only a few times at first, and then merely fires once in each leap.
+// An idle node has work each second, so living through that time would take too long. Instead, all clocks
+// leap together to the next timer. A timer that repeats must not use up the budget before a distant one is
+// reached. So each timer is waited for only a few times at first, and then merely fires once in each leap.
 // The rest of the budget goes to these timers.
 
 import type { Replica } from '@quorate/core'
@@ -20,7 +20,10 @@ const horizonMs = 400 * 86_400_000
 /** How long a leap waits for an effect that is being performed, because the leap expires its lease. */
 const effectMs = 30_000
 
-/** A leap counts as a stall, which postpones a lease by up to this long (R11.12). That rest must pass normally. */
+/**
+ * A leap counts as a stall, which postpones a lease by up to this long (R11.12). That rest must pass
+ * normally.
+ */
 const watchedMs = 32_000
 
 /** Time that passes normally after each leap. */
@@ -59,7 +62,9 @@ export async function fastForward(cluster: ServiceCluster): Promise<boolean> {
   return false
 }
 
-/** Returns the timers, and the effects that wait for their next attempt, in the order in which they are due. */
+/**
+ * Returns the timers, and the effects that wait for their next attempt, in the order in which they are due.
+ */
 function listDue(replica: Replica): { readonly key: string; readonly dueMs: number }[] {
   const timers = [...replica.admin.timers()].map(({ key, dueMs }) => ({ key: `timer ${key}`, dueMs }))
   const effects = [...replica.admin.effects()].flatMap(({ key, dueMs }) =>

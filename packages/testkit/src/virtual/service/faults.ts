@@ -33,7 +33,10 @@ interface Fault {
   cause(context: FaultContext): unknown
 }
 
-/** Statuses with which proxies report their own trouble. Cloudflare uses 521, and a maintenance page may have 200. */
+/**
+ * Statuses with which proxies report their own trouble. Cloudflare uses 521, and a maintenance page may
+ * have 200.
+ */
 const proxyStatuses = [200, 404, 409, 429, 500, 502, 503, 521]
 
 const onNode = (cause: (context: FaultContext) => unknown, ms: number): Fault => ({
@@ -62,7 +65,10 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
     ({ cluster, nodeid, random }) => cluster.diskDelaysMs.set(nodeid, random.pick([50, 500, 3_000])),
     15_000,
   ),
-  /** All disks or all links are slow, but work. A commit can then take longer than a node's usual deadline (C2.7). */
+  /**
+   * All disks or all links are slow, but work. A commit can then take longer than a node's usual deadline
+   * (C2.7).
+   */
   'slow-group': {
     target: 'ring',
     cause({ cluster, random, last }) {
@@ -74,7 +80,9 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
     },
   },
   'lost-disk': onNode(({ cluster, nodeid }) => cluster.loseDisk(nodeid), 5_000),
-  /** An operator drains a node, and resumes it, whether or not its work has finished. That must abort nothing. */
+  /**
+   * An operator drains a node, and resumes it, whether or not its work has finished. That must abort nothing.
+   */
   drain: {
     target: 'ring',
     async cause({ cluster, nodeid, last }) {
@@ -213,7 +221,10 @@ export const faults: Readonly<Record<ServiceFault, Fault>> = {
       client.continue(cluster.random)
     },
   },
-  /** The client's leases and deadlines expire, and its connections may be gone. So only harsh runs have this fault. */
+  /**
+   * The client's leases and deadlines expire, and its connections may be gone. So only harsh runs have this
+   * fault.
+   */
   'long-client-pause': {
     target: 'client',
     async cause({ cluster, client, random }) {

@@ -1,7 +1,7 @@
 // Lets unchanged code run in a simulation: replaces the timers, clocks, random numbers and TCP of Node.js.
 //
-// The replacements stay, because the determinism guard wraps some of them for good. Outside of a simulation, each calls
-// the original.
+// The replacements stay, because the determinism guard wraps some of them for good. Outside of a simulation,
+// each calls the original.
 
 import crypto from 'node:crypto'
 import http from 'node:http'
@@ -77,7 +77,9 @@ function install(): void {
   syncBuiltinESMExports()
 }
 
-/** An HTTP server looks for slow requests on real time. That timer would disturb a run, and keep it in memory. */
+/**
+ * An HTTP server looks for slow requests on real time. That timer would disturb a run, and keep it in memory.
+ */
 function stopRealTimers(this: http.Server): void {
   for (const key of Object.getOwnPropertySymbols(this)) {
     if (key.description === 'http.server.connectionsCheckingInterval') Reflect.get(this, key)?.close()

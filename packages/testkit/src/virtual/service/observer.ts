@@ -1,4 +1,5 @@
-// Follows all nodes of a run from their first start: it records the entries, checks the invariant, and looks for bugs.
+// Follows all nodes of a run from their first start: it records the entries, checks the invariant, and looks
+// for bugs.
 
 import type { HistoryEntry, HistoryRecord, Machine, Replica } from '@quorate/core'
 import type { OpenNode, Service } from '@quorate/server'
@@ -51,7 +52,9 @@ export class Observer {
     this.bugs.follow(node)
   }
 
-  /** @param version that of the replica's build. Until the group runs it, the replica may not show the state */
+  /**
+   * @param version that of the replica's build. Until the group runs it, the replica may not show the state
+   */
   #followEntries(replica: Replica, version: number): void {
     const { nodeid } = replica.status.self
     /** The last entry; `null` if the group ran an older version. */
@@ -69,7 +72,10 @@ export class Observer {
     })
   }
 
-  /** An assignment leaves no record in the history. But a subscription's selector runs whenever entries were applied. */
+  /**
+   * An assignment leaves no record in the history. But a subscription's selector runs whenever entries were
+   * applied.
+   */
   #followAttempts(replica: Replica): void {
     const { nodeid: own } = replica.status.self
     let running = new Set<string>()
@@ -93,7 +99,10 @@ export class Observer {
     }
   }
 
-  /** The last check of a run. Digests also cover what the transcript does not compare: results, timers and effects. */
+  /**
+   * The last check of a run. Digests also cover what the transcript does not compare: results, timers and
+   * effects.
+   */
   async checkNodes(cluster: ServiceCluster): Promise<void> {
     const nodes = [...cluster.services.values()]
     const agree = (find: (node: OpenNode<Machine>) => unknown): boolean => new Set(nodes.map(find)).size === 1

@@ -17,7 +17,10 @@ export function chooseOtherSetting(
   return candidates.length === 0 ? undefined : random.pick(candidates)
 }
 
-/** The values stay near the current one, because a schema rarely rules out all that an operator would never choose. */
+/**
+ * The values stay near the current one, because a schema rarely rules out all that an operator would never
+ * choose.
+ */
 function listNeighbors(value: SettingValue, choices: readonly SettingValue[]): readonly SettingValue[] {
   if (choices.length > 0) return choices
   if (typeof value === 'boolean') return [!value]

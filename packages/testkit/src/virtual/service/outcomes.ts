@@ -55,8 +55,9 @@ export class Outcomes {
   }
 
   /**
-   * Returns a violation if a command was applied more often than its calls allow, or less often than they were confirmed.
-   * An operation in the long form may submit any command, so each of its calls allows one more.
+   * Returns a violation if a command was applied more often than its calls allow, or less often than they
+   * were confirmed. An operation in the long form may submit any command, so each of its calls allows one
+   * more.
    */
   findViolation(service: Service, applied: readonly AppliedCommand[]): string | undefined {
     const others = [...this.#calls].filter(([name]) => !isPlainCommand(service, name))

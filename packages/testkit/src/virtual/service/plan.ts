@@ -1,9 +1,10 @@
-// The plan of a run: its callers, its faults and its length. After a failure, `shrink` looks for a smaller plan that fails in
-// the same way. Each caller and each fault draws its own random numbers, so the remaining ones do much the same as before.
+// The plan of a run: its callers, its faults and its length. After a failure, `shrink` looks for a smaller
+// plan that fails in the same way. Each caller and each fault draws its own random numbers, so the remaining
+// ones do much the same as before.
 //
-// The user's function keeps its own variables for each run, such as a model of the state. So a smaller plan must be
-// played by calling that function again. It passes only the seed on to `simulateService`, and the plan takes a global
-// variable. That also reaches a bundle with its own copy of this package.
+// The user's function keeps its own variables for each run, such as a model of the state. So a smaller plan
+// must be played by calling that function again. It passes only the seed on to `simulateService`, and the
+// plan takes a global variable. That also reaches a bundle with its own copy of this package.
 
 export type ServiceFault =
   | 'crash'
@@ -53,7 +54,10 @@ export interface FailedPlan extends Error {
   readonly plan: RunPlan
   /** Equal for runs that fail in the same way. */
   readonly kind: string
-  /** True if the user's `check` has failed. It may rely on any caller, and would then fail without it for another reason. */
+  /**
+   * True if the user's `check` has failed. It may rely on any caller, and would then fail without it for
+   * another reason.
+   */
   readonly needsCallers: boolean
   /** All entries, faults and warnings. */
   readonly trace: string

@@ -1,5 +1,5 @@
-// A reverse proxy, as nginx or HAProxy in front of one node or of all. It chooses a node for each request, in turn. A
-// WebSocket stays with its node.
+// A reverse proxy, as nginx or HAProxy in front of one node or of all. It chooses a node for each request, in
+// turn. A WebSocket stays with its node.
 
 import type { Tcp, VirtualSocket } from './tcp.ts'
 

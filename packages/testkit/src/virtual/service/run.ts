@@ -25,7 +25,10 @@ import { type ServiceCluster, ways } from './service-cluster.ts'
 
 export const defaultDurationMs = 60_000
 
-/** Some faults wait for the group, such as a change of the voters. If it is stuck, the run must fail instead of hanging. */
+/**
+ * Some faults wait for the group, such as a change of the voters. If it is stuck, the run must fail instead
+ * of hanging.
+ */
 const faultMsMax = 900_000
 
 /** A plan whose faults are `null` if the seed is to choose them during the run. */
@@ -45,7 +48,9 @@ const distancesMs = [0, 10, 40]
 /** Errors that a caller of the new version gets from the old one. */
 const oldVersionCodes = ['no-such-route', 'version-too-old', 'bad-request']
 
-/** A node logs the bugs behind these errors. That has already failed the run, unless the test expects them. */
+/**
+ * A node logs the bugs behind these errors. That has already failed the run, unless the test expects them.
+ */
 const bugCodes = ['reducer-failed', 'query-failed', 'authenticate-failed', 'bad-result', 'second-command']
 
 export class Run<S extends AnyService> implements SimulatedRun {
@@ -307,8 +312,8 @@ export class Run<S extends AnyService> implements SimulatedRun {
   }
 
   /**
-   * Returns a random subset of the faults. Some bugs need the same fault several times, or are hidden by another fault,
-   * such as a restart. This is swarm testing (Groce and others, 2012).
+   * Returns a random subset of the faults. Some bugs need the same fault several times, or are hidden by
+   * another fault, such as a restart. This is swarm testing (Groce and others, 2012).
    */
   #chooseFaults(): ServiceFault[] {
     const random = this.#createRandom('swarm')

@@ -1,4 +1,5 @@
-// A `VirtualCluster` whose nodes are whole servers, with clients in their own processes. All run unchanged code.
+// A `VirtualCluster` whose nodes are whole servers, with clients in their own processes. All run unchanged
+// code.
 
 import { get } from 'node:http'
 import { type Machine, MemoryNetwork } from '@quorate/core'
@@ -17,9 +18,13 @@ import { Tcp, type VirtualSocket } from './tcp.ts'
 export interface ServiceClusterOptions<M extends Machine = Machine> {
   /** Determines everything that is random. Default: 1. */
   readonly seed?: number
-  /** How long the ring stalls when a host dies, in milliseconds. The TTL of leases follows it. Default: 2,500. */
+  /**
+   * How long the ring stalls when a host dies, in milliseconds. The TTL of leases follows it. Default: 2,500.
+   */
   readonly failureDetectionMs?: number
-  /** This node hears the ring a little late, so its state is often behind confirmed commands. Default: none. */
+  /**
+   * This node hears the ring a little late, so its state is often behind confirmed commands. Default: none.
+   */
   readonly laggingNode?: number | undefined
   /** Options of each node. Unless `insecure` is set, clients need a token. */
   readonly node?: Pick<NodeOptions, 'insecure' | 'limits' | 'bounds' | 'history'>
@@ -73,8 +78,8 @@ class Ring {
 }
 
 /**
- * Three nodes of a service on virtual time. While it runs, `setTimeout`, `Date`, `Math.random` and TCP of this process are
- * those of the simulation. Time passes whenever all simulated processes wait.
+ * Three nodes of a service on virtual time. While it runs, `setTimeout`, `Date`, `Math.random` and TCP of
+ * this process are those of the simulation. Time passes whenever all simulated processes wait.
  */
 export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<OpenNode<M>, EventLoop> {
   readonly nodes: readonly number[] = nodes
@@ -143,7 +148,11 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     }, healthCheckMs)
   }
 
-  /** Returns the `urls` for a client. @param first the node that it asks first, unless it uses the balancer */
+  /**
+   * Returns the `urls` for a client.
+   *
+   * @param first the node that it asks first, unless it uses the balancer
+   */
   urls(way: Way = 'direct', first: number = 1): string[] {
     if (way === 'balancer') return [this.balancer.url]
     const all =
@@ -164,19 +173,30 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     return this.clock.call(this.#processes.get(nodeid) as VirtualProcess, () => work(node))
   }
 
-  /** Opens a further balancer without health checks, which no fault hits. @param port a free one, from 9090 on */
+  /**
+   * Opens a further balancer without health checks, which no fault hits.
+   *
+   * @param port a free one, from 9090 on
+   */
   addBalancer(port: number): ReverseProxy {
     return new ReverseProxy(this.#tcp, port, nodes.map(portOf))
   }
 
-  /** Creates the process of a client. @param distanceMs additional time that its data takes in each direction */
+  /**
+   * Creates the process of a client.
+   *
+   * @param distanceMs additional time that its data takes in each direction
+   */
   spawnClient(distanceMs: number): VirtualProcess {
     const process = this.clock.spawn()
     this.#tcp.distancesMs.set(process, distanceMs)
     return process
   }
 
-  /** Returns the connections that a process has opened. `clock.spawn` creates a process, and `clock.call` runs code in it. */
+  /**
+   * Returns the connections that a process has opened. `clock.spawn` creates a process, and `clock.call` runs
+   * code in it.
+   */
   listConnections(process: VirtualProcess = this.clock.root): VirtualSocket[] {
     return this.#tcp.listSockets(process).filter(({ localPort }) => localPort > 32_768)
   }
@@ -199,7 +219,10 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     this.network.partition([[nodeid], nodes.filter((other) => other !== nodeid)])
   }
 
-  /** Lets the Corosync daemon of a node hang. The node serves clients, but hears nothing. Resolves when the others continue. */
+  /**
+   * Lets the Corosync daemon of a node hang. The node serves clients, but hears nothing. Resolves when the
+   * others continue.
+   */
   pauseDaemon(nodeid: number): Promise<void> {
     this.#processes.get(nodeid)?.pauseTransport()
     return this.isolate(nodeid)
@@ -214,7 +237,9 @@ export class ServiceCluster<M extends Machine = Machine> extends VirtualCluster<
     })
   }
 
-  /** Loses all that is sent on the current connections of a process, as a firewall that has forgotten them. */
+  /**
+   * Loses all that is sent on the current connections of a process, as a firewall that has forgotten them.
+   */
   loseConnections(process: VirtualProcess): void {
     for (const socket of this.listConnections(process)) {
       for (const end of [socket, socket.peer]) if (end) end.isMuted = true

@@ -1,4 +1,5 @@
-// Plays one seed: callers use a service through its real client, while faults hit the nodes and the ways to them.
+// Plays one seed: callers use a service through its real client, while faults hit the nodes and the ways to
+// them.
 
 import type { Machine } from '@quorate/core'
 import { failOnProblem, unknownName } from '@quorate/core/internal/simulation'
@@ -14,16 +15,19 @@ import { describePlan, type FailedPlan, findGivenPlan } from './plan.ts'
 import { defaultDurationMs, type OpenPlan, Run } from './run.ts'
 import { ServiceCluster, type ServiceClusterOptions } from './service-cluster.ts'
 
-/** Those of `quorate cluster init`, of Corosync's defaults, and of `token: 10000`: see docs/operations/cluster.md. */
+/**
+ * Those of `quorate cluster init`, of Corosync's defaults, and of `token: 10000`: see
+ * docs/operations/cluster.md.
+ */
 const failureDetectionsMs = [2_500, 2_500, 8_000, 8_000, 23_400]
 
 /**
- * Plays one seed of a service: three nodes and your callers, with real clients and servers on virtual time. Besides your
- * own checks, no function of the service may have a bug, the replicas must stay equal, every outcome must be true, and
- * calls must succeed while a majority is reachable.
+ * Plays one seed of a service: three nodes and your callers, with real clients and servers on virtual time.
+ * Besides your own checks, no function of the service may have a bug, the replicas must stay equal, every
+ * outcome must be true, and calls must succeed while a majority is reachable.
  *
- * It replaces the timers and sockets of its process. So call it in the default export of a file, and pass that file to
- * `runSimulation` or to `quorate-simulate`.
+ * It replaces the timers and sockets of its process. So call it in the default export of a file, and pass
+ * that file to `runSimulation` or to `quorate-simulate`.
  *
  * @throws {Error} the run has failed. The message is the report
  */
@@ -94,6 +98,9 @@ function createPlan<S extends AnyService>({ machine }: S, options: SimulateServi
   return { callers: Object.keys(callers), faults: null, isUpgraded, durationMs }
 }
 
-/** If only the machine names a previous version, the old build has no operations. `migrate` then gets the initial state. */
+/**
+ * If only the machine names a previous version, the old build has no operations. `migrate` then gets the
+ * initial state.
+ */
 const findPreviousBuild = ({ previous, machine }: Service): Service =>
   previous ?? defineService({ machine: machine.previous as Machine })

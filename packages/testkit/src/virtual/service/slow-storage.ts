@@ -2,7 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Storage } from '@quorate/core'
 
 /**
- * Returns a storage whose writes reach the disk late, but in order. A process that is killed loses those that still wait.
+ * Returns a storage whose writes reach the disk late, but in order. A process that is killed loses those that
+ * still wait.
  *
  * @param delayMs returns the delay of the next write
  */

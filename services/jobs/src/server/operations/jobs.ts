@@ -14,7 +14,10 @@ import { containing } from '../text-search.ts'
 
 const names = ({ job }: { readonly job: string }) => ({ jobs: job })
 
-/** Variables, headers and the URL are left out, because they often contain passwords. The files with secrets are not. */
+/**
+ * Variables, headers and the URL are left out, because they often contain passwords. The files with secrets
+ * are not.
+ */
 const auditedFields = [
   ...['command', 'user', 'directory', 'handler', 'cron', 'every', 'at', 'after'],
   ...['envFiles', 'request.method', 'request.urlFile', 'request.headerFiles'],
@@ -180,7 +183,8 @@ function checkReach(identity: Identity, { handler, after, lock }: JobSpec): void
   const jobs = new Scope(identity, 'jobs')
   if (handler !== undefined) jobs.check(handler)
   else {
-    // No prefix confines a command or request. It can read the secrets of other jobs, and reach all that a node reaches.
+    // No prefix confines a command or request. It can read the secrets of other jobs, and reach all that a
+    // node reaches.
     if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
     checkUnrestricted(identity, 'A job with a command or request')
   }

@@ -124,7 +124,8 @@ export function followRun(first: Run, from: number): Feed<z.input<typeof progres
     if (run !== undefined) last = run
     else for (const entry of since?.entries() ?? []) last = find(entry.state) ?? last
     if (run !== undefined && position < run.output.end) {
-      // If all of the output was dropped, `text` is empty. The client still learns from `end` how much it has missed.
+      // If all of the output was dropped, `text` is empty. The client still learns from `end` how much it has
+      // missed.
       values.push({ type: 'output', text: outputOf(state, run, position), end: run.output.end })
       position = run.output.end
     }

@@ -15,8 +15,9 @@ const hourMs = 3_600_000
 
 /** Whether the schedule shows a run. The caller has already left out runs that ended before `fromMs`. */
 function isWithin(run: Run, fromMs: number, untilMs: number): boolean {
-  // A run that never started, such as a missed one, can get its `endedMs` long after it was due. Such a run is shown
-  // only if it was due in this period. One record can stand for several due times, from `run.dueMs` to `run.untilMs`.
+  // A run that never started, such as a missed one, can get its `endedMs` long after it was due. Such a run
+  // is shown only if it was due in this period. One record can stand for several due times, from `run.dueMs`
+  // to `run.untilMs`.
   const neverBegan = run.endedMs !== null && run.startedMs === null
   return run.dueMs <= untilMs && (!neverBegan || (run.untilMs ?? run.dueMs) >= fromMs)
 }

@@ -136,14 +136,18 @@ export const requestQueries = {
     result: requestStatus,
     async run(input, call) {
       checkReader(call.identity, input.session)
-      // Another node may have received the request. So wait until this replica is up to date, even with `stale`.
+      // Another node may have received the request. So wait until this replica is up to date, even with
+      // `stale`.
       await call.node.read(() => undefined)
       return waitWhile(input.until === 'lost' ? 'granted' : 'waiting', input, call)
     },
   }),
 }
 
-/** Waits while a request has this status. It must not read the queue, or each new waiter would wake all the others. */
+/**
+ * Waits while a request has this status. It must not read the queue, or each new waiter would wake all the
+ * others.
+ */
 async function waitWhile(status: 'waiting' | 'granted', name: RequestName, call: QueryCall<typeof locks>) {
   await call.until(
     ({ sessions, requests }) => {

@@ -33,8 +33,8 @@ test('a client that disconnects before the answer does not renew its session', a
   const [received] = await once(nodes.node().app.server, 'request')
   await once(received, 'end')
   sent.destroy()
-  // The node collects renewals for 300 ms, and submits them as one command. So if it renewed `left`, it would do so
-  // before it answers the request for `other`.
+  // The node collects renewals for 300 ms, and submits them as one command. So if it renewed `left`, it would
+  // do so before it answers the request for `other`.
   is((await nodes.submit('keepAlive', { session: other })).status, 200)
   is((await nodes.query('session', { session: left })).body.expiresAtMs, before.expiresAtMs)
 })

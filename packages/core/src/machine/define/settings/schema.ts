@@ -76,8 +76,8 @@ export class SettingsSchema {
   }
 
   /**
-   * Applies changes to valid values, and leaves out those that the schema rejects. If the remaining changes break a rule
-   * that spans several settings, all are left out.
+   * Applies changes to valid values, and leaves out those that the schema rejects. If the remaining changes
+   * break a rule that spans several settings, all are left out.
    *
    * @param changes `undefined` stands for the default
    */
@@ -108,8 +108,8 @@ export class SettingsSchema {
   carryOver(old: Fields): MergedSettings {
     const known = Object.entries(old).filter(([name]) => this.fields.has(name))
     const together = this.merge(this.defaults, Object.fromEntries(known))
-    // One broken rule, such as `low <= high`, must not reset unrelated settings. So the values return one by one. A value
-    // may fit only after another one has returned, which is why this repeats.
+    // One broken rule, such as `low <= high`, must not reset unrelated settings. So the values return one by
+    // one. A value may fit only after another one has returned, which is why this repeats.
     let { values } = together
     const rejected = new Map(together.rejected)
     for (let count = Number.POSITIVE_INFINITY; rejected.size < count; ) {

@@ -1,5 +1,6 @@
-// Finds the ranges that contain an item, without visiting the others. It is a treap (Seidel and Aragon, 1996), sorted by
-// the lower ends. Each node knows the highest upper end below it (Cormen et al., "Interval trees").
+// Finds the ranges that contain an item, without visiting the others. It is a treap (Seidel and Aragon,
+// 1996), sorted by the lower ends. Each node knows the highest upper end below it (Cormen et al., "Interval
+// trees").
 
 import { mix } from '../../../digest.ts'
 import { compareItems, type IndexItem, type ItemRange, isInRange } from '../../tables/table-indexes.ts'

@@ -1,8 +1,8 @@
-// Records what a function reads of a state: its top-level fields, and the keys and ranges of its tables. The function
-// returns the same for each state that agrees in these. Convex calls this a read set.
+// Records what a function reads of a state: its top-level fields, and the keys and ranges of its tables. The
+// function returns the same for each state that agrees in these. Convex calls this a read set.
 //
-// The function gets stand-ins for the state and its tables, so other readers pay nothing. They are new objects each time.
-// Otherwise, a cache by state or by table would hide the reads.
+// The function gets stand-ins for the state and its tables, so other readers pay nothing. They are new
+// objects each time. Otherwise, a cache by state or by table would hide the reads.
 
 import { inspect } from 'node:util'
 import { localPrototype } from '../../../realms.ts'

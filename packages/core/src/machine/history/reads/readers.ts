@@ -1,5 +1,5 @@
-// Finds the readers that a change of the state concerns. The time depends on the size of the change and on the number of
-// these readers, and hardly on the number of others.
+// Finds the readers that a change of the state concerns. The time depends on the size of the change and on
+// the number of these readers, and hardly on the number of others.
 
 import { internalsOf, type Table } from '../../tables/table.ts'
 import type { IndexItem } from '../../tables/table-indexes.ts'
@@ -29,7 +29,10 @@ export class Readers<Reader> {
   readonly #ofTables = new Map<string, Map<Order, IntervalTree<Reader>>>()
   #rangesLeft: number
 
-  /** @param bytesMax memory for ranges. If a reader's ranges do not fit, each change of their tables concerns it */
+  /**
+   * @param bytesMax memory for ranges. If a reader's ranges do not fit, each change of their tables concerns
+   * it
+   */
   constructor(bytesMax: number) {
     this.#rangesLeft = Math.floor(bytesMax / rangeBytes)
   }
@@ -70,7 +73,9 @@ export class Readers<Reader> {
     return readers
   }
 
-  /** Removes and returns the readers of anything that differs between two states of one version of a machine. */
+  /**
+   * Removes and returns the readers of anything that differs between two states of one version of a machine.
+   */
   takeConcerned(earlier: unknown, state: unknown): Reader[] {
     if (Object.is(earlier, state)) return []
     if (!hasFields(earlier) || !hasFields(state)) return this.takeAll()

@@ -1,4 +1,5 @@
-// Random changes of a state, compared with evaluating each function again, and with listing each selection again.
+// Random changes of a state, compared with evaluating each function again, and with listing each selection
+// again.
 
 import { isDeepStrictEqual } from 'node:util'
 import { isSample } from '@quorate/test-support/sample'

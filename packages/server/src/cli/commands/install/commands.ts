@@ -1,4 +1,5 @@
-// The commands `install`, `rollback` and `uninstall`, with which the one-file build of a service sets itself up on a host.
+// The commands `install`, `rollback` and `uninstall`, with which the one-file build of a service sets itself
+// up on a host.
 
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { ServiceError, type Status } from '@quorate/client'
@@ -233,8 +234,8 @@ function checkBuild({ machineVersion, version }: BuildVersions, status: Status, 
 }
 
 /**
- * Saves the build that `next` replaces. After an attempt that has not succeeded, the one before it stays saved, unless
- * that one is `next`.
+ * Saves the build that `next` replaces. After an attempt that has not succeeded, the one before it stays
+ * saved, unless that one is `next`.
  */
 function keepInstalled(service: InstalledService, next: string): void {
   const { build, replaced } = locateFiles(service)
@@ -243,7 +244,10 @@ function keepInstalled(service: InstalledService, next: string): void {
   else rmSync(replaced, { force: true })
 }
 
-/** Tries the replaced build. Only its start shows whether it can still open the data. Returns what has happened. */
+/**
+ * Tries the replaced build. Only its start shows whether it can still open the data. Returns what has
+ * happened.
+ */
 async function putBack(service: InstalledService, failed: string, shell: Shell): Promise<string> {
   const retry = 'systemd keeps trying to start the new build'
   const { build, replaced } = locateFiles(service)
@@ -259,7 +263,11 @@ async function putBack(service: InstalledService, failed: string, shell: Shell):
   return `${plain(`Neither does the old one: ${start.reason}`)}\n${retry}`
 }
 
-/** If this node was the last with the old build, waits for the switch. @throws {CliError} the switch has failed */
+/**
+ * If this node was the last with the old build, waits for the switch.
+ *
+ * @throws {CliError} the switch has failed
+ */
 async function describeGroup(shell: Shell): Promise<string> {
   await using client = connectOwnNode(shell)
   return describeUpgrade(await waitForSwitch(client, shell, 'The build is installed'), shell)

@@ -29,7 +29,10 @@ type FileName =
 export const locateFiles = ({ name, group }: InstalledService): Readonly<Record<FileName, string>> => ({
   home: `/usr/local/lib/${name}`,
   build: `/usr/local/lib/${name}/${name}.mjs`,
-  /** The build to which a failed installation returns. Once the node is ready, the unit renames it to `previous`. */
+  /**
+   * The build to which a failed installation returns. Once the node is ready, the unit renames it to
+   * `previous`.
+   */
   replaced: `/usr/local/lib/${name}/${name}.replaced.mjs`,
   /** The build to which `rollback` returns, unless `replaced` exists. */
   previous: `/usr/local/lib/${name}/${name}.previous.mjs`,

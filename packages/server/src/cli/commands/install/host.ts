@@ -33,7 +33,10 @@ const listGenerated = (service: InstalledService): string[] => Object.keys(forma
 /** Names that belong in a data directory. */
 const dataNames = /^(storage|lock|lost\+found)$/
 
-/** systemd gives such a folder to the service's user. One of root is fine if a restore or a run by hand has left it. */
+/**
+ * systemd gives such a folder to the service's user. One of root is fine if a restore or a run by hand has
+ * left it.
+ */
 function isForeignFolder(path: string, ownNames: RegExp, serviceUid: number | undefined): boolean {
   const uid = statSync(path, { throwIfNoEntry: false })?.uid
   if (uid === undefined || uid === serviceUid) return false
@@ -49,7 +52,10 @@ export function checkExistingData(path: string, serviceUid: number | undefined):
   )
 }
 
-/** @throws {CliError} this is not root on a host with systemd, or something else on the host has the service's name */
+/**
+ * @throws {CliError} this is not root on a host with systemd, or something else on the host has the service's
+ * name
+ */
 export async function checkOwnership(service: InstalledService): Promise<void> {
   const { name, group } = service
   for (const each of [name, group]) {
@@ -89,7 +95,10 @@ export async function checkOwnership(service: InstalledService): Promise<void> {
   }
 }
 
-/** @throws {CliError} the service could not start here, or its group would start with a policy that nobody has chosen */
+/**
+ * @throws {CliError} the service could not start here, or its group would start with a policy that nobody has
+ * chosen
+ */
 export async function checkCluster(service: InstalledService): Promise<void> {
   const { settings, data } = locateFiles(service)
   if (/^\/(root|home)\//.test(realpathSync(process.execPath))) {
@@ -112,8 +121,8 @@ export async function checkCluster(service: InstalledService): Promise<void> {
 }
 
 /**
- * Returns what the operator must know about the access that the service's user is about to get; `null` if it has it
- * already.
+ * Returns what the operator must know about the access that the service's user is about to get; `null` if it
+ * has it already.
  *
  * @throws {CliError} the user could become root, and the operator has not allowed this
  */

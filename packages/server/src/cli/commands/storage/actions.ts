@@ -1,5 +1,5 @@
-// The implementation of the commands for data directories. commands.ts loads this file only when such a command runs,
-// because this file needs all of `@quorate/core`.
+// The implementation of the commands for data directories. commands.ts loads this file only when such a
+// command runs, because this file needs all of `@quorate/core`.
 
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
@@ -125,7 +125,10 @@ export async function readBackup(
   return { stored: opened.stored, [Symbol.asyncDispose]: () => opened.close() }
 }
 
-/** Creates a data directory from a backup. By default, the node and the voters are those of this host's corosync.conf. */
+/**
+ * Creates a data directory from a backup. By default, the node and the voters are those of this host's
+ * corosync.conf.
+ */
 export async function restoreStored(
   stored: Stored,
   dir: string,

@@ -1,5 +1,5 @@
-// The commands for the storage of a stopped replica: inspect, log, replay, check and restore. Also `backup`, which reads such a
-// data directory or asks a running group.
+// The commands for the storage of a stopped replica: inspect, log, replay, check and restore. Also `backup`,
+// which reads such a data directory or asks a running group.
 
 import { isatty } from 'node:tty'
 import { type Command, nodeids, Option, UsageError, wholeNumber } from '../../command-line/index.ts'

@@ -140,7 +140,9 @@ export function checkText({ replayed, from, to }: UpgradeCheck): string {
   return `This build opens the data, and ${migration}.\n${replay}.`
 }
 
-/** Converts cluster time to the date and time of the replica's own clock. Returns `-` before the first entry. */
+/**
+ * Converts cluster time to the date and time of the replica's own clock. Returns `-` before the first entry.
+ */
 export const timeText = (timeMs: number, { wallAheadMs }: StorageRecord): string =>
   timeMs === 0 ? '-' : new Date(timeMs + (wallAheadMs ?? 0)).toISOString()
 

@@ -1,6 +1,6 @@
-// The generations of a group. There is only one until an operator forces a round. The forced INSTALL then starts
-// another one, which shares its first entries with the earlier one. The invariants I1 to I6 hold in each generation
-// (docs/protocol/invariants.md and R5.31).
+// The generations of a group. There is only one until an operator forces a round. The forced INSTALL then
+// starts another one, which shares its first entries with the earlier one. The invariants I1 to I6 hold in
+// each generation (docs/protocol/invariants.md and R5.31).
 
 import { type Index, type Log, noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Census } from '../census.ts'
@@ -15,7 +15,9 @@ export class Generations {
   /** The generation with which the group started. */
   readonly first: Generation = new Generation()
   readonly #byBallot = new Map<string, Generation>([[keyOf(noBallot), this.first]])
-  /** By node: the last known generation of its process. It is used while the process's state has no group id. */
+  /**
+   * By node: the last known generation of its process. It is used while the process's state has no group id.
+   */
   readonly #last = new Map<number, Generation>()
   /** Random part of the group id; 0 before the first epoch. */
   #group = 0
@@ -47,8 +49,8 @@ export class Generations {
   }
 
   /**
-   * Returns the generation of the epoch that a node has just adopted. The first node that adopts the epoch of a forced
-   * INSTALL starts a new generation.
+   * Returns the generation of the epoch that a node has just adopted. The first node that adopts the epoch of
+   * a forced INSTALL starts a new generation.
    */
   adopted(nodeid: number, { group, log }: State, base: Index): Generation {
     const { random, generation } = group as NonNullable<State['group']>
@@ -65,7 +67,9 @@ export class Generations {
     this.#last.delete(nodeid)
   }
 
-  /** A second group may start only if nothing was committed in the first one. A forced round keeps the group. */
+  /**
+   * A second group may start only if nothing was committed in the first one. A forced round keeps the group.
+   */
   #onlyGroup(nodeid: number, random: number): void {
     if (this.#group === random) return
     if (this.#group !== 0 && this.hasCommits) {
@@ -75,7 +79,8 @@ export class Generations {
       )
     }
     this.#group = random
-    // If the voters have lost their disks, the new group can have lower ballots than the one that never started.
+    // If the voters have lost their disks, the new group can have lower ballots than the one that never
+    // started.
     this.first.epochLogs = new EpochLogs(this.first.entries)
   }
 
@@ -96,8 +101,8 @@ export class Generations {
 }
 
 /**
- * Returns the last index up to which the log and the generation are equal. The chain at an index is a hash over all
- * entries up to there, so the function compares only chains.
+ * Returns the last index up to which the log and the generation are equal. The chain at an index is a hash
+ * over all entries up to there, so the function compares only chains.
  */
 function sharedWith({ entries }: Generation, log: Log, base: Index): Index {
   for (let index = Math.min(entries.last, base); index > 0; index--) {
@@ -119,7 +124,8 @@ export class Generation {
 
   /**
    * @param parent the earlier generation, if an operator has forced a round
-   * @param index the last index that both generations share. Each check continues with what `parent` has up to there
+   * @param index the last index that both generations share. Each check continues with what `parent` has up
+   * to there
    */
   constructor(parent?: Generation, index: Index = 0) {
     this.entries = new CommittedEntries(parent?.entries, index)

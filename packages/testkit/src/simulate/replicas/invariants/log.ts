@@ -12,7 +12,10 @@ import { Violation } from '../violation.ts'
 
 interface Committed {
   readonly chain: Chain
-  /** Epoch of the replica that reported the commit first. The entry was committed in this epoch or a lower one. */
+  /**
+   * Epoch of the replica that reported the commit first. The entry was committed in this epoch or a lower
+   * one.
+   */
   readonly epoch: Ballot
 }
 
@@ -64,8 +67,8 @@ interface Base {
 }
 
 /**
- * I2: what was committed is in the log of every later epoch. This is checked when an epoch is adopted, and when a
- * replica later reports a commit of an earlier epoch.
+ * I2: what was committed is in the log of every later epoch. This is checked when an epoch is adopted, and
+ * when a replica later reports a commit of an earlier epoch.
  */
 export class EpochLogs {
   readonly #entries: CommittedEntries
@@ -87,8 +90,8 @@ export class EpochLogs {
   }
 
   /**
-   * Called when a node adopts an epoch. Checks nothing if `log` does not know the chain at `base`, for example because
-   * the node has joined with a newer snapshot.
+   * Called when a node adopts an epoch. Checks nothing if `log` does not know the chain at `base`, for
+   * example because the node has joined with a newer snapshot.
    *
    * @param base index of the last entry of the log that the epoch started with
    */

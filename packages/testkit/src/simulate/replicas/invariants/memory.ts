@@ -1,4 +1,5 @@
-// I8: the memory of a replica is bounded. Checks its retained entries, uncommitted entries and queued proposals.
+// I8: the memory of a replica is bounded. Checks its retained entries, uncommitted entries and queued
+// proposals.
 
 import type { ReplicaLimits } from '@quorate/core'
 import type { Input, State } from '@quorate/core/internal/simulation'
@@ -38,7 +39,8 @@ export class Memory {
   #checkTail(nodeid: number, { log, commit }: State): void {
     const { uncommittedEntriesMax, proposalsInFlightMax } = this.#setting.limits
     check(nodeid, 'commit', commit, log.last)
-    // Uncommitted entries of one process: its commands, and TICK and VIEW entries of epochs that committed nothing.
+    // Uncommitted entries of one process: its commands, and TICK and VIEW entries of epochs that committed
+    // nothing.
     const ofOne = uncommittedEntriesMax + proposalsInFlightMax + otherEntriesMax
     check(nodeid, 'uncommitted entries', log.last - commit, nodeCount(this.#setting) * ofOne)
   }

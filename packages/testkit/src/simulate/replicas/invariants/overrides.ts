@@ -1,5 +1,5 @@
-// I12: a replica gives up its generation only if an operator's order has covered it. The check follows the orders
-// themselves, and does not trust what the generations record (R5.50).
+// I12: a replica gives up its generation only if an operator's order has covered it. The check follows the
+// orders themselves, and does not trust what the generations record (R5.50).
 
 import { noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Step } from '../step.ts'
@@ -30,7 +30,10 @@ export class Overrides {
     return this.#covered.get(generation) ?? new Set([first, generation])
   }
 
-  /** An order covers the generations in its round. If it names no log, one of them must already cover the others. */
+  /**
+   * An order covers the generations in its round. If it names no log, one of them must already cover the
+   * others.
+   */
   #noteOrder(nodeid: number, state: State): void {
     const { ballot, force, promises, install } = state.round as NonNullable<State['round']>
     const present = [state, ...[...promises.values()].map(({ promise }) => promise)].flatMap(({ group }) =>

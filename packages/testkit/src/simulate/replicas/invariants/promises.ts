@@ -21,16 +21,21 @@ interface Announced {
 }
 
 /**
- * I4: an epoch has one base, and a replica's `promised` and `epoch` never decrease while its store exists. This
- * includes restarts: the replica must still know the ballots that it has sent in PROMISE and ACK. There is one
- * exception: `epoch` starts over when the replica archives its state.
+ * I4: an epoch has one base, and a replica's `promised` and `epoch` never decrease while its store exists.
+ * This includes restarts: the replica must still know the ballots that it has sent in PROMISE and ACK. There
+ * is one exception: `epoch` starts over when the replica archives its state.
  */
 export class Ballots {
-  /** The base of each epoch. `chain` is `undefined` until a replica whose log contains the base adopts the epoch. */
+  /**
+   * The base of each epoch. `chain` is `undefined` until a replica whose log contains the base adopts the
+   * epoch.
+   */
   readonly #bases = new Map<string, { readonly index: Index; readonly chain: Chain | undefined }>()
   readonly #announced = new Map<StoreId, Announced>()
 
-  /** @param chain chain of the adopted log at the base `index`; `undefined` if the log starts after the base */
+  /**
+   * @param chain chain of the adopted log at the base `index`; `undefined` if the log starts after the base
+   */
   adopted(nodeid: number, ballot: Ballot, index: Index, chain: Chain | undefined): void {
     const key = keyOf(ballot)
     const known = this.#bases.get(key)
@@ -85,9 +90,9 @@ function notBelow(nodeid: number, what: keyof Announced, before: Ballot, now: Ba
 }
 
 /**
- * R7.5: when a voter leaves an epoch, its PROMISE contains a limit, `possible`. No replica may count a higher ack of
- * this voter in that epoch. The next round chooses its log by this limit. A wrong limit does not always lose entries,
- * so the check of I2 can miss it.
+ * R7.5: when a voter leaves an epoch, its PROMISE contains a limit, `possible`. No replica may count a higher
+ * ack of this voter in that epoch. The next round chooses its log by this limit. A wrong limit does not
+ * always lose entries, so the check of I2 can miss it.
  */
 export class AckBounds {
   /** By epoch and voter: the highest ack that any replica has counted. */
@@ -95,9 +100,9 @@ export class AckBounds {
   /** By epoch and voter: the `possible` in the voter's PROMISE. */
   readonly #possible = new Map<string, Index>()
   /**
-   * Stores of voters that have cut the end of their log, because committed entries contradict it (R8.3). The cut also
-   * lowers `possible`, although others may have counted acks of the cut entries. So the PROMISEs of these voters are
-   * not checked.
+   * Stores of voters that have cut the end of their log, because committed entries contradict it (R8.3). The
+   * cut also lowers `possible`, although others may have counted acks of the cut entries. So the PROMISEs of
+   * these voters are not checked.
    */
   readonly #withCutAcks = new Set<StoreId>()
 

@@ -80,8 +80,8 @@ interface Confirmation {
 }
 
 /**
- * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before it
- * started. A read may have the same index.
+ * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before
+ * it started. A read may have the same index.
  */
 export class RealTime {
   /** Instants at which the highest confirmed index has grown, each with the new index. */
