@@ -8,6 +8,8 @@ import type { SourceEdit } from '../../services/quorate/simulation/seeded-faults
 import type { playSeed } from './play.ts'
 
 const section = 'packages/cmap-config/src/settings/group-section.ts'
+const decision = 'packages/cmap-config/src/settings/pending-change.ts'
+const mirror = 'packages/cmap-config/src/settings/mirror.ts'
 const map = 'packages/cmap-config/src/settings/local-map.ts'
 
 const faults: Readonly<Record<string, SourceEdit>> = {
@@ -21,20 +23,19 @@ const faults: Readonly<Record<string, SourceEdit>> = {
     text: 'if (expectedCount !== count) return null',
   },
   'rule 2: a reload counts as fresh': {
-    file: section,
+    file: decision,
     text: "isFresh = source === 'map' &&",
     becomes: 'isFresh =',
   },
   'rule 2: a retry counts as fresh': {
-    file: section,
+    file: decision,
     text: "&& attempt === 'first' && rejection",
     becomes: '&& rejection',
   },
   'rule 3: a reload does not override a command': {
-    file: section,
-    text: 'if (count === expectedCount)',
-    becomes:
-      "if (count === expectedCount && (source !== 'file' || count === 0 || origin?.source === 'file'))",
+    file: decision,
+    text: 'return isUpToDate ?',
+    becomes: "return isUpToDate && (source !== 'file' || count === 0 || origin?.source === 'file') ?",
   },
   'rule 3: an override is not logged': {
     file: section,
@@ -42,24 +43,24 @@ const faults: Readonly<Record<string, SourceEdit>> = {
     becomes: 'false && record',
   },
   'rule 4: a start overrides the group': {
-    file: section,
-    text: "source === 'start' ? 0 :",
-    becomes: "source === 'start' ? count :",
+    file: decision,
+    text: "count === 0 ? 'submit' : 'ignored'",
+    becomes: "'submit'",
   },
   'rule 4: a start never counts': {
-    file: section,
-    text: "source === 'start' ? 0 :",
-    becomes: "source === 'start' ? -1 :",
+    file: decision,
+    text: "count === 0 ? 'submit' : 'ignored'",
+    becomes: "'ignored'",
   },
   'rule 5: a default is written': {
-    file: section,
+    file: mirror,
     text: 'value === field.default ? undefined : value',
     becomes: 'value',
   },
   'rule 5: a key is written although it agrees': {
-    file: section,
-    text: 'if (isStale()) await map.write',
-    becomes: 'if (!this.#open.has(property)) await map.write',
+    file: mirror,
+    text: 'if (this.#isStale(property, group)) await map.write',
+    becomes: 'if (!this.#host.isPending(property)) await map.write',
   },
   'rule 5: a string is written as bytes': {
     file: map,

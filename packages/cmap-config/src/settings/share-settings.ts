@@ -2,13 +2,14 @@ import type { Machine, Replica } from '@quorate/core'
 import { isKey, keyRule } from '../cmap/values.ts'
 import type { WritableMap } from '../config-map.ts'
 import { type ConfigProblem, reportNew } from '../live-config/problems.ts'
-import { GroupSection } from './group-section.ts'
-import { LocalMap } from './local-map.ts'
+import { GroupSection, type SectionHost } from './group-section.ts'
+import { type KeyFollower, LocalMap } from './local-map.ts'
 import { type SettingsWarning, warnings } from './warnings.ts'
 
 export interface ShareSettingsOptions {
   /** Prefix of the keys. Default: `quorate.GROUP`. Required if the group's name cannot be part of a key. */
   readonly prefix?: string
+
   /** Default: emits a process warning with a code such as `QUORATE_SETTING_REJECTED`. */
   warning?(warning: SettingsWarning): void
 }
@@ -17,6 +18,7 @@ export interface ShareSettingsOptions {
 export interface SharedSettings extends AsyncDisposable {
   /** Keys whose values are not used now, with the reasons. */
   readonly problems: readonly ConfigProblem[]
+
   /** Stops following the map. The replica and the map stay open. */
   close(): Promise<void>
 }
@@ -49,32 +51,53 @@ export async function shareSettings<M extends Machine>(
       'shareSettings needs a replica and a map. Did you forget to await openReplica or Cmap.open?',
     )
   }
-  const { prefix = `quorate.${replica.status.group}.`, warning = warnProcess } = options
+
+  const { prefix = `quorate.${replica.status.group}.`, warning = emitProcessWarning } = options
   const fullPrefix = prefix.endsWith('.') ? prefix : `${prefix}.`
   checkKeys(replica.internals, fullPrefix)
+
   const map = await LocalMap.open(source, fullPrefix)
-  // An error of the application's function must not interrupt the exchange.
-  const warn = (each: SettingsWarning): void => queueMicrotask(() => warning(each))
-  const host = { replica: replica as Replica, map, warn }
+  const host: SectionHost = {
+    replica: replica as Replica,
+    map,
+    // The application's callback runs later, so that its errors cannot interrupt a sync.
+    warn: (details) => queueMicrotask(() => warning(details)),
+  }
   const sections = replica.internals.settingsSections.map((section) => new GroupSection(host, section))
-  let misspelt: readonly ConfigProblem[] = []
-  const checkSpelling = (): void => {
-    const before = misspelt
-    misspelt = sections.flatMap((section) => section.misspelt)
-    reportNew(before, misspelt, (problems) => {
-      for (const { key, reason } of problems) warn(warnings.rejected(key.slice(fullPrefix.length), reason))
-    })
-  }
-  map.follow([...sections, { keys: [], changed: checkSpelling }])
+  map.follow([...sections, createSpellChecker(host, sections)])
+
   const close = async (): Promise<void> => {
-    for (const each of [...sections, map]) each.close()
+    for (const section of sections) section.close()
+    map.close()
   }
+
   return {
     get problems() {
       return sections.flatMap(({ problems }) => problems)
     },
     close,
     [Symbol.asyncDispose]: close,
+  }
+}
+
+/** Returns a follower that warns once about each misspelt key that appears in the map. */
+function createSpellChecker(host: SectionHost, sections: readonly GroupSection[]): KeyFollower {
+  let misspelt: readonly ConfigProblem[] = []
+
+  const warn = (problems: readonly ConfigProblem[]): void => {
+    for (const { key, reason } of problems) {
+      const name = key.slice(host.map.prefix.length)
+      host.warn(warnings.rejected(name, reason))
+    }
+  }
+
+  return {
+    keys: [],
+    changed() {
+      const alreadyReported = misspelt
+      misspelt = sections.flatMap((section) => section.misspelt)
+      reportNew(alreadyReported, misspelt, warn)
+    },
   }
 }
 
@@ -87,14 +110,15 @@ function checkKeys({ settingsSections }: Replica['internals'], prefix: string): 
       'shareSettings: the machine has no settings. Declare them in defineMachine, as in settings: z.object({ step: z.int().default(1) })',
     )
   }
-  const wrong = keys.find((key) => !isKey(key))
-  if (wrong !== undefined) {
+
+  const invalidKey = keys.find((key) => !isKey(key))
+  if (invalidKey !== undefined) {
     throw new RangeError(
-      `shareSettings: "${wrong}" cannot be a key. A key has ${keyRule}. Choose another prefix: { prefix: 'quorate.NAME' }.`,
+      `shareSettings: "${invalidKey}" cannot be a key. A key has ${keyRule}. Choose another prefix: { prefix: 'quorate.NAME' }.`,
     )
   }
 }
 
-function warnProcess({ kind, message }: SettingsWarning): void {
+function emitProcessWarning({ kind, message }: SettingsWarning): void {
   process.emitWarning(message, { code: `QUORATE_SETTING_${kind.toUpperCase().replace('-', '_')}` })
 }

@@ -1,4 +1,5 @@
-// Reads the values of settings from a map or from the shell, where any value may be a string.
+// Converts and validates the values of settings. They come from a map or from the shell, so a number or a
+// boolean may arrive as a string.
 
 import type { SettingValue, SettingValues } from '@quorate/core'
 import type { SettingsSection } from '@quorate/core/internal'
@@ -19,31 +20,39 @@ export type CurrentSettings = Pick<SettingsSection, 'schema' | 'values'>
 export interface CheckedChanges {
   /** The new values that the schema accepts together, converted to their types. */
   readonly valid: SettingValues
-  /** The reasons for the others, by property. They do not contain the values. */
+
+  /** Why each of the other values was rejected, by property. A reason never contains the value. */
   readonly rejected: ReadonlyMap<string, string>
 }
 
+/**
+ * Converts each new value to its setting's type, and then validates them together with the current values.
+ */
 export function checkChanges(
   changes: readonly Change[],
   { schema, values }: CurrentSettings,
 ): CheckedChanges {
   const converted: Record<string, unknown> = {}
   const rejected = new Map<string, string>()
-  for (const { property, value: given } of changes) {
+
+  for (const { property, value: rawValue } of changes) {
     const field = schema?.fields.get(property)
     if (schema === null || field === undefined) {
       rejected.set(property, 'the group runs a version without this setting')
       continue
     }
+
     const shape = Shape.of(schema.standard).at(property).restrictTo(field.type)
-    const { value, reason } = convertValue(property, shape, given ?? field.default)
+    const { value, reason } = convertValue(property, shape, rawValue ?? field.default)
     if (reason === undefined) converted[property] = value
     else rejected.set(property, reason)
   }
+
   const merged = schema?.merge(values, converted)
   for (const [property, reason] of merged?.rejected ?? []) {
     rejected.set(property, hideValues(reason, converted))
   }
+
   const accepted = Object.keys(converted).filter((property) => !rejected.has(property))
   return { valid: pick(merged?.values ?? {}, accepted), rejected }
 }
@@ -52,16 +61,20 @@ export function checkChanges(
  * Returns whether a value stands for the current one, as `'5m'` does for 300,000, and a missing key for the
  * default.
  */
-export const isCurrent = (change: Change, settings: CurrentSettings): boolean =>
-  checkChanges([change], settings).valid[change.property] === settings.values[change.property]
+export function isCurrent(change: Change, settings: CurrentSettings): boolean {
+  const { valid } = checkChanges([change], settings)
+  return valid[change.property] === settings.values[change.property]
+}
 
-export const pick = (values: SettingValues, properties: readonly string[]): SettingValues =>
-  Object.fromEntries(Object.entries(values).filter(([property]) => properties.includes(property)))
+export function pick(values: SettingValues, properties: readonly string[]): SettingValues {
+  return Object.fromEntries(Object.entries(values).filter(([property]) => properties.includes(property)))
+}
 
-/**
- * Returns a map's value without its type. Bytes count as text, and so do integers that a number cannot hold.
- */
+/** Returns a map's value without its type. Bytes become a string, as do integers too large for a number. */
 export function dropType({ value }: CmapValue): SettingValue {
   if (value instanceof Uint8Array) return Buffer.from(value).toString()
-  return typeof value !== 'bigint' ? value : Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
+  if (typeof value !== 'bigint') return value
+
+  const number = Number(value)
+  return Number.isSafeInteger(number) ? number : `${value}`
 }

@@ -1,61 +1,64 @@
 // The warnings of a node whose map disagrees with the group. They name no values, because a map may hold
 // passwords.
 
-/** Tells why this node's map and the group do not agree, or that a reload has replaced a value. */
+/** Explains why this node's map and the group do not agree, or that a reload has replaced a value. */
 export interface SettingsWarning {
   /**
    * - `rejected`: the value is not valid, or the key is misspelt.
-   * - `ignored`: the node found a value at its start, but the group keeps its own.
+   * - `ignored`: the node found a value at startup, but the group keeps its own.
    * - `dropped`: the change did not reach the group, and never will.
    * - `unconfirmed`: the change may or may not have reached the group.
    * - `overridden`: a reload of corosync.conf replaced a value that did not come from that file.
    * - `write-failed`: the group's value cannot be written into the map.
    */
   readonly kind: 'rejected' | 'ignored' | 'dropped' | 'unconfirmed' | 'overridden' | 'write-failed'
+
   /** Name of the setting: `NAME`, or `PART.NAME`. */
   readonly name: string
+
   readonly message: string
 }
 
-const define =
-  (kind: SettingsWarning['kind'], describe: (name: string, reason: string) => string) =>
-  (name: string, reason = ''): SettingsWarning => ({ kind, name, message: describe(name, reason) })
+export const warnings = {
+  rejected: (name: string, reason: string): SettingsWarning => ({
+    kind: 'rejected',
+    name,
+    message: `The key of ${name} in this node's map is rejected: ${reason}`,
+  }),
 
-/** Each function takes the name of the setting, and some also take a reason. */
-export const warnings: Readonly<Record<Case, (name: string, reason?: string) => SettingsWarning>> = {
-  rejected: define(
-    'rejected',
-    (name, reason) => `The key of ${name} in this node's map is rejected: ${reason}`,
-  ),
-  ignored: define(
-    'ignored',
-    (name) =>
-      `This node started with another value of ${name} than the group has, and uses the group's. If that value is in corosync.conf, the next reload applies it`,
-  ),
-  overtaken: define(
-    'dropped',
-    (name) =>
-      `The change of ${name} in this node's map is dropped, because the map had missed another change of that setting. Check the value`,
-  ),
-  expired: define(
-    'dropped',
-    (name, reason) =>
-      `The change of ${name} in this node's map is dropped. Repeat it when this node can commit. ${reason}`,
-  ),
-  unconfirmed: define(
-    'unconfirmed',
-    (name, reason) =>
-      `The change of ${name} in this node's map is not confirmed. Check the value when this node can commit. ${reason}`,
-  ),
-  overridden: define(
-    'overridden',
-    (name) =>
-      `A reload of corosync.conf has overridden an earlier change of ${name}. To keep such a change, edit or delete its line in that file on all hosts`,
-  ),
-  writeFailed: define(
-    'write-failed',
-    (name, reason) => `The group's value of ${name} cannot be written into this node's map: ${reason}`,
-  ),
+  ignored: (name: string): SettingsWarning => ({
+    kind: 'ignored',
+    name,
+    message: `This node started with another value of ${name} than the group has, and uses the group's. If that value is in corosync.conf, the next reload applies it`,
+  }),
+
+  overtaken: (name: string): SettingsWarning => ({
+    kind: 'dropped',
+    name,
+    message: `The change of ${name} in this node's map is dropped, because the map had missed another change of that setting. Check the value`,
+  }),
+
+  expired: (name: string, reason: string): SettingsWarning => ({
+    kind: 'dropped',
+    name,
+    message: `The change of ${name} in this node's map is dropped. Repeat it when this node can commit. ${reason}`,
+  }),
+
+  unconfirmed: (name: string, reason: string): SettingsWarning => ({
+    kind: 'unconfirmed',
+    name,
+    message: `The change of ${name} in this node's map is not confirmed. Check the value when this node can commit. ${reason}`,
+  }),
+
+  overridden: (name: string): SettingsWarning => ({
+    kind: 'overridden',
+    name,
+    message: `A reload of corosync.conf has overridden an earlier change of ${name}. To keep such a change, edit or delete its line in that file on all hosts`,
+  }),
+
+  writeFailed: (name: string, reason: string): SettingsWarning => ({
+    kind: 'write-failed',
+    name,
+    message: `The group's value of ${name} cannot be written into this node's map: ${reason}`,
+  }),
 }
-
-type Case = 'rejected' | 'ignored' | 'overtaken' | 'expired' | 'unconfirmed' | 'overridden' | 'writeFailed'
