@@ -85,7 +85,7 @@ test('data that does not fit is moved aside, and the advice brings it back', asy
     const command = [...dev, '--storage', temporaryFolder('dev with space')]
     const add = async (edit: string) => {
       await using run = await start(command, edit)
-      return { result: await run.add(), log: run.warnings.join() }
+      return { result: await run.add(), log: run.warnings.join('\n') }
     }
     await add(before)
     const { result, log } = await add(edit)

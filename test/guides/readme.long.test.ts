@@ -56,6 +56,8 @@ test('machine, service and remote call have at most 35 lines, and print what the
 const probe = `
 replica.subscribe((state) => state, ({ settings }) =>
   console.log('state', replica.status.applied, replica.admin.inspect(0).digest, settings.step))
+// The event may have fired while the replica was opening the map.
+if (replica.status.obstacle !== null) console.log('no-quorum')
 replica.on('no-quorum', () => console.log('no-quorum'))
 setInterval(() => replica.submit.add(), 20)
 `
