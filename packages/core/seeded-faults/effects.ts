@@ -6,14 +6,14 @@ export const faultsInEffects = {
   'effect-without-lease': {
     rule: 'R14.3',
     fault: 'A replica that is cut off continues to perform an effect that another one has taken over.',
-    file: 'replica/effects/worker.ts',
+    file: 'replica/effects/worker-lease.ts',
     text: 'return worker.leaseEndMs - clockMarginMs(worker) - this.#options.clusterTimeMs()',
     becomes: 'return Number.MAX_SAFE_INTEGER',
   },
   'lease-without-clock-margin': {
     rule: 'R14.4',
     fault: 'When the clock of one member leaps, two replicas perform an effect at the same time.',
-    file: 'replica/effects/worker.ts',
+    file: 'replica/effects/worker-lease.ts',
     text: 'leapMsMax + leaseTtlMs(worker) / 10',
     becomes: '0',
   },
@@ -21,7 +21,7 @@ export const faultsInEffects = {
     rule: 'R14.5',
     fault: 'An effect is performed again while a child process of its last attempt is still at work.',
     file: 'replica/effects/attempt.ts',
-    text: 'while (this.#awaited.size > 0) await Promise.allSettled(this.#awaited)',
+    text: 'while (this.#backgroundWork.size > 0) await Promise.allSettled(this.#backgroundWork)',
   },
   'unfit-result-reported-for-ever': {
     rule: 'R14.6',

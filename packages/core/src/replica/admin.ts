@@ -1,4 +1,5 @@
-// `replica.admin`: the calls for operators and their tools.
+// Implements `replica.admin`, the calls for operators and their tools. Like `Replica`, it is a thin layer
+// over the runtime (runtime.ts).
 
 import { failOnProblem, nodeidsProblem } from '../check-options.ts'
 import type { MachineView } from '../machine/history/machine-view.ts'
@@ -12,11 +13,11 @@ import { upgradeHoldKey } from '../machine/state/metadata.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
 import type { CallOptions, OnceOptions } from './calls/call-options.ts'
-import { capture } from './loop/snapshots.ts'
+import { captureBackup } from './loop/snapshots.ts'
 import type { DrainOptions, ResumeOptions } from './members/drains.ts'
+import type { ForceOrder } from './members/force.ts'
 import type { ChangeVotersOptions, VoterPlan } from './members/voter-changes.ts'
 import type { Tunables } from './open/change-bounds.ts'
-import type { ForceOrder } from './open/options.ts'
 import { type Inspection, inspectReplica } from './reports/inspection.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
@@ -24,7 +25,7 @@ import type { ReplicaRuntime } from './runtime.ts'
  * Maintenance, recovery and diagnostics for a replica and its group. This is the type of `replica.admin`.
  *
  * For a part of a combined machine, `timers` and `effects` list only that part's work. All other members
- * concern the whole replica.
+ * act on the whole replica.
  */
 export class ReplicaAdmin {
   readonly #runtime: ReplicaRuntime
@@ -41,16 +42,16 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Drains a node: it gets no new effects, lets its running ones finish, and hands its leadership over. It
-   * still votes, and serves commands and reads. The promise is fulfilled when the node performs nothing any
-   * more. Meanwhile, `replica.status.drains` shows what is left.
+   * Drains a node: it gets no new effects, lets its running ones finish, and hands over the leadership, but
+   * it continues to vote and to serve commands and reads. The promise resolves once the node has no work
+   * left. Until then, `replica.status.drains` shows what remains.
    *
    * ```ts
    * await replica.admin.drain({ nodeid: 2 })
    * await replica.admin.resume({ nodeid: 2 })
    * ```
    *
-   * Drain this replica before you close it, so that a restart aborts no work:
+   * Drain this replica before you close it, so that a restart does not abort any work:
    *
    * ```ts
    * await replica.admin.drain({ until: 'restart', deadlineMs: 60_000 }).catch(console.error)
@@ -59,17 +60,17 @@ export class ReplicaAdmin {
    *
    * An effect waits if only draining nodes can perform it. If all nodes are draining, nobody leads.
    *
-   * @throws {QuorateError} `DeadlineExceeded`, `Aborted`: the wait was cancelled, which does not cancel the
-   * drain. The code is also `Aborted` if somebody resumes the node first
+   * @throws {QuorateError} `DeadlineExceeded` or `Aborted` if the wait was cancelled, which does not cancel
+   * the drain, and also `Aborted` if somebody resumes the node first
    */
   drain(options: DrainOptions = {}): Promise<void> {
     return this.#runtime.drains.drain(options)
   }
 
   /**
-   * Cancels the drain of a node, so that it gets effects again. If the node has stopped after a drain,
-   * `ctx.isDraining` becomes false for it. The call has no effect on a replica that drains until its restart
-   * and still runs.
+   * Cancels a node's drain, so that it gets effects again. If the node stopped after it was drained,
+   * `ctx.isDraining` becomes false for it. The call has no effect on a running replica that was drained with
+   * `until: 'restart'`.
    *
    * @throws {QuorateError} `DeadlineExceeded`, `Aborted`
    */
@@ -78,18 +79,19 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Keeps the group at its versions until `releaseUpgrades`, even if all voters have a newer build. So each
-   * node can still return to its old build. A switch that has already started finishes first:
-   * `replica.version` shows the held version.
+   * Keeps the group at its current versions until `releaseUpgrades`, even if all voters have a newer build,
+   * so that any node can still be rolled back. A switch that has already started completes first, so check
+   * `replica.version` to see which version is being held.
    *
-   * @throws {QuorateError} as `replica.metadata.update`, because the hold is the record `$upgrade-hold`
+   * @throws {QuorateError} the errors of `replica.metadata.update`, because the hold is stored as the record
+   * `$upgrade-hold`
    */
   async holdUpgrades(options: OnceOptions = {}): Promise<void> {
     await this.#runtime.metadata.update(upgradeHoldKey, () => true, options)
   }
 
   /**
-   * Lets the group switch once all voters have a newer build. The event `migrated` reports the switch.
+   * Lets the group switch once all voters have a newer build. The `migrated` event reports the switch.
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`
    */
@@ -98,80 +100,86 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Adds and removes voters while the group runs. No confirmed command is lost, and no replica restarts. The
-   * promise is fulfilled when the group has committed the new voters.
+   * Adds and removes voters while the group is running, without losing a confirmed command or restarting a
+   * replica. The promise resolves once the group has committed the new voters.
    *
    * ```ts
    * await replica.admin.changeVoters({ add: [4], remove: [2] })
    * ```
    *
    * Open a replica on each new node first. It joins as a standby, and the change waits until it has caught
-   * up. A removed voter continues as a standby, and may be absent. Calls that overlap, also on different
-   * replicas, take effect one after the other. It is safe to repeat a call.
+   * up. A voter does not have to be present to be removed, and if it is, it continues as a standby.
+   * Overlapping calls take effect one after the other, even on different replicas, and it is safe to repeat a
+   * call.
    *
-   * For a moment, the group needs a majority of the old voters and one of the new voters.
-   * `replica.status.voters.next` and the event `voters` show this. See docs/protocol/voters.md (R5.36 to
-   * R5.41).
+   * During the change, the group briefly needs a majority of both the old and the new voters. You can observe
+   * this phase in `replica.status.voters.next` and in the `voters` event. See docs/protocol/voters.md (R5.36
+   * to R5.41).
    *
-   * @throws {QuorateError} `Rejected`: a new node is absent or runs only a learner, the new voters would have
-   * no majority, or the policy is `votequorum`; `NoQuorum`: the voters in the view have no majority;
-   * `DeadlineExceeded`, `Aborted`: the change is cancelled if the error's outcome is `unapplied`. Otherwise
-   * the group may still complete it
+   * @throws {QuorateError} with one of these codes:
+   * - `Rejected` if a new node is absent or runs only a learner, the new voters would have no majority, or
+   *   the policy is `votequorum`
+   * - `NoQuorum` if the voters in the view have no majority
+   * - `DeadlineExceeded` or `Aborted`. The change is cancelled if the error's outcome is `unapplied`, and may
+   *   otherwise still complete.
    */
   changeVoters(options: ChangeVotersOptions): Promise<VoterPlan> {
     return this.#runtime.voterChanges.change(options)
   }
 
   /**
-   * Confirms that a node was fenced: all processes that had run there by then have stopped. The report may
-   * come late, and more than once. It is ignored with the warning `fencing-rejected` if the node is in the
-   * view, or if this replica has entered an epoch since the fencing. **A false report can lose confirmed
-   * commands** (R5.22).
+   * Confirms that a node was fenced, meaning that every process that was running there at the time has
+   * stopped. It is safe to report this late or more than once. It is ignored with the warning
+   * `fencing-rejected` if the node is in the view, or if this replica has entered an epoch since the fencing.
+   * **A false report can lose confirmed commands** (R5.22).
    *
-   * @param atMs time at which the fencing was confirmed, by this host's clock, in milliseconds since 1970.
+   * @param atMs when the fencing was confirmed, by this host's clock, in milliseconds since 1970.
    * Default: now
-   * @throws {QuorateError} `BadOption`: the node id is not valid, or the time lies in the future
+   * @throws {QuorateError} `BadOption` if the node id is invalid, or the time is in the future
    */
   reportFenced(nodeid: number, atMs?: number): void {
     this.#runtime.checkOpen()
     failOnProblem('replica.admin.reportFenced ', nodeidsProblem([nodeid]))
+
     const agoMs = atMs === undefined ? 0 : this.#runtime.options.clock.wallMs() - atMs
-    if (!(agoMs >= 0)) {
+    if (Number.isNaN(agoMs) || agoMs < 0) {
       failOnProblem('replica.admin.reportFenced ', `needs a time that is not in the future (got ${atMs})`)
     }
+
     this.#runtime.reportFenced(nodeid, agoMs)
   }
 
   /**
-   * Overrides the rules when a group cannot recover automatically, because
+   * Overrides the quorum rules when a group cannot recover automatically, because
    *
    * - a majority of the voters is lost for good;
-   * - all voters run, but too many have lost their data (the obstacle `lost-data`). The order is then `{}`;
+   * - all voters are running, but too many have lost their data (`lost-data`), in which case you pass `{}`;
    * - some voters have never been started;
    * - only a lost node could tell which log is right;
-   * - the group was forced in several places (`replica.status.conflict`). `logOf` then chooses the side that
-   *   continues.
+   * - the group was forced in several places (`replica.status.conflict`), in which case `logOf` chooses the
+   *   side that continues.
    *
-   * Call it once, on one replica. The order has taken effect when `replica.status.generation` has changed,
-   * and the event `quorum` follows. The event `no-quorum` says what is still missing.
-   * If the membership changes before either event, call `force` again.
+   * Call it once, on one replica. When the order takes effect, `replica.status.generation` changes and a
+   * `quorum` event follows. Otherwise, a `no-quorum` event says what is still missing. If the membership
+   * changes before either event, call `force` again.
    *
-   * **Confirmed commands can be lost,** if the chosen log does not contain them. First make sure that the
-   * nodes in `missing` cannot continue among themselves. A node that returns with the old log archives it,
-   * emits the warning `archived`, and starts over empty. So if they have continued, empty this replica's
-   * storage before it meets them.
+   * **Confirmed commands are lost** if the chosen log does not contain them. First make sure that the nodes
+   * in `missing` cannot continue on their own, because a node that returns with the old log archives it,
+   * emits the `archived` warning, and starts over empty. If those nodes did continue, empty this replica's
+   * storage before it reconnects to them.
    *
-   * With the policy `majority`, a group that works changes its voters with `changeVoters` instead. With
-   * `votequorum`, omit `voters`: a missing voter then votes again when it returns. That policy accepts an
-   * order even if the group works. Never call `force` on a node that was removed from the group. See
-   * docs/protocol/recovery.md.
+   * With the `majority` policy, use `changeVoters` instead to change the voters of a working group. The
+   * `votequorum` policy accepts an order even if the group is working. With that policy, omit `voters`, so
+   * that a missing voter can vote again when it returns. Never call `force` on a node that was removed from
+   * the group. See docs/protocol/recovery.md.
    *
    * ```ts
    * replica.admin.force({ missing: [2, 3], voters: [1] })
    * await replica.ready()
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Rejected`: the policy is `majority`, and
+   * @throws {QuorateError} `NoQuorum` if the local daemon is down
+   * @throws {QuorateError} `Rejected` if the policy is `majority` and
    * the group has a majority even without the nodes in `missing`, unless the order chooses a side
    */
   force(order: ForceOrder): void {
@@ -179,29 +187,29 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Returns a snapshot for a backup, while commands continue. It has every write that was confirmed before
-   * this call, whichever version the group runs. The chunks of the snapshot are encoded one by one, when they
-   * are read.
+   * Takes a snapshot for a backup without holding up commands. It contains every write that was confirmed
+   * before this call, no matter which version the group runs. Its chunks are encoded on demand, as you read
+   * them.
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
   capture(call: CallOptions = {}): Promise<Stored> {
     const runtime = this.#runtime
     const { group, machine } = runtime.options
-    return runtime.read(
-      () => capture(runtime.loop, { group, nodeid: runtime.nodeid, machine: machine.name }),
-      call,
-    )
+    const owner = { group, nodeid: runtime.nodeid, machine: machine.name }
+
+    return runtime.read(() => captureBackup(runtime.loop.engine.state, runtime.loop.replicated, owner), call)
   }
 
-  /** The limits and timeouts in force. */
+  /** The current limits and timeouts. */
   get bounds(): ReplicaBounds {
     return this.#runtime.bounds
   }
 
   /**
-   * Changes limits and timeouts of this replica while it runs. `undefined` restores the value given to
-   * `openReplica`. If a value is not valid, nothing changes. The event `tuned` reports the change.
+   * Changes this replica's limits and timeouts while it is running, and publishes a `tuned` event. An
+   * explicit `undefined` restores the value passed to `openReplica`. If any value is invalid, nothing
+   * changes.
    *
    * Changes take effect immediately, with two exceptions: `retainedEntriesMax` and `retainedBytesMax` apply
    * from the next entry, and `collectionMs` from the next view. `limits.chunkBytesMax` and
@@ -216,19 +224,19 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Like `replica.barrier`, but always takes a round trip through the ring. Use it for health checks: other
-   * reads use the direct channel, and so can succeed while Corosync hangs. It also corrects
+   * Like `replica.barrier`, but always takes a round trip through the ring. Use it for health checks, because
+   * other reads use the direct channel and can succeed even while Corosync is hung. It also corrects
    * `replica.status.nowMs` after a leap of this node's clock (R12.9).
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
   probe(call: CallOptions = {}): Promise<void> {
-    return this.#runtime.read(() => undefined, call, true)
+    return this.#runtime.read(() => undefined, call, 'ring')
   }
 
   /**
-   * Yields the timers of the machine in the order in which they will fire, but postponed ones first. Do not
-   * use `await` in the loop.
+   * Yields the machine's timers in the order in which they will fire, except that postponed timers come
+   * first. Do not `await` while iterating.
    *
    * ```ts
    * for (const { key, dueMs } of replica.admin.timers()) console.log(key, new Date(dueMs))
@@ -239,7 +247,7 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Yields the effects of the machine that have not ended, the oldest first. Do not use `await` in the loop.
+   * Yields the machine's unfinished effects, oldest first. Do not `await` while iterating.
    *
    * ```ts
    * for (const { key, attempt, lastError } of replica.admin.effects()) console.log(key, attempt, lastError)
@@ -250,9 +258,9 @@ export class ReplicaAdmin {
   }
 
   /**
-   * Returns the last entries of the log, and the digest of the state, for debugging. Unlike
-   * `replica.history`, it includes entries that are not committed yet. The digest takes longer the more has
-   * changed since the last one.
+   * Returns the last log entries and the state's digest, for debugging. Unlike `replica.history`, it includes
+   * entries that are not committed yet. The cost of the digest depends on how much has changed since the
+   * previous one.
    */
   inspect(entriesMax: number): Inspection {
     return inspectReplica(this.#runtime, entriesMax)

@@ -1,5 +1,6 @@
-// `replica.internals`: the members that only our own packages need. They are reached through a plain property
-// instead of an imported function, so that a package also works with a replica from another copy of core.
+// Implements `replica.internals`, which holds what only Quorate's own packages need. It is a plain property
+// rather than an imported function, so that those packages also work with a replica that was created by a
+// different copy of @quorate/core.
 
 import type { Clock } from '../ports/clock.ts'
 import { listSettingsSections, type SettingsSection } from './calls/settings.ts'
@@ -14,7 +15,7 @@ export class ReplicaInternals {
   }
 
   /**
-   * The settings of the machine, or of each of its parts, for tools such as `shareSettings` of
+   * The settings of the machine, or of each of its parts, for tools such as `shareSettings` from
    * `@quorate/cmap-config`. Applications read `replica.state.settings` instead.
    */
   get settingsSections(): readonly SettingsSection[] {
@@ -22,15 +23,16 @@ export class ReplicaInternals {
   }
 
   /**
-   * How long a recent entry took from its arrival at this replica until it was applied, in milliseconds. 0 at
-   * first.
+   * How long a recent entry took from its arrival at this replica until it was applied, in milliseconds. It
+   * is 0 until the first entry has been measured.
    */
   get commitMs(): number {
-    return this.#runtime.loop.commitMs
+    return this.#runtime.loop.commitLatency.lastMs
   }
 
   /**
-   * The option `clock`, or the host's clock. Code that uses it for its own timers also works on virtual time.
+   * The `clock` option, or the system clock by default. Code that sets its timers on this clock also works in
+   * tests that run on virtual time.
    */
   get clock(): Clock {
     return this.#runtime.options.clock

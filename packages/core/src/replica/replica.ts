@@ -1,4 +1,6 @@
-// The class that applications use. The runtime (runtime.ts) does the work.
+// The public face of a replica. `Replica` checks arguments and provides the types, and leaves the work to the
+// runtime (runtime.ts). Several `Replica` objects can share one runtime, each with its own view of the
+// machine: the whole of it, one of its parts, or a previous version.
 
 import { createByName } from '@quorate/util'
 import { failOnProblem, unknownName } from '../check-options.ts'
@@ -19,29 +21,32 @@ import {
 } from './calls/call-options.ts'
 import type { Metadata } from './calls/metadata.ts'
 import type { Term } from './effects/leadership.ts'
-import { type EffectHandlers, type PerformOptions, workOf } from './effects/perform-options.ts'
+import { createRegistrations, type EffectHandlers, type PerformOptions } from './effects/perform-options.ts'
 import { ReplicaInternals } from './internals.ts'
-import type { EmittedStream, ReplicaEventMap, ReplicaEventName, Selected } from './reports/events.ts'
-import { type ReplicaStatus, statusOf } from './reports/status.ts'
+import type { ReplicaEventMap, ReplicaEventName } from './reports/events.ts'
+import type { EmittedStream } from './reports/machine-events.ts'
+import { collectStatus, type ReplicaStatus } from './reports/status.ts'
+import type { BoundSelector } from './reports/subscriptions.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
-/** Returns a part of the machine's state. It must not change the state. */
+/** Derives a value from the machine's state, which it must not modify. */
 export type Selector<M, T> = (state: StateOf<M>) => T
 
 /** Commands and reads that share one deadline or signal. See {@link Replica.with}. */
 export interface BoundReplica<M extends Machine> {
   /**
-   * One function for each command of the machine. The returned promise is fulfilled with the command's
-   * result, once a majority of the voters has stored the command and this replica has applied it.
+   * One function for each of the machine's commands. The returned promise resolves with the command's result
+   * once a majority of the voters has stored the command and this replica has applied it.
    *
-   * It is rejected with the `Rejection` that the reducer threw, or with a {@link QuorateError}. The error's
-   * `outcome` says whether the command can still be applied.
+   * It rejects with the `Rejection` that the reducer threw, or with a {@link QuorateError} whose `outcome`
+   * says whether the command may still be applied.
    *
    * ```ts
    * const total = await replica.submit.add(5)
    * ```
    */
   readonly submit: Commands<M>
+
   /**
    * Reads linearizably: `select` sees every write that was confirmed before this call, on any replica.
    *
@@ -49,14 +54,15 @@ export interface BoundReplica<M extends Machine> {
    * const total = await replica.read((state) => state.total)
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`; `VersionTooOld`,
-   * `VersionTooNew`: see {@link Replica.previous}
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`, or during an upgrade
+   * `VersionTooOld` or `VersionTooNew` (see {@link Replica.previous})
    */
   read<T>(select: Selector<M, T>, call?: CallOptions): Promise<T>
 }
 
 /** Names of the parts of a combined machine. */
 export type PartNames<M> = M extends { readonly parts: infer All extends Parts } ? keyof All & string : never
+
 /** A part of a combined machine. */
 export type PartOf<M, Name extends string> = M extends { readonly parts: infer All extends Parts }
   ? All[Name]
@@ -67,14 +73,15 @@ export type PreviousReplica<M extends Machine> = ReplicaOf<M['previous']>
 type ReplicaOf<M> = M extends Machine ? Replica<M> : undefined
 
 /**
- * One member of a replicated group. {@link openReplica} returns it. Calls with invalid arguments fail with
- * `BadOption`. After the replica has stopped or closed, calls fail with the code of `status.ended`, such as
- * `Closed`.
+ * One member of a replicated group, as returned by {@link openReplica}.
+ *
+ * Calls with invalid arguments fail with `BadOption`. Once the replica has stopped or been closed, calls fail
+ * with the code of `status.ended`, such as `Closed`.
  */
 export class Replica<M extends Machine = Machine> implements BoundReplica<M>, AsyncDisposable {
   readonly submit: Commands<M>
 
-  /** The operator's calls: drains, upgrades, voter changes, recovery, tuning and diagnostics. */
+  /** Calls for operators: drains, upgrades, voter changes, recovery, tuning and diagnostics. */
   readonly admin: ReplicaAdmin
 
   /**
@@ -85,14 +92,16 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   readonly internals: ReplicaInternals
 
   readonly #runtime: ReplicaRuntime
-  /** The version of the machine, or of one of its parts, that this object shows. */
   readonly #view: MachineView
+
+  /** Caches `previous`, which is created on first use. */
   #previous: Replica | undefined
 
   constructor(runtime: ReplicaRuntime, view: MachineView) {
     this.#runtime = runtime
     this.#view = view
-    this.submit = submitters(runtime, {}, view)
+
+    this.submit = createSubmitters(runtime, view, {})
     this.admin = new ReplicaAdmin(runtime, view)
     this.internals = new ReplicaInternals(runtime)
   }
@@ -106,8 +115,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * A replica object for the machine's `previous` version; `undefined` if it has none. Through it, a new
-   * build serves the old version until the group switches.
+   * This replica as seen through the machine's `previous` version, or `undefined` if there is none. A new
+   * build uses it to serve the old version until the group switches.
    *
    * ```ts
    * if (replica.version === 1) await replica.previous.submit.add(5)
@@ -115,24 +124,27 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * - Before the switch, the new version's `submit`, `read` and `state` fail with `VersionTooOld`. If the new
-   *   version has no `migrate`, they work immediately, but run the old reducers. They then fail only for a
-   *   command that the old version lacks, or an input that needs the new schema.
+   *   version has no `migrate`, they work immediately, but run the old reducers. In that case, they fail only
+   *   for a command that the old version lacks, or an input that needs the new schema.
    * - After the switch, the old version's `submit`, `read` and `state` fail with `VersionTooNew`.
    * - While a version's `state` fails, its subscriptions and events are silent, and its `whileLeading` does
    *   not run.
    *
-   * Both errors have the outcome `unapplied`. A command that is in flight at the switch can get them, too.
+   * Both errors have the outcome `unapplied`, and can also hit a command that is in flight during the switch.
    */
   get previous(): PreviousReplica<M> {
-    const view = this.#previous === undefined ? this.#view.previous : undefined
-    if (view !== undefined) this.#previous = new Replica(this.#runtime, view)
+    if (this.#previous === undefined) {
+      const view = this.#view.previous
+      if (view !== undefined) this.#previous = new Replica(this.#runtime, view)
+    }
+
     return this.#previous as PreviousReplica<M>
   }
 
   /**
    * Returns a replica object for one part of a combined machine (`combine`). Its state, history, timers,
-   * commands, effects and machine events are those of the part. All other methods concern the whole replica,
-   * even `close`.
+   * commands, effects and machine events are those of the part. All other methods, including `close`, act on
+   * the whole replica.
    *
    * ```ts
    * const locks = replica.part('locks')
@@ -143,36 +155,34 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     const { parts } = this.#view
     if (parts.size === 0) badOption('replica.part: only a machine made by combine has parts')
     failOnProblem('replica.part: ', unknownName([name], [...parts.keys()], 'part '))
+
     return new Replica<PartOf<M, Name>>(this.#runtime, parts.get(name) as MachineView)
   }
 
   /**
-   * The machine's state as this replica has applied it. It may lag behind the group. It needs no quorum, and
-   * stays as it is after `close`.
+   * The machine's state as this replica has applied it, which may lag behind the group. It is available
+   * without a quorum, and keeps its last value after `close`.
    *
    * A replica that has applied nothing yet has the machine's initial state, so await `ready` first.
    *
-   * @throws {QuorateError} `VersionTooOld`, `VersionTooNew`: the group runs a version with another shape (see
-   * `previous`); `NoQuorum`: the replica has given up its state (`diverged`, `archived`), and does not have
-   * the group's state yet
+   * @throws {QuorateError} `VersionTooOld` or `VersionTooNew` if the group runs a version whose state has a
+   * different shape (see `previous`)
+   * @throws {QuorateError} `NoQuorum` if the replica has discarded its state (`diverged`, `archived`) and has
+   * not received the group's yet
    */
   get state(): StateOf<M> {
     if (this.#runtime.participation.isStartingOver) throw startingOver()
     return this.#selectState()
   }
 
-  /** False while `state` throws. */
+  /** Whether `state` can be read without throwing. */
   get hasState(): boolean {
     return !this.#runtime.participation.isStartingOver && this.#view.shows(this.#runtime.version)
   }
 
-  #selectState(): StateOf<M> {
-    return this.#view.select(this.#runtime.loop.replicated.state, this.#runtime.version) as StateOf<M>
-  }
-
   /**
-   * The last entries that this replica has applied, and the state after each of them. This needs the option
-   * `history`.
+   * The entries that this replica applied most recently, and the state after each of them. Requires the
+   * `history` option.
    *
    * ```ts
    * for (const { index, records } of replica.history.entries()) console.log(index, records)
@@ -186,6 +196,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     if (history === null) {
       badOption('replica.history: open the replica with the option history, such as { entriesMax: 1000 }')
     }
+
     return new History(history, this.#view)
   }
 
@@ -207,7 +218,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return this.#runtime.loop.replicated.timeOfDayOffsetMs
   }
 
-  /** Small replicated records beside the machine's state, for the application that hosts the machine. */
+  /** Small records that are replicated alongside the machine's state, for the application that hosts it. */
   get metadata(): Metadata {
     return this.#runtime.metadata
   }
@@ -217,8 +228,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return 'Replica'
   }
 
+  /** What this replica currently knows about itself and its group. It is computed on every access. */
   get status(): ReplicaStatus {
-    return statusOf(this.#runtime)
+    return collectStatus(this.#runtime)
   }
 
   /**
@@ -226,19 +238,20 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * `status.primary`, but is cheaper to read because it does not compute the rest of the status.
    */
   get hasQuorum(): boolean {
-    return this.#runtime.participation.primary
+    return this.#runtime.participation.isPrimary
   }
 
   /**
-   * Returns `submit` and `read` with a deadline or a signal for each call. If the call ends early, but its
-   * command was already sent, the command may still be applied. The error then has the outcome `unknown`.
+   * Returns `submit` and `read` with a deadline or a signal that applies to every call. If a call is
+   * cancelled after its command was sent, the command may still be applied, and the error has the outcome
+   * `unknown`.
    *
    * ```ts
    * await replica.with({ deadlineMs: 500 }).submit.add(5)
    * ```
    *
-   * With `idempotency`, it is safe to submit such a command again, through any replica. Each copy gets the
-   * outcome of the first one. The command can then also fail with `KeyReused`, `TooManyKeys` or
+   * With `idempotency`, it is safe to retry such a command through any replica, because every retry gets the
+   * outcome of the original. The command can then also fail with `KeyReused`, `TooManyKeys` or
    * `CommandExpired`.
    *
    * ```ts
@@ -247,13 +260,13 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   with(options: SubmitOptions): BoundReplica<M> {
     checkSubmitOptions(options)
-    const submit: Commands<M> = submitters(this.#runtime, options, this.#view)
     const { deadlineMs, signal } = options
+
     return {
-      submit,
-      read: async (select, own = {}) => {
-        checkSignalOption(own)
-        return await this.read(select, { deadlineMs, signal, ...own })
+      submit: createSubmitters<M>(this.#runtime, this.#view, options),
+      read: async (select, overrides = {}) => {
+        checkSignalOption(overrides)
+        return await this.read(select, { deadlineMs, signal, ...overrides })
       },
     }
   }
@@ -262,12 +275,13 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     if (typeof select !== 'function') {
       return Promise.reject(notAFunction('replica.read: select', select, '(state) => state'))
     }
+
     return this.#runtime.read(() => select(this.#selectState()), call)
   }
 
   /**
    * Waits until this replica has applied every write that was confirmed before this call. Unlike `read`, it
-   * works whichever version the group runs.
+   * works no matter which version the group runs.
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
@@ -286,25 +300,23 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * const stop = replica.subscribe((state) => state.total, (total, before) => console.log(before, '->', total))
    * ```
    *
-   * @param equal compares two values. Default: `Object.is`, which is right for parts of the immutable state
+   * @param equal compares two values. The default, `Object.is`, is enough for values taken directly from the
+   * immutable state.
    */
   subscribe<T>(
     select: Selector<M, T>,
     listener: (value: T, before: T) => void,
     equal: (a: T, b: T) => boolean = Object.is,
   ): () => void {
-    if (typeof select !== 'function') {
-      throw notAFunction('replica.subscribe: select', select, '(state) => state.total')
-    }
-    if (typeof listener !== 'function') {
-      throw notAFunction('replica.subscribe: listener', listener, '(total) => {}')
-    }
-    if (typeof equal !== 'function') throw notAFunction('replica.subscribe: equal', equal, 'Object.is')
-    return this.#runtime.subscriptions.add(this.#follow(select), listener, equal)
+    checkFunction('replica.subscribe: select', select, '(state) => state.total')
+    checkFunction('replica.subscribe: listener', listener, '(total) => {}')
+    checkFunction('replica.subscribe: equal', equal, 'Object.is')
+
+    return this.#runtime.subscriptions.add(this.#bindSelector(select), listener, equal)
   }
 
   /**
-   * Calls `listener` for each entry of a table that was added, changed or removed, in the order of the keys.
+   * Calls `listener` for each entry of a table that was added, changed or removed, in key order.
    * `before` is `undefined` for an added entry, and `after` for a removed one. Returns a function that
    * cancels the subscription.
    *
@@ -313,33 +325,26 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * replica.changes((state) => state.jobs, ({ key, after }) => show(key, after))
    * ```
    *
-   * If `listener` makes each change in a copy of the table, the copy stays equal to the table. This holds
-   * even if the replica receives a snapshot or starts over. One change can be the result of several commands.
-   * If the subscription starts while `hasState` is false, all entries of the first state count as added.
+   * Applying every change to a copy of the table keeps that copy in sync, even if the replica receives a
+   * snapshot or starts over. A single change can be the result of several commands. If the subscription
+   * starts while `hasState` is false, all entries of the first state count as added.
    */
   changes<Value>(
     select: Selector<M, ReadonlyTable<Value> | undefined>,
     listener: (change: TableChange<Value>) => void,
   ): () => void {
-    if (typeof select !== 'function') {
-      throw notAFunction('replica.changes: select', select, '(state) => state.jobs')
-    }
-    if (typeof listener !== 'function') {
-      throw notAFunction('replica.changes: listener', listener, '({ key, after }) => {}')
-    }
-    return this.#runtime.subscriptions.addTable(this.#follow(select), listener)
-  }
+    checkFunction('replica.changes: select', select, '(state) => state.jobs')
+    checkFunction('replica.changes: listener', listener, '({ key, after }) => {}')
 
-  #follow<T>(select: Selector<M, T>): Selected<T> {
-    return () => (this.hasState ? { value: select(this.#selectState()) } : null)
+    return this.#runtime.subscriptions.addTable(this.#bindSelector(select), listener)
   }
 
   /**
    * Returns a stream of what the machine emits with `ctx.emit` from now on.
    *
-   * Events can be missed: a replica that receives a snapshot does not emit the events that the snapshot
-   * covers. Events can be repeated: a replica that restarts with its storage may emit the last ones again.
-   * After the warning `archived`, indexes start over.
+   * Events can be missed or repeated. A replica that receives a snapshot skips the events that the snapshot
+   * covers, and one that restarts from its storage may emit the most recent events again. After an `archived`
+   * warning, the indexes start over.
    *
    * ```ts
    * for await (const { index, event } of replica.events()) console.log(index, event)
@@ -349,18 +354,17 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * unread
    */
   events(): EmittedStream<EventOf<M>> {
-    return this.#runtime.machineEvents.stream((events) =>
-      this.#view.selectEvents(events, this.#runtime.version),
-    ) as EmittedStream<EventOf<M>>
+    const select = (events: readonly unknown[]) => this.#view.selectEvents(events, this.#runtime.version)
+    return this.#runtime.machineEvents.openStream(select) as EmittedStream<EventOf<M>>
   }
 
   /**
    * Offers to perform effects of the machine on this node. The group assigns each effect to one of the
    * replicas that offer it.
    *
-   * Call the returned function to cancel the offer. The replica then aborts these effects, and gives them
-   * back to the group. The function's promise is fulfilled when the group has the effects back and their
-   * handlers have returned, or after six seconds.
+   * Call the returned function to withdraw the offer, which aborts these effects and hands them back to the
+   * group. Its promise resolves once the group has them back and their handlers have returned, or after six
+   * seconds at the latest.
    *
    * ```ts
    * replica.perform({
@@ -368,25 +372,26 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * })
    * ```
    *
-   * The machine's function `done` receives the handler's result. If the handler throws, the effect's `retry`
-   * decides whether another attempt follows. After a `Rejection`, none follows. When `signal` fires, stop the
-   * work immediately: another replica may soon start it.
+   * The effect's `done` function in the machine receives the handler's result. If the handler throws, the
+   * effect's `retry` option decides whether there is another attempt, except that a `Rejection` is never
+   * retried. When `signal` fires, stop the work immediately, because another replica may soon start it.
    */
   perform(handlers: EffectHandlers<M>, options: PerformOptions = {}): () => Promise<void> {
     this.#runtime.checkOpen()
-    const work = workOf(handlers, options, this.#view.machine, this.#view.prefix)
-    return this.#runtime.worker.add(work)
+
+    const registrations = createRegistrations(handlers, options, this.#view.machine, this.#view.prefix)
+    return this.#runtime.worker.add(registrations)
   }
 
   /**
-   * Replaces the labels of this replica. At first, it has none. The group assigns an effect only to replicas
-   * that have all labels of the effect.
+   * Replaces this replica's labels, of which it initially has none. The group assigns an effect only to
+   * replicas that have all of the effect's labels.
    *
    * ```ts
    * replica.setLabels(['ssd', 'backups'])
    * ```
    *
-   * Effects that this replica already performs continue, even if they need a label that it no longer has. All
+   * Effects that are already running here continue, even if they need a label that has been removed. All
    * parts of a combined machine share the labels.
    */
   setLabels(labels: readonly string[]): void {
@@ -395,9 +400,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `lead` whenever this replica starts to lead its group. A group has only one leader at a time,
-   * unless clocks leap (R14.4). In that case, services can reject the leader with the lower `token`. Call the
-   * returned function to stop. Its promise is fulfilled when `lead` has returned.
+   * Calls `lead` whenever this replica becomes the leader of its group. A group has only one leader at a time
+   * unless clocks leap (R14.4), and even then other services can reject the leader with the lower `token`.
+   * Returns a function that stops `lead` and resolves once it has returned.
    *
    * ```ts
    * replica.whileLeading(async ({ token, signal }) => {
@@ -405,19 +410,18 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * })
    * ```
    *
-   * A replica leads until it is closed or drained, or until it has hung or been cut off for some seconds.
-   * Then `signal` fires, and `lead` must stop its work. If `lead` returns earlier, the replica still leads.
-   * If `lead` throws, the replica gives up the leadership, and emits the warning `leading-failed`.
+   * A replica leads until it is closed or drained, or until it has been hung or cut off for several seconds.
+   * At that point `signal` fires, and `lead` must stop its work. The replica remains the leader if `lead`
+   * returns early, but if `lead` throws, it gives up the leadership and emits the `leading-failed` warning.
    *
-   * A leader runs only the functions that were passed to its own replica. So pass the same functions on every
+   * A leader runs only the functions that were passed to its own replica, so pass the same functions on every
    * replica. During an upgrade, `lead` runs only while the group's state has the shape of this version (see
    * `previous`).
    */
   whileLeading(lead: (term: Term) => unknown): () => Promise<void> {
     this.#runtime.checkOpen()
-    if (typeof lead !== 'function') {
-      throw notAFunction('replica.whileLeading: lead', lead, '({ signal }) => {}')
-    }
+    checkFunction('replica.whileLeading: lead', lead, '({ signal }) => {}')
+
     return this.#runtime.leadership.add(lead, () => this.#view.shows(this.#runtime.version))
   }
 
@@ -436,8 +440,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Returns the next event with this name. If the replica is closed first, the promise stays pending. Pass a
-   * signal to end the wait.
+   * Waits for the next event with this name. The promise stays pending if the replica is closed first, so
+   * pass a signal if you need to cancel the wait.
    *
    * @throws {QuorateError} `Aborted`
    */
@@ -449,8 +453,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Waits until this replica is up to date and the group can commit its commands. If its start lets the group
-   * switch to a new version of the machine, also waits until the migration has succeeded or failed.
+   * Waits until this replica is up to date and the group can commit its commands. If this replica's arrival
+   * allows the group to switch to a new version of the machine, it also waits until the migration has
+   * succeeded or failed.
    *
    * @throws {QuorateError} `DeadlineExceeded`, `Aborted`
    */
@@ -460,13 +465,13 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /**
    * Leaves the group, and closes the transport's channel and the storage. Open commands and reads are
-   * rejected with `Closed`, and streams of events end.
+   * rejected with `Closed`, and event streams are closed.
    *
-   * First, the replica aborts its effects and gives them back to the group. This takes up to six seconds if a
-   * handler does not end, or if the group does not respond. To let the effects finish instead, call
+   * First, the replica aborts its effects and hands them back to the group, which takes up to six seconds if
+   * a handler does not return or the group does not respond. To let the effects finish instead, call
    * `admin.drain` first.
    *
-   * With the policy `votequorum`, it then hands over, so that the other voters continue without it (R5.44).
+   * With the `votequorum` policy, it then hands over, so that the other voters continue without it (R5.44).
    * If that has not succeeded after eight seconds, it closes with the warning `hand-over-failed`.
    */
   close(): Promise<void> {
@@ -476,6 +481,18 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+
+  #selectState(): StateOf<M> {
+    return this.#view.select(this.#runtime.loop.replicated.state, this.#runtime.version) as StateOf<M>
+  }
+
+  #bindSelector<T>(select: Selector<M, T>): BoundSelector<T> {
+    return () => (this.hasState ? { value: select(this.#selectState()) } : null)
+  }
+}
+
+function checkFunction(argumentName: string, value: unknown, example: string): void {
+  if (typeof value !== 'function') throw notAFunction(argumentName, value, example)
 }
 
 type Submitter = (input?: unknown) => Promise<unknown>
@@ -484,14 +501,17 @@ type Submitter = (input?: unknown) => Promise<unknown>
  * Returns an object with a function for each command. Each function is created when it is first used, because
  * a machine cannot list its commands.
  */
-function submitters<M extends Machine>(
+function createSubmitters<M extends Machine>(
   runtime: ReplicaRuntime,
-  call: SubmitOptions,
   view: MachineView,
+  call: SubmitOptions,
 ): Commands<M> {
   return createByName((name): Submitter => {
-    if (view.hasCommand(name)) return (input) => runtime.submit(view, name, input, call)
-    const message = `The machine has no command '${view.prefix}${name}'. Add a reducer of that name`
-    throw new QuorateError('BadOption', message, { outcome: 'unapplied' })
+    if (!view.hasCommand(name)) {
+      const message = `The machine has no command '${view.prefix}${name}'. Add a reducer of that name`
+      throw new QuorateError('BadOption', message, { outcome: 'unapplied' })
+    }
+
+    return (input) => runtime.submit(view, name, input, call)
   }) as Commands<M>
 }

@@ -1,89 +1,123 @@
-// Linearizable reads. Each waits until the engine reports that the state is recent enough.
+// Tracks linearizable reads. Each read is registered with the protocol engine under an id, and waits until
+// the engine reports that the local state includes every write confirmed before the read started. Only then
+// does the caller's selector run.
 
 import { TransientMap } from '@quorate/util'
 import { QuorateError } from '../../errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Input } from '../../protocol/input.ts'
-import { copyOf, givenUp } from './call-errors.ts'
-import { type CallOptions, checkCallOptions, onGiveUp, throwIfAborted } from './call-options.ts'
+import { callCancelled, copyError } from './call-errors.ts'
+import { type CallOptions, checkCallOptions, onCancel, throwIfAborted } from './call-options.ts'
 
 interface ReadsOptions {
   readonly clock: Clock
+
+  /** The limit on open commands also applies to open reads, which are counted separately. */
   limits(): { readonly openCommandsMax: number }
+
+  /** Passes an input to the protocol engine. */
   input(input: Input): void
 }
 
+/** Whether a read may use the direct channel between members, or must go through Corosync's ring. */
+export type ReadRoute = 'any' | 'ring'
+
 interface OpenRead {
   readonly viaRing: boolean
-  /** Serves the read from the current state, or rejects it with an error. */
+
+  /** Serves the read from the current state, or rejects it if an error is given. */
   settle(error?: Error): void
 }
 
 export class Reads {
   readonly #options: ReadsOptions
-  readonly #open = new TransientMap<number, OpenRead>()
-  /** Reads whose callers gave up before the engine responded. They count towards the limit. */
-  readonly #abandoned = new Set<number>()
-  #last = 0
+  readonly #openReads = new TransientMap<number, OpenRead>()
+  #lastId = 0
+
+  /** Reads that were rejected before the engine responded. They count toward the limit until it does. */
+  readonly #abandonedIds = new Set<number>()
 
   constructor(options: ReadsOptions) {
     this.#options = options
   }
 
+  /** Number of reads whose callers are still waiting. */
   get pending(): number {
-    return this.#open.size
+    return this.#openReads.size
   }
 
-  read<T>(select: () => T, call: CallOptions, viaRing: boolean): Promise<T> {
+  /** Waits until the state is recent enough, and then returns the result of `select`. */
+  read<T>(select: () => T, call: CallOptions, route: ReadRoute): Promise<T> {
     return new Promise((resolve, reject) => {
       checkCallOptions(call)
       throwIfAborted(call)
-      const { openCommandsMax: readsMax } = this.#options.limits()
-      if (this.#open.size + this.#abandoned.size >= readsMax) {
-        throw new QuorateError('Overloaded', `${readsMax} reads are open. Try again when some have completed`)
-      }
-      const read = ++this.#last
-      const disarm = onGiveUp(this.#options.clock, call, (reason, cause) => {
-        this.#abandon(read, givenUp(reason, cause, 'before the read completed'))
+      this.#checkCapacity()
+
+      this.#lastId += 1
+      const id = this.#lastId
+
+      const disarm = onCancel(this.#options.clock, call, (reason, cause) => {
+        this.#abandon(id, callCancelled(reason, cause, 'before the read completed'))
       })
+
       const settle = (error?: Error): void => {
         disarm()
+        if (error !== undefined) {
+          reject(error)
+          return
+        }
+
         try {
-          if (error !== undefined) throw error
           resolve(select())
-        } catch (thrown) {
-          reject(thrown)
+        } catch (selectorError) {
+          reject(selectorError)
         }
       }
-      this.#open.set(read, { viaRing, settle })
-      this.#options.input({ type: 'read', read, viaRing })
+
+      const viaRing = route === 'ring'
+      this.#openReads.set(id, { viaRing, settle })
+      this.#options.input({ type: 'read', read: id, viaRing })
     })
   }
 
-  readable(reads: readonly number[]): void {
-    for (const read of reads) {
-      const open = this.#open.get(read)
-      this.#open.delete(read)
-      this.#abandoned.delete(read)
-      open?.settle()
+  /** Serves the reads for which the engine has found the state recent enough. */
+  serve(ids: readonly number[]): void {
+    for (const id of ids) {
+      const read = this.#openReads.get(id)
+      this.#openReads.delete(id)
+      this.#abandonedIds.delete(id)
+      read?.settle()
     }
   }
 
-  /** Sends all open reads again, after the replica has started over. */
+  /** Registers all open reads with the new engine after the replica has started over. */
   resubmit(): void {
-    this.#abandoned.clear()
-    for (const [read, { viaRing }] of this.#open) this.#options.input({ type: 'read', read, viaRing })
+    this.#abandonedIds.clear()
+
+    for (const [id, { viaRing }] of this.#openReads) {
+      this.#options.input({ type: 'read', read: id, viaRing })
+    }
   }
 
-  fail(error: QuorateError): void {
-    for (const read of [...this.#open.keys()]) this.#abandon(read, copyOf(error))
+  rejectAll(error: QuorateError): void {
+    for (const id of [...this.#openReads.keys()]) {
+      this.#abandon(id, copyError(error))
+    }
   }
 
-  #abandon(read: number, error: Error): void {
-    const open = this.#open.get(read)
-    if (open === undefined) return
-    this.#open.delete(read)
-    this.#abandoned.add(read)
-    open.settle(error)
+  #checkCapacity(): void {
+    const readsMax = this.#options.limits().openCommandsMax
+    if (this.#openReads.size + this.#abandonedIds.size >= readsMax) {
+      throw new QuorateError('Overloaded', `${readsMax} reads are open. Try again when some have completed`)
+    }
+  }
+
+  #abandon(id: number, error: Error): void {
+    const read = this.#openReads.get(id)
+    if (read === undefined) return
+
+    this.#openReads.delete(id)
+    this.#abandonedIds.add(id)
+    read.settle(error)
   }
 }

@@ -272,7 +272,7 @@ function alone(openCommandsMax: number, openBytesMax: number) {
         signal,
       })
       .catch(() => {})
-  const respond = (number: number) => submissions.outcomes([{ type: 'result', number, result: null }], [])
+  const respond = (number: number) => submissions.complete([{ type: 'result', number, result: null }], [])
   return { sent, submissions, submit, respond }
 }
 
@@ -280,7 +280,7 @@ test('waiting commands are admitted in order when others are answered', () => {
   const { sent, submissions, submit, respond } = alone(2, 1000)
   for (const name of ['a', 'b', 'c', 'd']) void submit(name, 10)
   assert.equal(sent, ['a', 'b'])
-  submissions.numbered(1, [1, 2])
+  submissions.markSent(1, [1, 2])
   respond(1)
   assert.equal(sent, ['a', 'b', 'c'])
   respond(2)
@@ -304,7 +304,7 @@ test('a command above openBytesMax is admitted when no other is open', () => {
   void submit('large', 500)
   void submit('small', 1)
   assert.equal(sent, ['large'])
-  submissions.numbered(1, [1])
+  submissions.markSent(1, [1])
   respond(1)
   assert.equal(sent, ['large', 'small'])
   assert.equal(submissions.pending, { commands: 1, waiting: 0, bytes: encodeCommand('small', 'x').length })

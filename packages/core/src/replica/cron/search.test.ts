@@ -42,10 +42,10 @@ function search(timers: readonly CronTimer[], isLast: boolean): { submitted: str
       submitted.push(...found.map(({ key }) => key))
       return new Promise(() => {})
     },
-    failed: ({ key }) => failed.push(key),
+    onFailure: ({ key }) => failed.push(key),
   })
-  member.applied()
-  member.end()
+  member.update()
+  member.close()
   return { submitted, failed }
 }
 
@@ -76,7 +76,7 @@ function secondMember(missing: CronTimer[]) {
     rank: () => 1,
     isLast: () => false,
     submit: async (_, found: readonly CronTimes[]) => missing.splice(0, found.length),
-    failed: () => {},
+    onFailure: () => {},
   })
   return { member, waits }
 }
@@ -86,7 +86,7 @@ const manyTimers = (): CronTimer[] => Array.from({ length: 500 }, (_, place) => 
 test('if the first member does not search, the second waits once, and then searches for all timers', async () => {
   const missing = manyTimers()
   const { member, waits } = secondMember(missing)
-  member.applied()
+  member.update()
   is(missing.length, 500)
   for (const fire of waits) fire()
   await turn()
@@ -97,12 +97,12 @@ test('if the first member does not search, the second waits once, and then searc
 test('the second member waits as long as the first one makes progress', () => {
   const missing = manyTimers()
   const { member, waits } = secondMember(missing)
-  member.applied()
+  member.update()
   const [before] = waits
-  member.applied()
+  member.update()
   equal([...waits], [before])
   missing.splice(0, 50)
-  member.applied()
+  member.update()
   is(waits.size, 1)
   not(waits.has(before as () => void))
 })

@@ -1,6 +1,8 @@
-// Searches for the next times of cron expressions, and submits them to the group (machine/cron/cron.ts).
-// Normally only the first member does this. Each of the others waits for its turn, and searches only if the
-// times are still missing.
+// Computes the next firing times of cron timers and submits them to the group. See machine/cron/cron.ts for
+// why the replicas do not each compute their own.
+//
+// Normally, only the first member searches. The others act as fallbacks: each waits one turn for every member
+// ahead of it, and then searches only if the times are still missing.
 
 import { type CronTimes, isCron, searchCron } from '../../machine/cron/cron.ts'
 import type { CronTimer } from '../../machine/state/timers.ts'
@@ -8,96 +10,124 @@ import type { CancelTimer, Clock } from '../../ports/clock.ts'
 
 interface CronSearchOptions {
   readonly clock: Clock
+
   /** Returns up to `max` timers whose next times are needed. */
   timersToSearch(max: number): readonly CronTimer[]
-  /** Number of members that search before this one. */
+
+  /** Returns the number of members whose turn comes before ours. */
   rank(): number
-  /** Whether no member searches after this one. */
+
+  /** Returns true if no member's turn comes after ours. */
   isLast(): boolean
-  submit(command: '$cron', found: readonly CronTimes[]): Promise<unknown>
-  /** Called if no member can find further times of a timer. The timer then fires only at the known times. */
-  failed(timer: CronTimer, error: Error): void
+
+  submit(command: '$cron', results: readonly CronTimes[]): Promise<unknown>
+
+  /**
+   * Called if no member can find more times for a timer, which then fires only at the times already known.
+   */
+  onFailure(timer: CronTimer, error: Error): void
 }
 
-/** How long a member waits for each member that searches before it. Also the pause after a failed search. */
+/** The length of one member's turn, and also the delay before a failed search is retried. */
 const turnMs = 3000
-/** Maximum number of timers in one command. The search for one timer blocks the replica for up to 3 ms. */
-const timersMax = 50
+
+/** Maximum number of timers in one command. The search blocks the replica for up to 3 ms per timer. */
+const batchSizeMax = 50
+
+/** A pending search must not prevent the process from exiting. */
+const keepsAlive = false
 
 export class CronSearch {
   readonly #options: CronSearchOptions
-  /** Cancels the next search of this member; `null` if none is planned. */
-  #cancelTimer: CancelTimer | null = null
-  /** Key of the first timer that `timersToSearch` returned when the next search was planned. */
-  #firstKey = ''
   #isSubmitting = false
-  #ended = false
+  #isClosed = false
+
+  /** Our next search, with the key of the timer that was first in line when we scheduled it. */
+  #scheduled: { readonly firstKey: string; readonly cancel: CancelTimer } | null = null
 
   constructor(options: CronSearchOptions) {
     this.#options = options
   }
 
-  /** To be called after entries were applied or a snapshot was restored. */
-  applied(): void {
-    if (this.#ended || this.#isSubmitting) return
-    const [first] = this.#options.timersToSearch(1)
-    // Keep waiting while the same timer is first. If the first timer changes, another member has probably
-    // submitted times, and this member starts over.
-    if (this.#cancelTimer !== null && this.#firstKey === first?.key) return
-    this.#cancel()
-    if (first === undefined) return
+  /** Starts or schedules a search if times are missing. Call it whenever the replicated state has changed. */
+  update(): void {
+    if (this.#isClosed || this.#isSubmitting) return
+
+    // Keep waiting for our turn as long as the same timer is first in line. If it is not, another member has
+    // probably submitted times, and the wait starts again.
+    const [firstTimer] = this.#options.timersToSearch(1)
+    if (this.#scheduled !== null && this.#scheduled.firstKey === firstTimer?.key) return
+
+    this.#cancelScheduledSearch()
+    if (firstTimer === undefined) return
+
     const rank = this.#options.rank()
-    if (rank === 0) this.#search()
-    else this.#searchAfter(rank * turnMs, first)
-  }
-
-  end(): void {
-    this.#ended = true
-    this.#cancel()
-  }
-
-  #searchAfter(delayMs: number, { key }: CronTimer): void {
-    this.#firstKey = key
-    this.#cancelTimer = this.#options.clock.setTimer(delayMs, () => this.#search(), false)
-  }
-
-  /** Searches for all missing times, with one command after the other. */
-  #search(): void {
-    this.#cancel()
-    if (this.#ended || this.#isSubmitting) return
-    const timers = this.#options.timersToSearch(timersMax)
-    const found = timers.flatMap((timer) => this.#timesOf(timer))
-    if (found.length < timers.length) this.#searchAfter(turnMs, timers[0] as CronTimer)
-    if (found.length === 0) return
-    this.#isSubmitting = true
-    const onResponse = (): void => {
-      this.#isSubmitting = false
-      // Do not wait for another turn. With thousands of timers, the last ones would fire minutes late.
-      this.#search()
+    if (rank === 0) {
+      this.#searchBatch()
+    } else {
+      this.#scheduleSearch(rank * turnMs, firstTimer)
     }
-    this.#options.submit('$cron', found).then(onResponse, () => {
-      // An immediate retry could fail for the same reason, again and again.
-      if (!this.#ended) this.#options.clock.setTimer(turnMs, onResponse, false)
-    })
   }
 
-  /**
-   * Returns nothing if this node lacks the time zone. The next member then searches, because its node may
-   * know it.
-   */
-  #timesOf(timer: CronTimer): CronTimes[] {
+  close(): void {
+    this.#isClosed = true
+    this.#cancelScheduledSearch()
+  }
+
+  #scheduleSearch(delayMs: number, firstTimer: CronTimer): void {
+    const cancel = this.#options.clock.setTimer(delayMs, () => this.#searchBatch(), keepsAlive)
+    this.#scheduled = { firstKey: firstTimer.key, cancel }
+  }
+
+  #cancelScheduledSearch(): void {
+    this.#scheduled?.cancel()
+    this.#scheduled = null
+  }
+
+  #searchBatch(): void {
+    this.#cancelScheduledSearch()
+    if (this.#isClosed || this.#isSubmitting) return
+
+    const timers = this.#options.timersToSearch(batchSizeMax)
+    const results: CronTimes[] = []
+    for (const timer of timers) {
+      const result = this.#searchOrReportFailure(timer)
+      if (result !== null) results.push(result)
+    }
+
+    const hasSkippedTimers = results.length < timers.length
+    if (hasSkippedTimers) this.#scheduleSearch(turnMs, timers[0] as CronTimer)
+    if (results.length > 0) this.#submit(results)
+  }
+
+  /** Returns `null` to leave the timer to a later member, whose node may know a time zone that ours lacks. */
+  #searchOrReportFailure(timer: CronTimer): CronTimes | null {
     try {
-      return [searchCron(timer)]
+      return searchCron(timer)
     } catch (error) {
       const { key, sequence, cron } = timer
-      if (!isCron('* * * * *', cron.timeZone) && !this.#options.isLast()) return []
-      this.#options.failed(timer, error as Error)
-      return [{ key, sequence, searchedMs: cron.searchedMs, times: [] }]
+      const knowsTimeZone = isCron('* * * * *', cron.timeZone)
+      if (!knowsTimeZone && !this.#options.isLast()) return null
+
+      this.#options.onFailure(timer, error as Error)
+      return { key, sequence, searchedMs: cron.searchedMs, times: [] }
     }
   }
 
-  #cancel(): void {
-    this.#cancelTimer?.()
-    this.#cancelTimer = null
+  #submit(results: readonly CronTimes[]): void {
+    // The next batch does not wait for another turn, or the last of thousands of timers would fire minutes
+    // late.
+    const continueSearch = (): void => {
+      this.#isSubmitting = false
+      this.#searchBatch()
+    }
+
+    // An immediate retry could keep failing for the same reason.
+    const retryLater = (): void => {
+      if (!this.#isClosed) this.#options.clock.setTimer(turnMs, continueSearch, keepsAlive)
+    }
+
+    this.#isSubmitting = true
+    this.#options.submit('$cron', results).then(continueSearch, retryLater)
   }
 }

@@ -33,7 +33,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
     handler,
     clock: systemClock,
     leaseLeftMs,
-    ignoredSignal: () => {},
+    onSignalIgnored: () => {},
   })
 }
 

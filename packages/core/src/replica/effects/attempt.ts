@@ -1,4 +1,8 @@
-// One attempt to perform an effect. It runs the handler and determines the outcome.
+// A single attempt to perform an effect: runs the handler under a lease and determines the outcome.
+//
+// An attempt lasts until the handler and any background work that it registered have finished, so that the
+// next attempt cannot overlap with them (R14.5). Aborting an attempt fixes its outcome, fires the handler's
+// signal and starts a grace period, after which the attempt is over even if the work is still running.
 
 import { type HeldLease, Lease } from '@quorate/lease'
 import { reasonOf } from '@quorate/util'
@@ -8,33 +12,36 @@ import { frozenCopy } from '../../machine/data/frozen-copy.ts'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
 import type { Effect, EffectOutcome } from '../../machine/effects/effects.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
-import { leaseEnded } from '../calls/call-errors.ts'
+import { leaseExpired } from '../calls/call-errors.ts'
+import { windDownMs } from './worker-lease.ts'
 
-/** The right to perform an effect. It is renewed while the replica can reach its group. */
+/** The right to perform an effect. It is renewed for as long as the replica can reach its group. */
 export interface EffectLease extends HeldLease {
   /**
-   * Fires when this process must stop its work: the lease expired, the attempt took too long, the effect was
-   * stopped, or the replica is being closed. If the lease expired while the process was paused, `aborted` is
-   * true even before the event.
+   * Fires when this process must stop its work: the lease expired, the attempt timed out, the effect was
+   * stopped, or the replica is closing. If the lease expired while the process was paused, `aborted` is true
+   * even before the event is dispatched.
    */
   readonly signal: AbortSignal
+
   /**
-   * Returns the time by which all work for the effect must stop, on the clock of `process.hrtime.bigint()`. 0
-   * if that time has passed. Each renewal postpones this time. After `signal` has fired, at most five seconds
+   * Returns the time by which all work on the effect must stop, on the `process.hrtime.bigint()` clock, or 0
+   * if that time has passed. Each renewal moves it later. Once `signal` has fired, at most five seconds
    * remain.
    */
   expiresAtNs(): bigint
+
   /**
-   * Delays the end of the attempt until the promise is settled, so that no other process starts the effect
-   * earlier. If the handler returns first, `signal` fires to stop the remaining work. The attempt then ends
-   * after at most five seconds, even if the promise is still pending. `spawnLeased` calls this method for its
-   * child process.
+   * Keeps the attempt open until the promise settles, so that no other process starts the effect before then.
+   * If the handler returns first, `signal` fires to stop the remaining work, and the attempt finishes within
+   * five seconds even if the promise is still pending. `spawnLeased` calls this for its child process.
    */
   waitUntil(ended: Promise<unknown>): void
+
   /**
-   * Call this when you let a process that you cannot kill work for `ms` more, at most until `expiresAtNs()`.
-   * If `signal` fires meanwhile, the attempt waits for its handler until then, instead of for five seconds
-   * (R14.5).
+   * Declares that you have allowed a process that you cannot kill to work for another `ms` milliseconds,
+   * which must not extend past `expiresAtNs()`. If `signal` fires during that time, the attempt waits for its
+   * handler until the time is up, rather than for just five seconds (R14.5).
    */
   lend(ms: number): void
 }
@@ -42,13 +49,15 @@ export interface EffectLease extends HeldLease {
 /** The second argument of an effect's handler. */
 export interface EffectAttempt extends Pick<EffectLease, 'signal'> {
   /**
-   * Fencing token: a safe integer that is higher for each later attempt. A service that remembers the highest
-   * one can reject requests of earlier attempts.
+   * Fencing token: a safe integer that increases with every attempt. A service that remembers the highest
+   * token it has seen can reject requests from earlier attempts.
    */
   readonly token: number
-  /** Number of this attempt, from 1 on. */
+
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number
-  /** The lease, for child processes that must end with it. */
+
+  /** The lease, for child processes that must not outlive it. */
   readonly lease: EffectLease
 }
 
@@ -59,120 +68,160 @@ interface AttemptOptions {
   readonly rules: EffectRules
   readonly handler: EffectHandler
   readonly clock: Clock
-  /** Returns for how long this process holds the lease; 0 or less if it has expired. */
+
+  /** Returns how much longer this process holds the lease; 0 or less once it has expired. */
   leaseLeftMs(): number
-  /** Called if the handler still runs `graceMs` after its signal has fired. */
-  ignoredSignal(): void
+
+  /** Called if the handler is still running `graceMs` after its signal fired. */
+  onSignalIgnored(): void
 }
 
-/** How long an attempt waits for its handler after the signal has fired. */
+/** How long an aborted attempt waits for its handler. */
 export const graceMs = 5000
-/** The signal fires this long before the end of a lease that is not renewed. */
-export const endingMs = 2000
 
 export class Attempt {
+  /** Resolves when the attempt is over. Never rejects. */
   readonly outcome: Promise<EffectOutcome>
-  /** True if no attempt may follow: the handler has done its work, or has thrown a `Rejection`. */
+
+  /** True if the effect must not be retried, because the handler succeeded or threw a `Rejection`. */
   isLast = false
-  /** The value that has made the attempt fail. */
+
+  /** The error that made the attempt fail, if any. */
   thrown: unknown
+
   readonly #options: AttemptOptions
   readonly #lease: Lease
-  #end: (outcome: EffectOutcome) => void = () => {}
-  /** The outcome of an aborted attempt, whatever its handler returns; `null` until it is aborted. */
-  #abortedAs: EffectOutcome | null = null
-  #hasEnded = false
-  /** On the monotonic clock. */
+  #resolveOutcome: (outcome: EffectOutcome) => void = () => {}
+  #isFinished = false
+
+  /** The outcome that overrides the handler's result; `null` unless the attempt was aborted. */
+  #abortOutcome: EffectOutcome | null = null
+
+  /** The end of the longest loan made with `lend`, on the monotonic clock. */
   #lentUntilMs = 0
-  /** Promises for which the attempt waits besides its handler. */
-  readonly #awaited = new Set<Promise<unknown>>()
+
+  /** The promises passed to `waitUntil` that are still pending. */
+  readonly #backgroundWork = new Set<Promise<unknown>>()
+
+  /** Cancels the effect's timeout or, after an abort, the grace period. */
   #cancelTimer: CancelTimer = () => {}
 
+  /** Starts the attempt. */
   constructor(options: AttemptOptions) {
-    this.#options = options
     const { clock, rules, leaseLeftMs } = options
-    const leftMs = (): number => (this.#hasEnded ? 0 : leaseLeftMs())
-    const expiry = { leftMs, graceMs: endingMs, reason: leaseEnded }
+    this.#options = options
+
+    const leftMs = (): number => (this.#isFinished ? 0 : leaseLeftMs())
+    const expiry = { leftMs, graceMs: windDownMs, reason: leaseExpired }
     this.#lease = new Lease({ expiry, stopMsMax: graceMs, clock })
-    this.outcome = new Promise<EffectOutcome>((resolve) => {
-      this.#end = (outcome) => resolve(this.#abortedAs ?? outcome)
-    }).finally(() => {
-      this.#hasEnded = true
-      this.#lease[Symbol.dispose]()
-      this.#cancelTimer()
+
+    const outcome = new Promise<EffectOutcome>((resolve) => {
+      this.#resolveOutcome = resolve
     })
-    this.#lease.signal.addEventListener('abort', () => this.#awaitHandler({ status: 'lost' }))
-    const { timeoutMs } = rules
-    if (timeoutMs !== null) {
-      this.#cancelTimer = clock.setTimer(timeoutMs, () => {
-        const reason = new QuorateError('DeadlineExceeded', `The effect took longer than ${timeoutMs} ms`)
-        this.abort({ status: 'timed-out' }, reason)
-      })
-    }
-    // Runs the handler later, because the replica may still be applying an entry.
+    this.outcome = outcome.finally(() => this.#cleanUp())
+
+    this.#lease.signal.addEventListener('abort', () => this.#startGracePeriod({ status: 'lost' }))
+    if (rules.timeoutMs !== null) this.#startTimeout(rules.timeoutMs)
+
+    // Defer the handler, because the replica may be in the middle of applying an entry.
     queueMicrotask(() => void this.#run())
   }
 
-  /** Aborts the handler. The attempt then has this outcome, whatever the handler returns. */
+  /** Fires the handler's signal. The first abort decides the outcome, whatever the handler returns. */
   abort(outcome: EffectOutcome, reason: QuorateError): void {
-    this.#awaitHandler(outcome)
+    this.#startGracePeriod(outcome)
     this.#lease.end(reason)
-  }
-
-  /** Gives an aborted handler some time to return. Only the first call counts. */
-  #awaitHandler(outcome: EffectOutcome): void {
-    if (this.#abortedAs !== null || this.#hasEnded) return
-    this.#abortedAs = outcome
-    this.#cancelTimer()
-    const { clock } = this.#options
-    const waitMs = Math.max(graceMs, this.#lentUntilMs - clock.monotonicMs())
-    this.#cancelTimer = clock.setTimer(waitMs, () => {
-      // A handler that has lent its lease waits for the borrower on purpose.
-      if (waitMs === graceMs) this.#options.ignoredSignal()
-      this.#end(outcome)
-    })
   }
 
   async #run(): Promise<void> {
     const outcome: EffectOutcome = this.#lease.signal.aborted ? { status: 'lost' } : await this.#callHandler()
-    if (this.#awaited.size > 0) this.abort(outcome, new QuorateError('Aborted', 'The handler has returned'))
-    while (this.#awaited.size > 0) await Promise.allSettled(this.#awaited)
-    this.#end(outcome)
+
+    if (this.#backgroundWork.size > 0) {
+      this.abort(outcome, new QuorateError('Aborted', 'The handler has returned'))
+    }
+
+    // More work can be registered while we wait.
+    while (this.#backgroundWork.size > 0) await Promise.allSettled(this.#backgroundWork)
+
+    this.#resolveOutcome(this.#abortOutcome ?? outcome)
   }
 
   async #callHandler(): Promise<EffectOutcome> {
     const { effect, handler } = this.#options
-    const { signal } = this.#lease
     const { token, attempt, name } = effect
-    const lease: EffectLease = {
-      signal,
+    const lease = this.#createHandlerLease()
+
+    let result: unknown
+    try {
+      result = await handler(decode(effect.input), { signal: lease.signal, token, attempt, lease })
+    } catch (error) {
+      this.thrown = error
+      this.isLast = error instanceof Rejection && this.#abortOutcome === null
+      return { status: 'failed', error: reasonOf(error) }
+    }
+
+    // The work is done, so it must not be repeated even if its result turns out to be unusable.
+    this.isLast = this.#abortOutcome === null
+    try {
+      return { status: 'done', result: frozenCopy(result, `The result of the effect '${name}'`) }
+    } catch (error) {
+      this.thrown = error
+      return unrecordableOutcome(error)
+    }
+  }
+
+  #createHandlerLease(): EffectLease {
+    return {
+      signal: this.#lease.signal,
       expiresAtNs: () => this.#lease.expiresAtNs(),
-      waitUntil: (ended) => {
-        this.#awaited.add(ended)
-        const remove = (): boolean => this.#awaited.delete(ended)
-        ended.then(remove, remove)
+      waitUntil: (work) => {
+        this.#backgroundWork.add(work)
+        const forget = () => this.#backgroundWork.delete(work)
+        work.then(forget, forget)
       },
       lend: (ms) => {
         this.#lentUntilMs = Math.max(this.#lentUntilMs, this.#options.clock.monotonicMs() + ms)
       },
     }
-    let hasReturned = false
-    try {
-      const result = await handler(decode(effect.input), { signal, token, attempt, lease })
-      hasReturned = true
-      this.isLast = this.#abortedAs === null
-      return { status: 'done', result: frozenCopy(result, `The result of the effect '${name}'`) }
-    } catch (error) {
-      this.thrown = error
-      if (hasReturned) return unrecordable(error)
-      this.isLast = error instanceof Rejection && this.#abortedAs === null
-      return { status: 'failed', error: reasonOf(error) }
-    }
+  }
+
+  #startTimeout(timeoutMs: number): void {
+    this.#cancelTimer = this.#options.clock.setTimer(timeoutMs, () => {
+      const reason = new QuorateError('DeadlineExceeded', `The effect took longer than ${timeoutMs} ms`)
+      this.abort({ status: 'timed-out' }, reason)
+    })
+  }
+
+  #startGracePeriod(outcome: EffectOutcome): void {
+    if (this.#abortOutcome !== null || this.#isFinished) return
+
+    this.#abortOutcome = outcome
+    this.#cancelTimer()
+
+    const { clock } = this.#options
+    const waitMs = Math.max(graceMs, this.#lentUntilMs - clock.monotonicMs())
+    const isExtendedByLoan = waitMs !== graceMs
+
+    this.#cancelTimer = clock.setTimer(waitMs, () => {
+      // A handler that has lent out its lease is not ignoring the signal, but waiting for the borrower.
+      if (!isExtendedByLoan) this.#options.onSignalIgnored()
+      this.#resolveOutcome(outcome)
+    })
+  }
+
+  #cleanUp(): void {
+    this.#isFinished = true
+    this.#lease[Symbol.dispose]()
+    this.#cancelTimer()
   }
 }
 
-/** Returns the outcome of a handler whose result cannot be stored or sent (R14.6). */
-export const unrecordable = (error: unknown): Extract<EffectOutcome, { status: 'failed' }> => ({
-  status: 'failed',
-  error: `The handler has succeeded and is not repeated, but it must return plain data of limited size. ${messageOf(error)}`,
-})
+/** Returns the outcome for a handler whose result cannot be stored or sent (R14.6). */
+export function unrecordableOutcome(error: unknown): Extract<EffectOutcome, { status: 'failed' }> {
+  return {
+    status: 'failed',
+    error:
+      'The handler has succeeded and is not repeated, but it must return plain data of limited size. ' +
+      messageOf(error),
+  }
+}

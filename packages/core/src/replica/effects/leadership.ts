@@ -1,6 +1,9 @@
-// Leadership: one replica of the group leads, and runs the functions given to `whileLeading`. Leadership is
-// implemented as an effect that never ends (R14.8). Like every effect, it has a lease and a fencing token. It
-// moves away from a process that hangs.
+// Implements `replica.whileLeading`. Leadership is an effect that never completes (R14.8), so like any other
+// effect it comes with a lease and a fencing token, and moves away from a process that hangs.
+//
+// A term is one attempt at that effect, and a task is a function passed to `whileLeading`. A task is enabled
+// while the group runs a version of the machine that it was written for. The replica offers to lead only
+// while it has an enabled task, which otherwise leaves the leadership to a replica with a different build.
 
 import { Lease } from '@quorate/lease'
 import { reasonOf } from '@quorate/util'
@@ -13,22 +16,37 @@ import type { LeadingFailed } from '../reports/warnings.ts'
 import { type EffectAttempt, graceMs } from './attempt.ts'
 import type { EffectWorker } from './worker.ts'
 
-/** The argument of the function given to `whileLeading`. */
+/** The argument of the function passed to `whileLeading`. */
 export type Term = Pick<EffectAttempt, 'signal' | 'token' | 'lease'>
 
 interface LeadershipOptions {
   readonly clock: Clock
   readonly worker: EffectWorker
   leader(): Leader | null
-  changed(event: ReplicaEventMap['leader']): void
-  failed(warning: LeadingFailed): void
+  onLeaderChange(event: ReplicaEventMap['leader']): void
+  warn(warning: LeadingFailed): void
 }
 
-/**
- * The next leader can be chosen when the lease of a lost leader expires, or one second after a function has
- * failed.
- */
-const rules: EffectRules = {
+interface Task {
+  readonly lead: (term: Term) => unknown
+  readonly supportsCurrentVersion: () => boolean
+
+  /** Resolves when the task has wound down after it was last disabled. */
+  stopped: Promise<void>
+
+  /** The latest call to `lead`, which may have returned by now; `null` before the first. */
+  lastRun: { readonly lease: Lease; readonly finished: Promise<void> } | null
+}
+
+interface CurrentTerm {
+  readonly attempt: EffectAttempt
+
+  /** Fails the attempt, which gives up the leadership. */
+  fail(error: unknown): void
+}
+
+/** A new leader can be chosen when a lost leader's lease expires, or one second after a task has failed. */
+const leadershipRules: EffectRules = {
   timeoutMs: null,
   attempts: Number.MAX_SAFE_INTEGER,
   backoffMs: 1000,
@@ -37,123 +55,149 @@ const rules: EffectRules = {
   whenDraining: 'move',
 }
 
-/** Returns the leader according to the replicated state; `null` if nobody leads. */
-export function leaderIn(effects: Effects, self: Incarnation): Leader | null {
+/** Returns the leader according to the replicated state, or `null` if there is none. */
+export function findLeader(effects: Effects, self: Incarnation): Leader | null {
   const effect = effects.get(reservedKey(leadership))
-  const worker = effect?.worker == null ? undefined : effects.worker(effect.worker)
-  if (effect === undefined || worker === undefined) return null
-  return { nodeid: worker.nodeid, token: effect.token, self: worker.incarnation === self }
-}
+  if (effect === undefined || effect.worker === null) return null
 
-/** A function given to `whileLeading`. */
-interface Duty {
-  readonly lead: (term: Term) => unknown
-  /** Returns whether the group runs a version for which `lead` was written. */
-  readonly isDue: () => boolean
-  /** Fulfilled when the calls that were stopped last have returned. */
-  stopped: Promise<void>
-  /** The last call of `lead`, which may have ended; `null` before the first. */
-  lastCall: { readonly lease: Lease; readonly ended: Promise<void> } | null
+  const worker = effects.worker(effect.worker)
+  if (worker === undefined) return null
+
+  return { nodeid: worker.nodeid, token: effect.token, self: worker.incarnation === self }
 }
 
 export class Leadership {
   readonly #options: LeadershipOptions
-  readonly #registered = new Set<Duty>()
-  /**
-   * The functions that are due. Without any, this replica does not offer to lead, so that another build can.
-   */
-  readonly #duties = new Set<Duty>()
-  #attempt: { readonly attempt: EffectAttempt; fail(error: unknown): void } | null = null
-  #known: Leader | null = null
-  #resign: () => Promise<void> = async () => {}
+  readonly #tasks = new Set<Task>()
+  readonly #enabledTasks = new Set<Task>()
+  #currentTerm: CurrentTerm | null = null
+  #reportedLeader: Leader | null = null
+  #withdrawOffer: () => Promise<void> = async () => {}
 
   constructor(options: LeadershipOptions) {
     this.#options = options
   }
 
-  /** Runs `lead` whenever this replica leads and `isDue` holds, until the returned function is called. */
-  add(lead: Duty['lead'], isDue: Duty['isDue']): () => Promise<void> {
-    const duty: Duty = { lead, isDue, stopped: Promise.resolve(), lastCall: null }
-    this.#registered.add(duty)
-    if (isDue()) this.#take(duty)
+  /** Adds a task. The returned function removes it again and waits for it to stop. */
+  add(lead: Task['lead'], supportsCurrentVersion: () => boolean): () => Promise<void> {
+    const task: Task = { lead, supportsCurrentVersion, stopped: Promise.resolve(), lastRun: null }
+    this.#tasks.add(task)
+    if (supportsCurrentVersion()) this.#enable(task)
+
     return () => {
-      this.#registered.delete(duty)
-      this.#drop(duty)
-      return duty.stopped
+      this.#tasks.delete(task)
+      this.#disable(task)
+      return task.stopped
     }
   }
 
-  /** To be called when the group's version may have changed, before the worker starts attempts. */
-  versionChanged(): void {
-    if (this.#registered.size === 0) return
-    // The whole term ends with a function's version, so that its successor starts after it, and with a higher
-    // token.
-    if ([...this.#duties].some((duty) => !duty.isDue())) for (const duty of this.#duties) this.#drop(duty)
-    for (const duty of this.#registered) if (duty.isDue()) this.#take(duty)
+  /** Call this when the group's version may have changed, before the worker starts any attempts. */
+  updateTasks(): void {
+    if (this.#tasks.size === 0) return
+
+    // One outdated task ends the whole term, so that the task that replaces it starts only after it has
+    // stopped, and gets a higher token.
+    const hasOutdatedTask = [...this.#enabledTasks].some((task) => !task.supportsCurrentVersion())
+    if (hasOutdatedTask) {
+      for (const task of this.#enabledTasks) this.#disable(task)
+    }
+
+    for (const task of this.#tasks) {
+      if (task.supportsCurrentVersion()) this.#enable(task)
+    }
   }
 
-  #take(duty: Duty): void {
-    if (this.#duties.has(duty)) return
-    this.#duties.add(duty)
-    if (this.#duties.size === 1) {
-      const handler = (_: unknown, attempt: EffectAttempt) => this.#lead(attempt)
-      this.#resign = this.#options.worker.add(new Map([[leadership, { handler, rules, concurrency: 1 }]]))
-    } else this.#begin(duty)
-  }
-
-  #drop(duty: Duty): void {
-    if (this.#duties.delete(duty)) duty.stopped = this.#duties.size === 0 ? this.#resign() : end(duty)
-  }
-
-  reportLeader(): void {
+  reportLeaderIfChanged(): void {
     const leader = this.#options.leader()
-    if (leader?.token === this.#known?.token && leader?.self === this.#known?.self) return
-    this.#known = leader
-    this.#options.changed({ leader })
+    const previous = this.#reportedLeader
+    if (leader?.token === previous?.token && leader?.self === previous?.self) return
+
+    this.#reportedLeader = leader
+    this.#options.onLeaderChange({ leader })
   }
 
-  async #lead(attempt: EffectAttempt): Promise<void> {
+  #enable(task: Task): void {
+    if (this.#enabledTasks.has(task)) return
+
+    this.#enabledTasks.add(task)
+    if (this.#enabledTasks.size === 1) {
+      this.#offerToLead()
+    } else {
+      this.#startIfLeading(task)
+    }
+  }
+
+  #disable(task: Task): void {
+    if (!this.#enabledTasks.has(task)) return
+
+    this.#enabledTasks.delete(task)
+    if (this.#enabledTasks.size === 0) {
+      task.stopped = this.#withdrawOffer()
+    } else {
+      task.stopped = stopTask(task)
+    }
+  }
+
+  #offerToLead(): void {
+    const handler = (_input: unknown, attempt: EffectAttempt) => this.#runTerm(attempt)
+    const registration = { handler, rules: leadershipRules, concurrency: 1 }
+    this.#withdrawOffer = this.#options.worker.add(new Map([[leadership, registration]]))
+  }
+
+  /** Leads until the attempt is aborted or a task fails. A task that merely returns does not end the term. */
+  async #runTerm(attempt: EffectAttempt): Promise<void> {
     try {
       await new Promise<void>((resolve, reject) => {
-        this.#attempt = { attempt, fail: reject }
+        this.#currentTerm = { attempt, fail: reject }
         attempt.signal.addEventListener('abort', () => resolve())
-        for (const duty of this.#duties) this.#begin(duty)
+
+        for (const task of this.#enabledTasks) this.#startIfLeading(task)
       })
     } finally {
-      this.#attempt = null
-      for (const duty of this.#duties) void end(duty)
+      this.#currentTerm = null
+      for (const task of this.#enabledTasks) void stopTask(task)
     }
   }
 
-  #begin(duty: Duty): void {
-    if (this.#attempt === null) return
-    const { attempt, fail } = this.#attempt
-    // The lease of one function expires five seconds after its signal has fired, even if the replica still
-    // leads.
-    const own = new Lease({ within: [attempt.lease], stopMsMax: graceMs, clock: this.#options.clock })
-    const { signal } = own
-    const { token } = attempt
-    const lease = { ...attempt.lease, signal, expiresAtNs: () => own.expiresAtNs() }
-    const run = async (): Promise<void> => {
-      // Call the function after `whileLeading` has returned.
-      await undefined
-      if (signal.aborted) return
-      try {
-        await duty.lead({ signal, token, lease })
-      } catch (error) {
-        if (signal.aborted) return
-        const text = `A function given to whileLeading failed, and this replica no longer leads: ${reasonOf(error)}`
-        this.#options.failed({ notice: 'leading-failed', error, text })
-        fail(error)
-      }
+  #startIfLeading(task: Task): void {
+    if (this.#currentTerm === null) return
+    const { attempt, fail } = this.#currentTerm
+
+    // Each task gets its own lease, which expires `graceMs` after the task is stopped even if the term goes
+    // on.
+    const taskLease = new Lease({ within: [attempt.lease], stopMsMax: graceMs, clock: this.#options.clock })
+    const { signal } = taskLease
+    const term: Term = {
+      signal,
+      token: attempt.token,
+      lease: { ...attempt.lease, signal, expiresAtNs: () => taskLease.expiresAtNs() },
     }
-    const ended = run()
-    attempt.lease.waitUntil(ended)
-    duty.lastCall = { lease: own, ended }
+
+    const finished = this.#runTask(task, term, fail)
+    attempt.lease.waitUntil(finished)
+    task.lastRun = { lease: taskLease, finished }
+  }
+
+  async #runTask(task: Task, term: Term, failTerm: CurrentTerm['fail']): Promise<void> {
+    const { signal } = term
+
+    // Let `whileLeading` return before the task is called.
+    await Promise.resolve()
+    if (signal.aborted) return
+
+    try {
+      await task.lead(term)
+    } catch (error) {
+      if (signal.aborted) return
+
+      const text = `A function given to whileLeading failed, and this replica no longer leads: ${reasonOf(error)}`
+      this.#options.warn({ notice: 'leading-failed', error, text })
+      failTerm(error)
+    }
   }
 }
 
-async function end({ lastCall }: Duty): Promise<void> {
-  lastCall?.lease.end()
-  await lastCall?.ended
+async function stopTask({ lastRun }: Task): Promise<void> {
+  lastRun?.lease.end()
+  await lastRun?.finished
 }

@@ -1,3 +1,6 @@
+// The arguments of `replica.perform`: their types, their validation, and their conversion into the
+// registrations that the effect worker uses.
+
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
@@ -8,8 +11,8 @@ import type { EffectAttempt, EffectHandler } from './attempt.ts'
 import type { Registration } from './worker.ts'
 
 /**
- * Values that can be stored, as far as a type can tell. Instances of other classes, such as `Response`, do
- * not match.
+ * Values that can be stored, as far as the type system can tell. Instances of other classes, such as
+ * `Response`, do not match.
  */
 type Data =
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing
@@ -26,13 +29,10 @@ type Data =
   | ReadonlyMap<unknown, unknown>
   | { readonly [key: string]: unknown }
 
-/** The result that `done` declares, or else any data. */
+/** The result type that the effect's `done` function declares, or any storable value if it declares none. */
 type Checked<Result> = unknown extends Result ? Data : Result
 
-/**
- * Functions that perform effects, by the effects' names. They receive the effect's input, and return its
- * result.
- */
+/** Handlers by effect name. A handler receives the effect's input and returns its result. */
 export type EffectHandlers<M> = {
   readonly [Name in keyof EffectsOf<M>]?: EffectsOf<M>[Name] extends (...input: infer Input) => infer Result
     ? (input: Input[0], attempt: EffectAttempt) => Checked<Result> | Promise<Checked<Result>>
@@ -42,7 +42,7 @@ export type EffectHandlers<M> = {
 /** Options of `replica.perform`. */
 export interface PerformOptions {
   /**
-   * Maximum number of effects with the same name that this replica performs in parallel, 1 to 1000.
+   * Maximum number of effects with the same name that this replica performs in parallel, from 1 to 1000.
    * Default: 1.
    */
   readonly concurrency?: number
@@ -50,44 +50,55 @@ export interface PerformOptions {
 
 const optionNames = namesOf<PerformOptions>({ concurrency: true })
 
+const errorPrefix = 'replica.perform: '
+
 /**
- * Checks the arguments of `replica.perform`.
+ * Validates the arguments of `replica.perform` and returns a registration for each handler, keyed by the
+ * effect's full name.
  *
- * @param prefix added before each handler's name. Empty, unless the handlers are for a part of a combined
- * machine
+ * @param namePrefix qualifies the names if `machine` is a part of a combined machine, and is otherwise empty
  */
-export function workOf(
+export function createRegistrations(
   handlers: object,
   options: PerformOptions,
-  { name: machine, effects }: Machine,
-  prefix: string,
+  machine: Machine,
+  namePrefix: string,
 ): ReadonlyMap<string, Registration> {
-  if (typeof handlers !== 'object' || handlers === null) {
-    fail(`pass an object with a function for each effect (got ${inspect(handlers)})`)
-  }
-  if (typeof options !== 'object' || options === null) {
-    fail(`options must be an object (got ${inspect(options)})`)
-  }
+  checkArguments(handlers, options, machine)
+
   const { concurrency = 1 } = options
-  const named = Object.entries(handlers)
-  failOnProblem('replica.perform: ', unknownName(Object.keys(options), optionNames, 'option '))
-  const effect = `effect in machine '${machine}' named `
-  failOnProblem('replica.perform: ', unknownName(Object.keys(handlers), [...effects.keys()], effect))
   if (!Number.isSafeInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax) {
-    fail(`concurrency must be an integer from 1 to ${concurrencyMax} (got ${inspect(concurrency)})`)
+    badArgument(`concurrency must be an integer from 1 to ${concurrencyMax} (got ${inspect(concurrency)})`)
   }
-  const work = named.map(([name, handler]): [string, Registration] => {
+
+  const registrations = new Map<string, Registration>()
+  for (const [name, handler] of Object.entries(handlers)) {
     if (typeof handler !== 'function') {
-      fail(`the handler of '${name}' must be a function (got ${inspect(handler)})`)
+      badArgument(`the handler of '${name}' must be a function (got ${inspect(handler)})`)
     }
-    return [
-      prefix + name,
-      { handler: handler as EffectHandler, rules: effects.get(name) as EffectRules, concurrency },
-    ]
-  })
-  return new Map(work)
+
+    const rules = machine.effects.get(name) as EffectRules
+    registrations.set(namePrefix + name, { handler: handler as EffectHandler, rules, concurrency })
+  }
+  return registrations
 }
 
-function fail(message: string): never {
-  badOption(`replica.perform: ${message}`)
+/** Checks that both arguments are objects without unknown keys. */
+function checkArguments(handlers: object, options: PerformOptions, machine: Machine): void {
+  if (typeof handlers !== 'object' || handlers === null) {
+    badArgument(`pass an object with a function for each effect (got ${inspect(handlers)})`)
+  }
+  if (typeof options !== 'object' || options === null) {
+    badArgument(`options must be an object (got ${inspect(options)})`)
+  }
+
+  failOnProblem(errorPrefix, unknownName(Object.keys(options), optionNames, 'option '))
+
+  const effectNames = [...machine.effects.keys()]
+  const label = `effect in machine '${machine.name}' named `
+  failOnProblem(errorPrefix, unknownName(Object.keys(handlers), effectNames, label))
+}
+
+function badArgument(message: string): never {
+  badOption(errorPrefix + message)
 }

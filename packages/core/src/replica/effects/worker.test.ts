@@ -20,7 +20,7 @@ const self = { nodeid: 1, incarnation: 7 as Incarnation }
 /** Returns a worker that is cut off from its group. */
 const workerOf = (effects: Effects, options: object = {}): EffectWorker =>
   new EffectWorker({
-    failed: () => {},
+    onFailure: () => {},
     warn: () => {},
     clock: systemClock,
     isDraining: () => false,
@@ -64,7 +64,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
   }
   effects.start({ key: 'a', name: 'run', input: encode('a'), isByUser: false, labels: [], avoid: [] }, 0)
   assign(0)
-  worker.applied()
+  worker.update()
   await Promise.resolve()
   ok(seen.lease.expiresAtNs() > 0n)
   // The state changes, but the worker is not notified yet.
@@ -73,7 +73,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
   is(token, 2)
   is(seen.lease.expiresAtNs(), 0n)
   ok(seen.signal.aborted)
-  worker.end(seen.signal.reason)
+  worker.close(seen.signal.reason)
 })
 
 test('a lease is renewed even if the renewal becomes due during a check', () => {
@@ -119,10 +119,10 @@ test('the handler of an effect that is already stopped is not called', async () 
   effects.assign(0, () => 1)
   effects.stop('a')
   // The worker sees the changes of a batch of entries at once.
-  worker.applied()
+  worker.update()
   await new Promise(setImmediate)
   is(calls, 0)
-  worker.end(new Error() as never)
+  worker.close(new Error() as never)
 })
 
 test.run()

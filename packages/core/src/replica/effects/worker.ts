@@ -1,10 +1,11 @@
-// Performs effects (docs/protocol/effects.md). The replicated state assigns effects to processes
-// (machine/effects/effects.ts). After each change, the worker starts or aborts attempts accordingly.
+// Performs the effects that the group assigns to this process (docs/protocol/effects.md).
 //
-// If the worker cannot renew its lease, it must stop before the group assigns its effects to another process:
+// The worker sends the group an offer, which lists the effects that it has handlers for and also renews its
+// lease (worker-lease.ts). The replicated state then assigns effects to it (machine/effects/effects.ts). For
+// each assignment, the worker runs an attempt (attempt.ts) and reports the outcome.
 //
-//   lease renewed      abort signal fires      child processes are dead      the group assigns the effects again
-//   |--- work ---------|--- endingMs ----------|--- margin for clocks -------|
+// Start reading at `#reconcile`, which runs after every change and brings the attempts and the offer in line
+// with the replicated state.
 
 import { isDeepStrictEqual } from 'node:util'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'
@@ -19,37 +20,24 @@ import {
   type RegisteredWorker,
   type Settlement,
 } from '../../machine/effects/effects.ts'
-import type { Incarnation } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
-import { leapMsMax } from '../../protocol/time.ts'
-import { leaseEnded } from '../calls/call-errors.ts'
+import { leaseExpired } from '../calls/call-errors.ts'
 import type { SignalIgnored } from '../reports/warnings.ts'
-import { Attempt, type EffectHandler, endingMs, graceMs, unrecordable } from './attempt.ts'
+import { Attempt, type EffectHandler, graceMs, unrecordableOutcome } from './attempt.ts'
+import { WorkerLease, type WorkerLeaseOptions } from './worker-lease.ts'
 
-interface Assignment {
-  readonly effect: Effect
-  /**
-   * `null` if the assignment arrived while this process was draining, or no longer performed effects of this
-   * name.
-   */
-  readonly attempt: Attempt | null
-  /** Fulfilled when the outcome is reported, or when the effect is no longer assigned to this process. */
-  readonly over: Promise<void>
-}
-
-interface EffectWorkerOptions {
+interface EffectWorkerOptions extends WorkerLeaseOptions {
   readonly clock: Clock
-  effects(): Effects
-  self(): Incarnation
   isDraining(): boolean
-  /** Whether the group can commit what this process submits. */
-  isPrimary(): boolean
-  clusterTimeMs(): number
-  /** Called with the message of an attempt's error, and with what was thrown. */
-  failed(effect: Effect, error: string, cause: unknown): void
-  warn(warning: SignalIgnored): void
   submit(command: '$offer', offer: Offer): Promise<unknown>
   submit(command: '$settle', settlement: Settlement): Promise<unknown>
+  warn(warning: SignalIgnored): void
+
+  /** Returns true while the group can commit what this process submits. */
+  isPrimary(): boolean
+
+  /** Called when an attempt fails, with the error message and the value that was thrown. */
+  onFailure(effect: Effect, message: string, cause: unknown): void
 }
 
 /** How this process performs the effects of one name. */
@@ -59,53 +47,76 @@ export interface Registration {
   readonly concurrency: number
 }
 
-/** Pause before a command is submitted again after an error, such as the end of this process's session. */
-const pauseMs = 1000
+interface Assignment {
+  readonly effect: Effect
+
+  /** `null` if the assignment arrived while this process was draining, or after its handler was removed. */
+  readonly attempt: Attempt | null
+
+  /** Resolves once the outcome has been reported, or the effect is no longer assigned to this process. */
+  readonly reported: Promise<void>
+}
+
+/** Delay before a command is resubmitted after an error, such as the expiry of this process's session. */
+const retryDelayMs = 1000
+
+/** How long the removal of a handler waits for its attempts to stop and for the group to respond. */
+const removalTimeoutMs = graceMs + retryDelayMs
 
 /**
- * A replica that is stopping waits this long for a quorum. The others may be restarting, or may have stopped
+ * How long a stopping replica waits for a quorum. The other replicas may be restarting, or may have stopped
  * too.
  */
-const cutOffMsMax = 10_000
+const quorumTimeoutMs = 10_000
+
+const quorumPollIntervalMs = 1000
 
 export class EffectWorker {
   readonly #options: EffectWorkerOptions
-  readonly #work = new Map<string, Registration>()
+  readonly #lease: WorkerLease
+  readonly #registrations = new Map<string, Registration>()
   #labels: ReadonlySet<string> = new Set()
+  #isClosed = false
+
+  /** Assignments by their fencing token. */
   readonly #assignments = new Map<number, Assignment>()
-  /** The offer that was submitted last, until it completes. */
-  #offered: Offer | null = null
+
+  #offerInFlight: Offer | null = null
   #offerSettled: Promise<void> = Promise.resolve()
+  #cancelRenewal: CancelTimer = () => {}
+
+  /** Callbacks that interrupt a wait for the group when this replica is cut off or closed. */
+  readonly #cutOffListeners = new Set<() => void>()
+
   /**
-   * Functions that let `#remove` stop waiting for the group. They are called if this replica is cut off or
-   * ends.
+   * The state that `#reconcile` last saw, which lets `update` skip entries that leave the effects unchanged.
    */
-  readonly #waits = new Set<() => void>()
-  #cancelTimer: CancelTimer = () => {}
-  #seen: { readonly effects: Effects; readonly changeCount: number } | null = null
-  #ended = false
+  #reconciled: { readonly effects: Effects; readonly changeCount: number } | null = null
 
   constructor(options: EffectWorkerOptions) {
     this.#options = options
+    this.#lease = new WorkerLease(options)
   }
 
   get isActive(): boolean {
-    return this.#work.size > 0 || this.#assignments.size > 0
+    return this.#registrations.size > 0 || this.#assignments.size > 0
   }
 
-  /** Offers to perform these effects, until the returned function is called. */
-  add(work: ReadonlyMap<string, Registration>): () => Promise<void> {
-    for (const name of work.keys()) {
-      if (this.#work.has(name)) {
+  /** Offers to perform the effects with these names, until the returned function is called. */
+  add(registrations: ReadonlyMap<string, Registration>): () => Promise<void> {
+    for (const name of registrations.keys()) {
+      if (this.#registrations.has(name)) {
         badOption(`This replica performs '${name}' already. First call the function returned by perform()`)
       }
     }
-    for (const [name, each] of work) this.#work.set(name, each)
+
+    for (const [name, registration] of registrations) this.#registrations.set(name, registration)
     this.#reconcile()
-    let removed: Promise<void> | null = null
+
+    let removal: Promise<void> | null = null
     return () => {
-      removed ??= this.#remove([...work.keys()])
-      return removed
+      removal ??= this.#remove([...registrations.keys()])
+      return removal
     }
   }
 
@@ -114,281 +125,351 @@ export class EffectWorker {
     if (this.isActive) this.#reconcile()
   }
 
-  /** To be called after entries were applied or a snapshot was restored. */
-  applied(): void {
+  /** Call this whenever the replicated state has changed. */
+  update(): void {
     const effects = this.#options.effects()
-    const isNew = effects !== this.#seen?.effects || effects.journal.changeCount !== this.#seen.changeCount
-    if (isNew && this.isActive) this.#reconcile()
+    const last = this.#reconciled
+    const hasChanged = effects !== last?.effects || effects.journal.changeCount !== last.changeCount
+
+    if (hasChanged && this.isActive) this.#reconcile()
   }
 
-  /** To be called when this process starts or ceases to drain. */
-  drainChanged(): void {
+  /** Call this when the process starts or stops draining. */
+  handleDrainChange(): void {
     if (this.isActive) this.#reconcile()
   }
 
+  /** Call this when the group can no longer commit what this process submits. */
+  handleCutOff(): void {
+    for (const listener of this.#cutOffListeners) listener()
+  }
+
   /**
-   * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does
-   * not respond, waits at most until the lease expires. The end of a leadership is not worth that wait.
+   * Waits until the running attempts have finished and the group has their outcomes. Stops waiting for the
+   * group when the lease expires, or after `quorumTimeoutMs` without a quorum.
    */
-  async finished(): Promise<void> {
+  async waitForAttempts(): Promise<void> {
     const assignments = [...this.#assignments.values()]
-    await Promise.all(assignments.map(({ attempt }) => attempt?.outcome))
-    const open = assignments.filter(({ effect }) => !isReserved(effect.name))
-    const reported = Promise.all(open.map(({ over }) => over)).then(() => true)
-    for (let cutOffMs = 0; cutOffMs < cutOffMsMax && this.#leaseLeftMs() > 0 && !this.#ended; ) {
-      let cancel: CancelTimer = () => {}
-      const paused = new Promise<false>((resolve) => {
-        cancel = this.#options.clock.setTimer(pauseMs, () => resolve(false))
-      })
-      if (await Promise.race([reported, paused]).finally(() => cancel())) return
-      cutOffMs = this.#options.isPrimary() ? 0 : cutOffMs + pauseMs
+    await allFinished(assignments)
+
+    // The outcome of a leader's term is not worth waiting for.
+    const applicationAssignments = assignments.filter(({ effect }) => !isReserved(effect.name))
+    const reported = allReported(applicationAssignments).then(() => 'reported' as const)
+
+    let withoutQuorumMs = 0
+    while (withoutQuorumMs < quorumTimeoutMs && this.#lease.remainingMs() > 0 && !this.#isClosed) {
+      const poll = startDelay(this.#options.clock, quorumPollIntervalMs)
+      const result = await Promise.race([reported, poll.elapsed]).finally(poll.cancel)
+      if (result === 'reported') return
+
+      withoutQuorumMs = this.#options.isPrimary() ? 0 : withoutQuorumMs + quorumPollIntervalMs
     }
   }
 
-  /** To be called when the group can no longer commit what this process submits. */
-  cutOff(): void {
-    for (const end of this.#waits) end()
-  }
-
-  /** Aborts all attempts, and gives their effects back to the group. */
+  /** Aborts all attempts and hands their effects back to the group. */
   leave(): Promise<void> {
-    const assigned = [...this.#assignments.values()].map(({ effect }) => effect.name)
-    return this.#remove([...this.#work.keys(), ...assigned])
+    const assignedNames = [...this.#assignments.values()].map(({ effect }) => effect.name)
+    return this.#remove([...this.#registrations.keys(), ...assignedNames])
   }
 
-  /** Aborts all attempts. The group assigns their effects again when the lease has expired. */
-  end(reason: QuorateError): void {
-    this.#ended = true
-    this.#cancelTimer()
+  /** Aborts all attempts without telling the group, which reassigns their effects when the lease expires. */
+  close(reason: QuorateError): void {
+    this.#isClosed = true
+    this.#cancelRenewal()
     this.#abortAll(reason)
-    this.cutOff()
+    this.handleCutOff()
   }
 
-  /**
-   * Stops performing these effects. Waits until the group has taken them back and their handlers have
-   * returned, but at most six seconds.
-   */
-  async #remove(names: readonly string[]): Promise<void> {
-    for (const name of names) this.#work.delete(name)
-    this.#reconcile()
-    const assigned = () => [...this.#assignments.values()].filter(({ effect }) => names.includes(effect.name))
-    let cancel: CancelTimer = () => {}
-    const limit = new Promise<void>((resolve) => {
-      cancel = this.#options.clock.setTimer(graceMs + pauseMs, resolve)
-    })
-    if (this.#options.isPrimary()) {
-      // Once the group has responded to the new offer, it assigns no more of these effects to this process.
-      const givenBack = this.#offerSettled.then(() => Promise.all(assigned().map(({ over }) => over)))
-      await Promise.race([limit, this.#orCutOff(givenBack)])
-    }
-    await Promise.race([limit, Promise.all(assigned().map(({ attempt }) => attempt?.outcome))])
-    cancel()
-  }
-
-  #orCutOff(done: Promise<unknown>): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#waits.delete(end)
-        resolve()
-      }
-      this.#waits.add(end)
-      done.then(end, end)
-    })
-  }
-
-  /** Starts and aborts attempts, so that this process performs the effects that the state assigns to it. */
   #reconcile(): void {
-    if (this.#ended) return
+    if (this.#isClosed) return
+
     const effects = this.#options.effects()
-    this.#seen = { effects, changeCount: effects.journal.changeCount }
+    this.#reconciled = { effects, changeCount: effects.journal.changeCount }
+
     const worker = effects.worker(this.#options.self())
-    const assigned = (worker?.keys ?? []).map((key) => effects.get(key) as Effect)
-    if (this.#workLeftMs() <= 0) this.#abortAll(leaseEnded())
-    else for (const effect of assigned) if (!this.#assignments.has(effect.token)) this.#begin(effect)
-    // An effect may be stopped before its attempt starts. This call then aborts the attempt before the
-    // handler runs.
-    this.#abortObsolete(assigned)
-    this.#offer(worker)
-    this.#setTimer(worker)
+    const assignedKeys = worker?.keys ?? []
+    const assignedEffects = assignedKeys.map((key) => effects.get(key) as Effect)
+
+    if (this.#lease.untilAbortMs() <= 0) {
+      this.#abortAll(leaseExpired())
+    } else {
+      for (const effect of assignedEffects) {
+        if (!this.#assignments.has(effect.token)) this.#startAssignment(effect)
+      }
+    }
+
+    // This includes the attempts started above, so the handler never runs for an effect that is already
+    // stopped.
+    this.#abortObsoleteAttempts(assignedEffects)
+
+    this.#updateOffer(worker)
+    this.#scheduleRenewal(worker)
   }
 
-  #abortObsolete(assigned: readonly Effect[]): void {
-    const byToken = new Map(assigned.map((effect) => [effect.token, effect]))
+  // Running attempts
+
+  #startAssignment(effect: Effect): void {
+    const registration = this.#options.isDraining() ? undefined : this.#registrations.get(effect.name)
+    if (registration === undefined) {
+      // Hand the effect back, but only after the assignment has been recorded.
+      const reported = Promise.resolve().then(() => this.#report(effect, { status: 'lost' }, null))
+      this.#assignments.set(effect.token, { effect, attempt: null, reported })
+      return
+    }
+
+    const { rules, handler } = registration
+    const attempt = new Attempt({
+      effect,
+      rules,
+      handler,
+      clock: this.#options.clock,
+      // An attempt that has lost its effect must not benefit from a later lease of this process.
+      leaseLeftMs: () => (this.#isAssignedHere(effect) ? this.#lease.remainingMs() : 0),
+      onSignalIgnored: () => this.#warnOfIgnoredSignal(effect),
+    })
+
+    const reported = attempt.outcome.then((outcome) => {
+      // Leadership reports its own failures and has no last attempt, so every failure needs a retry delay.
+      if (isReserved(effect.name)) return this.#report(effect, outcome, rules)
+
+      if (outcome.status === 'failed') this.#options.onFailure(effect, outcome.error, attempt.thrown)
+      return this.#report(effect, outcome, attempt.isLast ? withoutRetries(rules) : rules)
+    })
+    this.#assignments.set(effect.token, { effect, attempt, reported })
+  }
+
+  #abortObsoleteAttempts(assignedEffects: readonly Effect[]): void {
+    const effectsByToken = new Map(assignedEffects.map((effect) => [effect.token, effect]))
+
     for (const [token, { attempt }] of this.#assignments) {
-      const effect = byToken.get(token)
-      if (effect === undefined) attempt?.abort({ status: 'lost' }, leaseEnded())
-      else if (effect.isStopped) attempt?.abort({ status: 'stopped' }, aborted('The effect was stopped'))
-      else if (!this.#work.has(effect.name)) {
-        attempt?.abort({ status: 'lost' }, aborted('This replica no longer performs the effect'))
-      } else if (this.#mustMove(effect)) attempt?.abort({ status: 'lost' }, aborted('This node is draining'))
+      if (attempt === null) continue
+
+      const effect = effectsByToken.get(token)
+      if (effect === undefined) {
+        attempt.abort({ status: 'lost' }, leaseExpired())
+      } else if (effect.isStopped) {
+        attempt.abort({ status: 'stopped' }, abortError('The effect was stopped'))
+      } else if (!this.#registrations.has(effect.name)) {
+        attempt.abort({ status: 'lost' }, abortError('This replica no longer performs the effect'))
+      } else if (this.#isMovedByDrain(effect)) {
+        attempt.abort({ status: 'lost' }, abortError('This node is draining'))
+      }
     }
   }
 
-  #mustMove({ name }: Effect): boolean {
-    return this.#work.get(name)?.rules.whenDraining === 'move' && this.#options.isDraining()
+  #abortAll(reason: QuorateError): void {
+    for (const { attempt } of this.#assignments.values()) {
+      attempt?.abort({ status: 'lost' }, reason)
+    }
   }
 
-  #begin(effect: Effect): void {
-    const work = this.#options.isDraining() ? undefined : this.#work.get(effect.name)
-    const attempt =
-      work === undefined
-        ? null
-        : new Attempt({
-            effect,
-            rules: work.rules,
-            handler: work.handler,
-            clock: this.#options.clock,
-            // An attempt that has lost its effect must not use a new lease of this process.
-            leaseLeftMs: () => (this.#isAssigned(effect) ? this.#leaseLeftMs() : 0),
-            ignoredSignal: () => this.#warnOfIgnoredSignal(effect),
-          })
-    const outcome = attempt?.outcome ?? Promise.resolve<EffectOutcome>({ status: 'lost' })
-    const over = outcome.then((outcome) => {
-      if (outcome.status === 'failed' && !isReserved(effect.name)) {
-        this.#options.failed(effect, outcome.error, attempt?.thrown)
-      }
-      // Leadership never ends, and needs its pause after every failure.
-      const isLast = attempt?.isLast === true && !isReserved(effect.name)
-      return this.#report(effect, outcome, work && isLast ? { ...work.rules, attempts: 0 } : work?.rules)
-    })
-    this.#assignments.set(effect.token, { effect, attempt, over })
+  #isMovedByDrain({ name }: Effect): boolean {
+    return this.#registrations.get(name)?.rules.whenDraining === 'move' && this.#options.isDraining()
+  }
+
+  #isAssignedHere({ key, token }: Effect): boolean {
+    const current = this.#options.effects().get(key)
+    return current?.token === token && current.worker === this.#options.self()
   }
 
   #warnOfIgnoredSignal({ name, key }: Effect): void {
-    // Without a majority, a handler that has stopped its work may still wait for a command.
-    if (this.#ended || !this.#options.isPrimary()) return
-    const subject = isReserved(name)
+    // Without a quorum, even a handler that has stopped its work may still be waiting for a command.
+    if (this.#isClosed || !this.#options.isPrimary()) return
+
+    const isLeadership = isReserved(name)
+    const subject = isLeadership
       ? 'A function given to whileLeading'
       : `The handler '${name}' of the effect ${key}`
-    const text = `${subject} still runs ${graceMs} ms after its signal has fired, so its work may run twice at the same time. Pass the signal to everything that it awaits`
-    this.#options.warn({ notice: 'signal-ignored', key: isReserved(name) ? null : key, text })
+    const text =
+      `${subject} still runs ${graceMs} ms after its signal has fired, ` +
+      'so its work may run twice at the same time. Pass the signal to everything that it awaits'
+    this.#options.warn({ notice: 'signal-ignored', key: isLeadership ? null : key, text })
   }
 
-  /** Reports the outcome. After an error, tries again while the effect is assigned to this process. */
-  async #report(effect: Effect, first: EffectOutcome, rules: EffectRules | undefined): Promise<void> {
+  // Reporting outcomes
+
+  /**
+   * Reports an outcome, retrying for as long as the effect is assigned to this process (R14.6), and then
+   * forgets the assignment.
+   *
+   * @param rules `null` if no attempt was started
+   */
+  async #report(effect: Effect, originalOutcome: EffectOutcome, rules: EffectRules | null): Promise<void> {
     const { key, token } = effect
-    let outcome = first
-    while (!this.#ended && this.#isAssigned(effect)) {
+    let outcome = originalOutcome
+
+    while (!this.#isClosed && this.#isAssignedHere(effect)) {
       try {
         await this.#options.submit('$settle', {
           key,
           token,
-          outcome: this.#isGivenBack(effect, outcome, rules) ? null : outcome,
-          retryAfterMs: retryAfterMs(effect, outcome, rules),
+          outcome: this.#shouldHandBack(effect, outcome, rules) ? null : outcome,
+          retryAfterMs: nextAttemptDelayMs(effect, outcome, rules),
         })
         break
       } catch (error) {
-        // The result is too large for a message, or nested too deeply.
-        if (error instanceof QuorateError && ['BadOption', 'Unserializable'].includes(error.code)) {
-          outcome =
-            first.status === 'done' ? unrecordable(error) : { status: 'failed', error: messageOf(error) }
-          if (first.status === 'done') this.#options.failed(effect, outcome.error, error)
-        } else await this.#pause()
+        if (!isEncodingError(error)) {
+          await this.#waitBeforeRetry()
+        } else if (originalOutcome.status === 'done') {
+          outcome = unrecordableOutcome(error)
+          this.#options.onFailure(effect, outcome.error, error)
+        } else {
+          outcome = { status: 'failed', error: messageOf(error) }
+        }
       }
     }
+
     this.#assignments.delete(token)
   }
 
   /**
-   * Returns true if this process gives the effect back without an outcome. Either no attempt started (`rules`
-   * is undefined), or the attempt was lost and may be repeated, but this process no longer performs such
-   * effects. Or a drain has moved the effect.
+   * Decides whether an effect goes back to the group without an outcome. It does if we never started it, if a
+   * drain moves it, or if its handler was removed and its rules allow a lost attempt to be repeated.
    */
-  #isGivenBack(effect: Effect, { status }: EffectOutcome, rules?: EffectRules): boolean {
-    if (rules === undefined) return true
-    const isWithdrawn = rules.whenLost === 'retry' && !this.#work.has(effect.name)
-    return status === 'lost' && (isWithdrawn || this.#mustMove(effect))
+  #shouldHandBack(effect: Effect, { status }: EffectOutcome, rules: EffectRules | null): boolean {
+    if (rules === null) return true
+    if (status !== 'lost') return false
+
+    const isWithdrawn = rules.whenLost === 'retry' && !this.#registrations.has(effect.name)
+    return isWithdrawn || this.#isMovedByDrain(effect)
   }
 
-  #isAssigned({ key, token }: Effect): boolean {
-    const effect = this.#options.effects().get(key)
-    return effect?.token === token && effect.worker === this.#options.self()
+  async #waitBeforeRetry(): Promise<void> {
+    if (this.#isClosed) return
+    await startDelay(this.#options.clock, retryDelayMs).elapsed
   }
 
-  /** Sends a new offer if the last one is outdated, or if the lease must be renewed. */
-  #offer(worker: RegisteredWorker | undefined): void {
-    const effects = Object.fromEntries([...this.#work].map(([name, work]) => [name, offeredEffect(work)]))
-    const labels = this.#labels
-    const { leaseMs } = this.#options.effects().nodes
-    const known = this.#offered ?? worker ?? { leaseMs, effects: {}, labels }
-    const isKnown = isDeepStrictEqual(
-      [known.leaseMs, known.effects, known.labels],
-      [leaseMs, effects, labels],
-    )
-    const mustRenew = this.#offered === null && this.#untilRenewalMs(worker) <= 0
-    if (isKnown && !mustRenew) return
-    const offer = { leaseMs, effects, labels }
-    this.#offered = offer
-    const onResponse = (): void => {
-      if (this.#offered !== offer) return
-      this.#offered = null
+  // Making and withdrawing offers
+
+  /** Sends a new offer if the last one is out of date, or if the lease is due for renewal. */
+  #updateOffer(worker: RegisteredWorker | undefined): void {
+    const offer: Offer = {
+      leaseMs: this.#options.effects().nodes.leaseMs,
+      effects: toOfferedEffects(this.#registrations),
+      labels: this.#labels,
+    }
+
+    // A process that the group does not know has no need to announce that it offers nothing.
+    const lastOffer = this.#offerInFlight ?? worker
+    const hasChanged = lastOffer === undefined ? this.#registrations.size > 0 : !isSameOffer(lastOffer, offer)
+    const isRenewalDue = this.#offerInFlight === null && this.#lease.untilRenewalMs(worker) <= 0
+
+    if (hasChanged || isRenewalDue) this.#sendOffer(offer)
+  }
+
+  #sendOffer(offer: Offer): void {
+    const finish = (): void => {
+      if (this.#offerInFlight !== offer) return
+
+      this.#offerInFlight = null
       this.#reconcile()
     }
-    this.#offerSettled = this.#options
-      .submit('$offer', offer)
-      .then(onResponse, () => this.#pause().then(onResponse))
+    const finishAfterDelay = () => this.#waitBeforeRetry().then(finish)
+
+    this.#offerInFlight = offer
+    this.#offerSettled = this.#options.submit('$offer', offer).then(finish, finishAfterDelay)
   }
 
-  /** Sets a timer that calls `#reconcile` when the lease must be renewed. */
-  #setTimer(worker: RegisteredWorker | undefined): void {
-    this.#cancelTimer()
-    this.#cancelTimer = () => {}
-    const waitMs = this.#offered === null ? this.#untilRenewalMs(worker) : Number.POSITIVE_INFINITY
-    if (waitMs === Number.POSITIVE_INFINITY) return
-    // The time may have passed since `#reconcile` compared it. The timer then fires immediately.
-    this.#cancelTimer = this.#options.clock.setTimer(Math.max(0, waitMs), () => this.#reconcile())
+  #scheduleRenewal(worker: RegisteredWorker | undefined): void {
+    this.#cancelRenewal()
+    this.#cancelRenewal = () => {}
+    if (this.#offerInFlight !== null) return
+
+    const delayMs = this.#lease.untilRenewalMs(worker)
+    if (delayMs === Number.POSITIVE_INFINITY) return
+
+    // The delay is negative if the renewal has become due since `#updateOffer` checked.
+    this.#cancelRenewal = this.#options.clock.setTimer(Math.max(0, delayMs), () => this.#reconcile())
   }
 
   /**
-   * Returns the time until the lease must be renewed. The renewal is due after a third of the time for work.
+   * Stops performing the effects with these names. Waits up to `removalTimeoutMs` for the group to take them
+   * back and for their handlers to return.
    */
-  #untilRenewalMs(worker: RegisteredWorker | undefined): number {
-    if (worker === undefined || worker.keys.length === 0) return Number.POSITIVE_INFINITY
-    const workMs = leaseTtlMs(worker) - clockMarginMs(worker) - endingMs
-    return this.#workLeftMs() - (2 / 3) * workMs
+  async #remove(names: readonly string[]): Promise<void> {
+    for (const name of names) this.#registrations.delete(name)
+    this.#reconcile()
+
+    const timeout = startDelay(this.#options.clock, removalTimeoutMs)
+
+    if (this.#options.isPrimary()) {
+      // More of these effects can be assigned to us until the group has applied the new offer.
+      const handedBack = this.#offerSettled.then(() => allReported(this.#findAssignments(names)))
+      await Promise.race([timeout.elapsed, this.#waitUnlessCutOff(handedBack)])
+    }
+
+    await Promise.race([timeout.elapsed, allFinished(this.#findAssignments(names))])
+    timeout.cancel()
   }
 
-  /** Returns the time until the signals of all effects must fire. */
-  #workLeftMs(): number {
-    return this.#leaseLeftMs() - endingMs
+  #findAssignments(names: readonly string[]): Assignment[] {
+    return [...this.#assignments.values()].filter(({ effect }) => names.includes(effect.name))
   }
 
-  /** Returns the time until all work of this process must have ended. */
-  #leaseLeftMs(): number {
-    const worker = this.#options.effects().worker(this.#options.self())
-    if (worker === undefined || worker.keys.length === 0) return 0
-    return worker.leaseEndMs - clockMarginMs(worker) - this.#options.clusterTimeMs()
-  }
+  #waitUnlessCutOff(promise: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const stopWaiting = (): void => {
+        this.#cutOffListeners.delete(stopWaiting)
+        resolve()
+      }
 
-  #abortAll(reason: QuorateError): void {
-    for (const { attempt } of this.#assignments.values()) attempt?.abort({ status: 'lost' }, reason)
-  }
-
-  async #pause(): Promise<void> {
-    if (this.#ended) return
-    await new Promise<void>((resolve) => {
-      this.#options.clock.setTimer(pauseMs, resolve)
+      this.#cutOffListeners.add(stopWaiting)
+      promise.then(stopWaiting, stopWaiting)
     })
   }
 }
 
-/**
- * A process that is cut off can only estimate cluster time. Returns by how much the estimate can be too low.
- * Another member's clock can leap (R11.9), and clocks differ in speed by up to 8 % (R11.7).
- */
-const clockMarginMs = (worker: RegisteredWorker): number => leapMsMax + leaseTtlMs(worker) / 10
+function allFinished(assignments: readonly Assignment[]): Promise<unknown> {
+  return Promise.all(assignments.map(({ attempt }) => attempt?.outcome))
+}
 
-const leaseTtlMs = ({ leaseStartMs, leaseEndMs }: RegisteredWorker): number => leaseEndMs - leaseStartMs
+function allReported(assignments: readonly Assignment[]): Promise<unknown> {
+  return Promise.all(assignments.map(({ reported }) => reported))
+}
 
-/** Returns the time until the next attempt; `null` if none follows. */
-function retryAfterMs({ attempt }: Effect, { status }: EffectOutcome, rules?: EffectRules): number | null {
-  if (rules === undefined || status === 'done' || attempt >= rules.attempts) return null
+function withoutRetries(rules: EffectRules): EffectRules {
+  return { ...rules, attempts: 0 }
+}
+
+/** Returns the exponential backoff before the next attempt, or `null` if there will be none. */
+function nextAttemptDelayMs(
+  { attempt }: Effect,
+  { status }: EffectOutcome,
+  rules: EffectRules | null,
+): number | null {
+  if (rules === null || status === 'done' || attempt >= rules.attempts) return null
   return Math.min(rules.backoffMs * 2 ** (attempt - 1), rules.backoffMsMax)
 }
 
-const offeredEffect = ({ rules, concurrency }: Registration): OfferedEffect => ({
-  concurrency,
-  attemptsIfLost: rules.whenLost === 'retry' ? rules.attempts : 0,
-})
+/** Returns true if a command failed because it is too large for a message or too deeply nested. */
+function isEncodingError(error: unknown): boolean {
+  return error instanceof QuorateError && ['BadOption', 'Unserializable'].includes(error.code)
+}
 
-const aborted = (message: string): QuorateError => new QuorateError('Aborted', message)
+function toOfferedEffects(registrations: ReadonlyMap<string, Registration>): Record<string, OfferedEffect> {
+  const entries = [...registrations].map(([name, { rules, concurrency }]) => {
+    const attemptsIfLost = rules.whenLost === 'retry' ? rules.attempts : 0
+    return [name, { concurrency, attemptsIfLost }] as const
+  })
+  return Object.fromEntries(entries)
+}
+
+function isSameOffer(a: Offer, b: Offer): boolean {
+  return (
+    a.leaseMs === b.leaseMs &&
+    isDeepStrictEqual(a.effects, b.effects) &&
+    isDeepStrictEqual(a.labels, b.labels)
+  )
+}
+
+function abortError(message: string): QuorateError {
+  return new QuorateError('Aborted', message)
+}
+
+function startDelay(clock: Clock, delayMs: number): { elapsed: Promise<void>; cancel: CancelTimer } {
+  let cancel: CancelTimer = () => {}
+  const elapsed = new Promise<void>((resolve) => {
+    cancel = clock.setTimer(delayMs, resolve)
+  })
+  return { elapsed, cancel }
+}

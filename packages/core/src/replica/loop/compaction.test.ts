@@ -3,7 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '../../model/limits-and-timeouts.ts'
-import { Compaction } from './snapshots.ts'
+import { Compaction } from './compaction.ts'
 
 const test = suite('compaction')
 
@@ -17,9 +17,9 @@ for (const [snapshotMib, logMib] of [
   test(`after a snapshot of ${snapshotMib} MiB, the next one is due once the log exceeds ${logMib} MiB`, () => {
     const compaction = new Compaction(1, snapshotMib * mebibyte, 1, 0)
     const isDue = () => compaction.isDue(defaultReplicaLimits, defaultReplicaTimeouts, 0, 1)
-    compaction.applied(logMib * mebibyte, 1)
+    compaction.recordApplied(logMib * mebibyte, 1)
     assert.not(isDue())
-    compaction.applied(1, 1)
+    compaction.recordApplied(1, 1)
     assert.ok(isDue())
   })
 }

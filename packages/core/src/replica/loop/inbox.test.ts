@@ -12,7 +12,7 @@ function paused() {
   }
   const inbox = new Inbox({
     loop: () => ({ isPaused: slices > 0, resume }),
-    handle: ({ type }) => handled.push(inbox.holdsDown ? `${type}, muted` : type),
+    handle: ({ type }) => handled.push(inbox.holdsDownEvent ? `${type}, muted` : type),
     bytesMax: () => 100_000,
   })
   inbox.resumeLater()
@@ -21,8 +21,8 @@ function paused() {
 
 test('events keep their order, and the loop is muted until it learns of a lost connection', async () => {
   const { inbox, handled } = paused()
-  inbox.event({ type: 'drain' })
-  inbox.event({ type: 'down', error: new Error('killed') })
+  inbox.receive({ type: 'drain' })
+  inbox.receive({ type: 'down', error: new Error('killed') })
   inbox.afterEvents(() => handled.push('fenced'))
   assert.equal(handled, [])
   await waitUntil(() => handled.length > 0, 'the end of the pause')
@@ -32,9 +32,9 @@ test('events keep their order, and the loop is muted until it learns of a lost c
 test('a full inbox makes the loop work immediately', () => {
   const { inbox, handled } = paused()
   const message = { type: 'message', from: { nodeid: 1, pid: 1 }, bytes: new Uint8Array(60_000) } as const
-  inbox.event(message)
+  inbox.receive(message)
   assert.is(handled.length, 0)
-  inbox.event(message)
+  inbox.receive(message)
   assert.is(handled.length, 2)
 })
 

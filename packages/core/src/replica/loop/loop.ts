@@ -1,235 +1,153 @@
 // The event loop that drives the protocol engine (protocol/engine.ts), which does no I/O itself. The loop
 // turns transport events, timers and completed disk writes into inputs, feeds them to the engine one at a
 // time, and carries out the resulting outputs in order: it sends messages, writes to storage and applies
-// committed entries (apply.ts). When the state machine has used up its time slice, the loop pauses so that
-// the rest of the process can run, and all inputs and outputs wait until its owner (../runtime.ts) resumes it
-// (R7.8). Because the loop is synchronous and gets its clock from outside, the same code also runs in the
-// simulator. Start reading at `#run` and `#outputs`.
+// committed entries (apply.ts).
+//
+// When the state machine has used up its time slice, the loop pauses so that the rest of the process can run,
+// and all inputs and outputs wait until its owner (../runtime.ts) resumes it (R7.8).
+//
+// Because the loop is synchronous and gets its clock from outside, the same code also runs in the simulator.
+// Start reading at `#run` and `#outputHandlers`.
 
-import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import { isReadable } from '../../machine/run/commands.ts'
 import type { MachineFailure } from '../../machine/run/machine-failure.ts'
-import { Pacer, type SlowCall, type Steps } from '../../machine/run/pacer.ts'
-import type { CommandOutcome } from '../../machine/run/responses.ts'
+import { Pacer, type Steps } from '../../machine/run/pacer.ts'
 import type { ReplicatedState } from '../../machine/state/replicated-state.ts'
 import type { Chain, EntryBody, Index } from '../../model/entry.ts'
 import type { Member } from '../../model/identity.ts'
 import { digestFormat } from '../../model/storage-record.ts'
-import type { CancelTimer, Clock } from '../../ports/clock.ts'
+import type { CancelTimer } from '../../ports/clock.ts'
 import type { StorageWrite } from '../../ports/storage.ts'
 import type { Delivery, DirectDelivery, DirectEvent, TransportEvent, View } from '../../ports/transport.ts'
 import { owesDigest } from '../../protocol/digests.ts'
 import { Engine } from '../../protocol/engine.ts'
 import type { Input } from '../../protocol/input.ts'
-import type {
-  ApplyOutput,
-  Notice,
-  Output,
-  PersistOutput,
-  RestoreChunkOutput,
-  StopOutput,
-} from '../../protocol/output.ts'
+import type { ApplyOutput, Output, PersistOutput, RestoreChunkOutput } from '../../protocol/output.ts'
 import type { EngineOptions } from '../../protocol/state.ts'
 import { estimateTime } from '../../protocol/time.ts'
 import { decodeMessage, encodeMessage, type UnreadableReason } from '../../wire/message-bytes.ts'
 import type { Message } from '../../wire/messages.ts'
 import { snapshotFailed } from '../calls/call-errors.ts'
-import { archiveOnFirstWrite, storedState } from '../stored/stored-state.ts'
+import { restoreForEngine } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
-import type { LoopStorage, Replayed } from './loop-storage.ts'
+import { CommitLatency } from './commit-latency.ts'
+import { Compaction } from './compaction.ts'
+import { DeadlineTimer } from './deadline-timer.ts'
+import type { BlockingWork, LoopListener, LoopPorts, StopReason } from './loop-ports.ts'
+import { archiveOnFirstWrite, type LoopStorage, type Replayed } from './loop-storage.ts'
 import { Outbox } from './outbox.ts'
-import { Compaction, IncomingSnapshot, OutgoingSnapshot } from './snapshots.ts'
-
-export interface LoopPorts {
-  readonly clock: Clock
-  /** `null` if the replica keeps everything in RAM. */
-  readonly storage: LoopStorage | null
-  /** Sends a message, as `Channel.send` does. */
-  send(bytes: Uint8Array): boolean
-  /** Sends a message on the direct channel, as `Channel.sendTo` does. */
-  sendTo?(member: Member, bytes: Uint8Array): void
-  /**
-   * Asks the owner of the loop to call `flush` once no more events or inputs are waiting.
-   *
-   * @param isUrgent true if other replicas may be waiting for this one
-   */
-  wake(isUrgent: boolean): void
-  /**
-   * Asks the owner to call `resume` after one turn of the event loop, and to hold back transport events while
-   * `isPaused` is true. Required if the clock has a stopwatch, because only then can the loop pause.
-   */
-  paused?(): void
-}
-
-/**
- * Work that cannot pause: a migration or its trial run, or restoring a donor's snapshot, which builds the
- * indexes of all tables.
- */
-export type BlockingWork = 'migration' | 'restore'
-
-/** Callbacks to the owner of the loop. Inputs that a callback adds are processed after it returns. */
-export interface LoopListener {
-  /**
-   * These requests were sent and given consecutive numbers, starting at `first`, by which later callbacks
-   * identify them.
-   */
-  numbered(first: number, requests: readonly number[]): void
-  /**
-   * @param costsMs for each outcome, how long its reducer took on this replica; `undefined` if it did not run
-   */
-  outcomes(outcomes: readonly CommandOutcome[], costsMs: readonly (number | undefined)[]): void
-  /**
-   * The group closed the session that these commands belong to, so it is unknown whether they were applied.
-   */
-  expired(numbers: readonly number[]): void
-  /** These reads can now be served from the current state. */
-  readable(reads: readonly number[]): void
-  /** The stored entries up to `index` were replayed. Their events were already emitted before the restart. */
-  replayed(index: Index): void
-  emitted(index: Index, events: readonly unknown[]): void
-  /** A function of the machine threw an error at this entry. Its changes were undone. */
-  machineFailed(index: Index, failure: MachineFailure): void
-  settingsReset?(settings: readonly ResetSetting[]): void
-  slow?(index: Index, call: SlowCall): void
-  applied(index: Index): void
-  /** Called before work that cannot be interrupted and whose duration grows with the size of the state. */
-  busy(work: BlockingWork): void
-  notice(notice: Notice): void
-  /** The loop has stopped: the protocol or the machine cannot continue, or the disk has failed. */
-  stopped(reason: StopOutput['reason'] | 'machine' | 'storage', cause: Error): void
-}
-
-/**
- * Returns whether the machine can read the commands in a message, which the protocol itself treats as opaque.
- */
-function isApplicable(message: Message): boolean {
-  const isFine = (body: EntryBody): boolean => body.type !== 'commands' || isReadable(body)
-  if (message.type === 'propose') return isFine(message.body)
-  return message.type !== 'entries' || message.entries.every(({ body }) => isFine(body))
-}
+import { IncomingSnapshot, OutgoingSnapshot } from './snapshots.ts'
 
 export type LoopEngineOptions = Omit<EngineOptions, 'stored' | 'wallOffsetMs'>
 
 /** An `apply` output that is in progress. */
-interface Applying {
+interface ApplyTask {
   readonly applier: Applier
   readonly steps: Steps<void>
-  /** Later outputs, which are held back until all of its entries are applied. */
-  readonly outputs: Output[]
+
+  /** Later outputs, which must wait until all of the task's entries are applied. */
+  readonly heldOutputs: Output[]
 }
 
+/** One handler for each member of a union, keyed by its `type`. */
 type Handlers<Union extends { readonly type: string }> = {
-  readonly [Type in Union['type']]: (each: Extract<Union, { type: Type }>) => void
+  readonly [Type in Union['type']]: (value: Extract<Union, { type: Type }>) => void
 }
 
-/**
- * How often the loop reads the wall clock (R11.4) and computes the digest of a changed state (R13.1, R13.6).
- */
-const everySecondMs = 1000
+/** How often the loop reads the wall clock (R11.4) and digests a changed state (R13.1, R13.6). */
+const housekeepingIntervalMs = 1000
+
 /** Maximum fraction of the elapsed time that may be spent on these periodic digests. */
 const digestShareMax = 0.05
 
 export class Loop {
   readonly engine: Engine
+
+  /** The machine's replicated state. It is replaced when the replica archives its state and starts over. */
+  replicated: ReplicatedState
+
+  /** `null` if there is no storage. */
+  compaction: Compaction | null
+
+  // Statistics
   readonly unreadable: Record<UnreadableReason, number> = { foreign: 0, damaged: 0, version: 0, kind: 0 }
+  readonly commitLatency: CommitLatency = new CommitLatency()
   appliedCommands = 0
-  readonly #makeState: () => ReplicatedState
+
+  readonly #createState: () => ReplicatedState
   readonly #ports: LoopPorts
   readonly #listener: LoopListener
   readonly #outbox: Outbox
   readonly #pacer: Pacer
+  readonly #engineTimer: DeadlineTimer
+  #storage: LoopStorage | null
+
   #inputs: Input[] = []
-  readonly #events: Handlers<TransportEvent | DirectEvent> = {
-    direct: (event) => this.#message(event),
+  #pausedTask: ApplyTask | null = null
+  #isProcessing = false
+  #needsFlush = false
+  #isStopped = false
+
+  /** The time to pass to the engine with the next input; `null` if the clock must be read again. */
+  #cachedNowMs: number | null = null
+
+  /** The result of replaying the stored log; `null` once it has been reported. */
+  #replayed: Replayed | null
+
+  /**
+   * A migration failure from startup, held until the first view so that the application can add listeners.
+   */
+  #migrationFailure: MachineFailure | null
+
+  readonly #outgoingSnapshot = new OutgoingSnapshot()
+  #incomingSnapshot: IncomingSnapshot | null = null
+
+  #cancelHousekeeping: CancelTimer | undefined
+  #nextDigestMs = 0
+  #savedDigestIndex: Index = 0
+  #indexAtLastIdleCheck: Index = 0
+
+  readonly #eventHandlers: Handlers<TransportEvent | DirectEvent> = {
+    message: (event) => this.#handleMessage(event),
+    direct: (event) => this.#handleMessage(event),
+    view: (event) => this.#handleView(event),
     connections: (event) => this.input(event),
-    message: (event) => this.#message(event),
-    view: (event) => this.#view(event),
     quorum: (event) => this.input(event),
     drain: () => this.#outbox.flush(),
     up: (event) => this.input(event),
-    down: () => {
-      this.#outbox.clear()
-      this.input({ type: 'down' })
-    },
+    down: () => this.#handleDown(),
   }
-  readonly #outputs: Handlers<Output> = {
-    send: ({ message }) => this.#outbox.send(message.type, encodeMessage(this.#sender(), message)),
-    'send-to': ({ to, message }) => this.#ports.sendTo?.(to, encodeMessage(this.#sender(), message)),
-    persist: (output) => this.#persist(output),
-    apply: (output) => {
-      const applier = this.#applier()
-      this.#continue({ applier, steps: this.#apply(output, applier), outputs: [] })
-    },
-    'restore-chunk': (output) => this.#restoreChunk(output),
-    restore: ({ index }) => this.#restore(index),
-    'drop-restore': () => {
-      this.#incoming = null
-    },
-    'take-snapshot': () =>
-      this.#trySnapshot(() => {
-        this.#inputs.push({ type: 'snapshot', index: this.#outgoing.take(this.replicated) })
-      }),
-    'encode-chunk': ({ bytes }) =>
-      this.#trySnapshot(() => {
-        const chunk = this.#outgoing.next(bytes)
-        if (chunk !== null) this.#inputs.push(chunk)
-      }),
-    'drop-snapshot': () => this.#outgoing.drop(),
-    'try-migration': ({ version }) => this.#tryMigration(version),
+
+  readonly #outputHandlers: Handlers<Output> = {
+    send: ({ message }) => this.#outbox.send(message.type, this.#encode(message)),
+    'send-to': ({ to, message }) => this.#ports.sendTo?.(to, this.#encode(message)),
+
+    persist: (output) => this.#persist(toStorageWrite(output), output.token),
     archive: () => this.#archive(),
+
+    apply: (output) => this.#startApplying(output),
+    'try-migration': ({ version }) => this.#tryMigration(version),
+
+    'take-snapshot': () => this.#stopIfUnencodable(() => this.#captureOutgoingSnapshot()),
+    'encode-chunk': ({ bytes }) => this.#stopIfUnencodable(() => this.#encodeOutgoingChunk(bytes)),
+    'drop-snapshot': () => this.#outgoingSnapshot.drop(),
+
+    'restore-chunk': (output) => this.#receiveChunk(output),
+    restore: ({ index }) => this.#restoreIncomingSnapshot(index),
+    'drop-restore': () => {
+      this.#incomingSnapshot = null
+    },
+
     numbered: ({ first, requests }) => this.#listener.numbered(first, requests),
     expired: ({ numbers }) => this.#listener.expired(numbers),
     readable: ({ reads }) => this.#listener.readable(reads),
     notice: ({ notice }) => this.#listener.notice(notice),
     stop: ({ reason, text }) => this.#fail(reason, new Error(text)),
   }
-  /**
-   * The machine's replicated state. A new object replaces it when the replica archives its state and starts
-   * over.
-   */
-  replicated: ReplicatedState
-  /** `null` if there is no storage. */
-  compaction: Compaction | null
-  /** See `replica.internals.commitMs`. */
-  commitMs = 0
-  /** The entry that is currently being timed for `commitMs`, and when it was appended. */
-  #measured: { readonly index: Index; readonly sinceMs: number } | null = null
-  /**
-   * Last index of the log at the previous `#measureCommit`. Only entries after it are new enough to be timed.
-   */
-  #lastSeen: Index = 0
-  /** Result of replaying the stored log; `null` once it has been reported. */
-  #replayed: Replayed | null
-  /**
-   * A migration failure from startup, held until the first view so that the application can add its
-   * listeners.
-   */
-  #migrationFailure: MachineFailure | null
-  #storage: LoopStorage | null
-  /** The snapshot that this replica sends to joiners. */
-  readonly #outgoing = new OutgoingSnapshot()
-  /** The snapshot that this replica receives from a donor. */
-  #incoming: IncomingSnapshot | null = null
-  /** True while inputs are being processed. New inputs are queued in the meantime. */
-  #busy = false
-  #paused: Applying | null = null
-  /** True if inputs were processed since the last `flush`. */
-  #unflushed = false
-  #stopped = false
-  #timer: CancelTimer | undefined
-  #timerMs = Number.POSITIVE_INFINITY
-  #everySecondTimer: CancelTimer | undefined
-  /** Log index of the last digest that this loop saved. */
-  #savedIndex: Index = 0
-  #nextDigestMs = 0
-  /** The applied index at the previous `#compareIfIdle`. If it has not moved since, the replica is idle. */
-  #earlierIndex: Index = 0
-  /** Cached time that is passed to the engine with the next input; `null` if the clock must be read again. */
-  #nowMs: number | null = null
 
   /**
-   * @param makeState creates the machine's state before the first entry
-   * @throws {QuorateError} the stored state belongs to another machine, or to a version that this build
+   * @param makeState creates the machine's state as it is before the first entry
+   * @throws {QuorateError} if the stored state belongs to another machine, or to a version that this build
    * cannot run
    */
   constructor(
@@ -238,75 +156,72 @@ export class Loop {
     ports: LoopPorts,
     listener: LoopListener,
   ) {
-    this.#makeState = makeState
-    this.#replayed = ports.storage?.stored?.replayed ?? null
-    this.#migrationFailure = ports.storage?.stored?.migrationFailure ?? null
-    this.replicated = this.#replayed?.replicated ?? makeState()
+    this.#createState = makeState
     this.#ports = ports
-    this.#pacer = new Pacer(ports.clock.stopwatchMs)
-    this.#storage = ports.storage
     this.#listener = listener
+    this.#storage = ports.storage
     this.#outbox = new Outbox((bytes) => ports.send(bytes))
-    const stored = storedState(this.replicated, ports.storage?.stored ?? null)
+    this.#pacer = new Pacer(ports.clock.stopwatchMs)
+    this.#engineTimer = new DeadlineTimer(ports.clock, () => this.input({ type: 'time' }))
+
+    const loaded = ports.storage?.stored ?? null
+    this.#replayed = loaded?.replayed ?? null
+    this.#migrationFailure = loaded?.migrationFailure ?? null
+    this.replicated = this.#replayed?.replicated ?? makeState()
+
+    const stored = restoreForEngine(this.replicated, loaded)
     this.engine = new Engine({ ...options, wallOffsetMs: this.#wallOffsetMs(), stored })
-    this.compaction = this.#makeCompaction()
+    this.compaction = this.#createCompaction()
+
+    // Let the loaded data be garbage-collected.
     if (ports.storage !== null) ports.storage.stored = null
   }
 
+  /** This replica's estimate of the current cluster time. */
   get clusterTimeMs(): number {
     const { state } = this.engine
     return estimateTime(state) + this.#ports.clock.monotonicMs() - state.nowMs
   }
 
   get isPaused(): boolean {
-    return this.#paused !== null
-  }
-
-  /** If the loop is paused, continues applying entries for another time slice. */
-  resume(): void {
-    const paused = this.#paused
-    if (paused === null) return
-    this.#pacer.startSlice()
-    this.#continue(paused)
-    if (this.#paused !== null) return
-    // Callers who withdrew a request during the pause were told that it will never be sent. The `time` and
-    // `flush` inputs could still send it, so they move to the end of the queue, behind the withdrawals.
-    this.#inputs = this.#inputs.filter(({ type }) => type !== 'time' && type !== 'flush')
-    this.#inputs.push({ type: 'time' }, { type: 'flush' })
-    this.#run(paused.outputs)
+    return this.#pausedTask !== null
   }
 
   /** Starts the engine and reports what was replayed from storage. Call it once, before any other method. */
   start(self: Member): void {
     this.#run(this.engine.start())
+
     // Report even if no entry followed the snapshot, because the engine also learns the cluster time from
     // this report.
     if (this.replicated.index > 0) this.#reportReplayed(this.#replayed)
     this.#replayed = null
+
     this.input({ type: 'up', self })
-    this.#repeatEverySecond()
+    this.#scheduleHousekeeping()
   }
 
+  /** Processes an event from the transport. */
   event(event: TransportEvent | DirectEvent): void {
-    const handle = this.#events[event.type] as (event: TransportEvent | DirectEvent) => void
+    const handle = this.#eventHandlers[event.type] as (event: TransportEvent | DirectEvent) => void
     handle(event)
   }
 
   /** Processes an input immediately, or queues it if the loop is busy with another input or paused. */
   input(input: Input): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
+
     this.#inputs.push(input)
-    if (!this.#busy) this.#run([])
+    if (!this.#isProcessing) this.#run([])
   }
 
   /**
-   * Queues an input until the next `flush` at the latest, because processing several inputs together is
-   * cheaper.
+   * Queues an input until the next `flush` at the latest, because inputs are cheaper to process in batches.
    */
   enqueue(input: Input): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
+
     this.#inputs.push(input)
-    if (!this.#busy) this.#ports.wake(false)
+    if (!this.#isProcessing) this.#ports.wake(/* isUrgent */ false)
   }
 
   /** Makes the engine send and store what it has held back. */
@@ -314,11 +229,29 @@ export class Loop {
     this.input({ type: 'flush' })
   }
 
-  /** Stores `commit` and the state's digest, if any entry was applied since the last call (R13.6). */
+  /** If the loop is paused, continues applying entries for another time slice. */
+  resume(): void {
+    const task = this.#pausedTask
+    if (task === null) return
+
+    this.#pacer.startSlice()
+    this.#applySlice(task)
+    if (this.isPaused) return
+
+    // Callers who withdrew a request during the pause were told that it will never be sent. The `time` and
+    // `flush` inputs could still send it, so they move to the end of the queue, behind the withdrawals.
+    this.#inputs = this.#inputs.filter(({ type }) => type !== 'time' && type !== 'flush')
+    this.#inputs.push({ type: 'time' }, { type: 'flush' })
+
+    this.#run(task.heldOutputs)
+  }
+
+  /** Stores the commit index and the state's digest, if any entry was applied since the last call (R13.6). */
   save(): void {
     const { index } = this.replicated
-    if (this.#stopped || this.#storage === null || index === this.#savedIndex) return
-    this.#savedIndex = index
+    if (this.#isStopped || this.#storage === null || index === this.#savedDigestIndex) return
+
+    this.#savedDigestIndex = index
     const digest = this.replicated.digest()
     this.input({
       type: 'save',
@@ -327,193 +260,308 @@ export class Loop {
   }
 
   stop(): void {
-    this.#stopped = true
-    this.#paused = null
+    this.#isStopped = true
+    this.#pausedTask = null
     this.#inputs.length = 0
-    this.#timer?.()
-    this.#everySecondTimer?.()
+
+    this.#engineTimer.clear()
+    this.#cancelHousekeeping?.()
   }
 
-  #view({ members, left, ring, nodeids, quorate }: View): void {
-    if (this.#migrationFailure !== null) {
-      this.#listener.machineFailed(this.replicated.index, this.#migrationFailure)
-    }
-    this.#migrationFailure = null
-    this.input({ type: 'view', members, left, ring, nodeids })
-    if (quorate !== null) this.input({ type: 'quorum', ring, quorate })
-  }
+  // Driving the engine
 
-  #message({ type, from, bytes }: Delivery | DirectDelivery): void {
-    const decoded = decodeMessage(bytes)
-    if (!decoded.ok) this.unreadable[decoded.reason] += 1
-    else if (!isApplicable(decoded.message)) this.unreadable.damaged += 1
-    else {
-      const { incarnation, message } = decoded
-      this.input({ type, received: { from: { ...from, incarnation }, message } })
-    }
-  }
+  /** Carries out `pendingOutputs`, and then processes all waiting inputs. */
+  #run(pendingOutputs: readonly Output[]): void {
+    if (this.#isStopped || this.isPaused) return
 
-  /** Carries out the outputs in `first`, and then processes all waiting inputs. */
-  #run(first: readonly Output[]): void {
-    if (this.#stopped || this.isPaused) return
-    this.#busy = true
-    // Read the clock only once for all queued inputs, because a read costs as much as processing a small
-    // input.
-    this.#nowMs = null
+    this.#isProcessing = true
+    this.#cachedNowMs = null
     try {
-      this.#perform(first)
+      this.#perform(pendingOutputs)
       while (this.#inputs.length > 0 && !this.isPaused) {
-        const input = this.#inputs.shift() as Input
-        // After any input except `stored`, the engine may hold back messages or writes until `flush`.
-        if (input.type !== 'stored') this.#unflushed = input.type !== 'flush'
-        this.#nowMs ??= this.#ports.clock.monotonicMs()
-        this.#perform(this.engine.step(input, this.#nowMs))
+        this.#step(this.#inputs.shift() as Input)
       }
     } finally {
-      this.#busy = false
+      this.#isProcessing = false
     }
     if (this.isPaused) return
-    this.#measureCommit()
-    if (this.compaction !== null) this.#trySnapshot(() => this.#compact())
-    this.#setTimer()
-    if (this.#unflushed && !this.#stopped) this.#ports.wake(true)
+
+    this.commitLatency.update(this.engine.state, this.replicated.index)
+    if (this.compaction !== null) this.#stopIfUnencodable(() => this.#compactIfDue())
+    if (this.#isStopped) return
+
+    this.#engineTimer.set(this.engine.deadlineMs)
+    if (this.#needsFlush) this.#ports.wake(/* isUrgent */ true)
   }
 
-  /**
-   * Updates `commitMs` by timing one entry at a time. The measurement is discarded if a round interrupts it,
-   * because the wait for a round says nothing about the latency of normal operation.
-   */
-  #measureCommit(): void {
-    const { active, log, nowMs } = this.engine.state
-    const { index } = this.replicated
-    if (!active) this.#measured = null
-    else if (this.#measured !== null && index >= this.#measured.index) {
-      this.commitMs = nowMs - this.#measured.sinceMs
-      this.#measured = null
+  #step(input: Input): void {
+    // After any input except `stored`, the engine may hold back messages or writes until the next `flush`.
+    if (input.type === 'flush') {
+      this.#needsFlush = false
+    } else if (input.type !== 'stored') {
+      this.#needsFlush = true
     }
-    if (active && log.last > Math.max(index, this.#lastSeen)) {
-      this.#measured ??= { index: log.last, sinceMs: nowMs }
-    }
-    this.#lastSeen = log.last
+
+    // All queued inputs share one reading of the clock, which costs as much as processing a small input.
+    this.#cachedNowMs ??= this.#ports.clock.monotonicMs()
+    this.#perform(this.engine.step(input, this.#cachedNowMs))
   }
 
   #perform(outputs: readonly Output[]): void {
     for (const output of outputs) {
-      if (this.#stopped) return
-      const perform = this.#outputs[output.type] as (output: Output) => void
-      if (this.#paused === null) perform(output)
-      else this.#paused.outputs.push(output)
+      if (this.#isStopped) return
+
+      if (this.#pausedTask === null) {
+        const handle = this.#outputHandlers[output.type] as (output: Output) => void
+        handle(output)
+      } else {
+        this.#pausedTask.heldOutputs.push(output)
+      }
     }
   }
 
-  #sender(): { incarnation: EngineOptions['self']['incarnation']; group: number } {
+  #fail(reason: StopReason, cause: Error): void {
+    if (this.#isStopped) return
+
+    this.stop()
+    this.#listener.stopped(reason, cause)
+  }
+
+  // Transport
+
+  #handleView({ members, left, ring, nodeids, quorate }: View): void {
+    if (this.#migrationFailure !== null) {
+      this.#listener.machineFailed(this.replicated.index, this.#migrationFailure)
+      this.#migrationFailure = null
+    }
+
+    this.input({ type: 'view', members, left, ring, nodeids })
+    if (quorate !== null) this.input({ type: 'quorum', ring, quorate })
+  }
+
+  #handleMessage({ type, from, bytes }: Delivery | DirectDelivery): void {
+    const decoded = decodeMessage(bytes)
+    if (!decoded.ok) {
+      this.unreadable[decoded.reason] += 1
+      return
+    }
+
+    const { incarnation, message } = decoded
+    if (!hasReadableCommands(message)) {
+      this.unreadable.damaged += 1
+      return
+    }
+
+    this.input({ type, received: { from: { ...from, incarnation }, message } })
+  }
+
+  #handleDown(): void {
+    this.#outbox.clear()
+    this.input({ type: 'down' })
+  }
+
+  #encode(message: Message): Uint8Array {
     const { self, group } = this.engine.state
-    return { incarnation: self.incarnation, group: group?.random ?? 0 }
+    const sender = { incarnation: self.incarnation, group: group?.random ?? 0 }
+    return encodeMessage(sender, message)
   }
 
-  #persist({ token, record, snapshot, begin, truncate, append, forget }: PersistOutput): void {
-    const snapshotWrite = { ...(snapshot !== null && { snapshot }), ...(begin !== null && { begin }) }
-    this.#store({ record, truncate, append, ...snapshotWrite, ...(forget !== null && { forget }) }, token)
+  // Storage
+
+  /** Writes to storage and then passes `token` back to the engine, immediately if there is no storage. */
+  #persist(write: StorageWrite, token: number): void {
+    const confirmation: Input = { type: 'stored', token }
+
+    if (this.#storage === null) {
+      this.#inputs.push(confirmation)
+    } else {
+      this.#write(this.#storage, write, () => this.input(confirmation))
+    }
   }
 
-  /**
-   * Writes to storage and tells the engine when the write is done. Without storage, it counts as done
-   * immediately.
-   */
-  #store(write: StorageWrite, token: number): void {
-    const stored: Input = { type: 'stored', token }
-    if (this.#storage === null) this.#inputs.push(stored)
-    else this.#write(this.#storage, write, () => this.input(stored))
-  }
-
-  #write(storage: LoopStorage, write: StorageWrite, done: () => void): void {
+  #write(storage: LoopStorage, write: StorageWrite, onStored: () => void): void {
+    // `#archive` may replace the compaction while the write is in flight.
     const { compaction } = this
+
     storage.write(write, (error) => {
-      if (error !== undefined) return this.#fail('storage', error)
-      compaction?.stored(write)
-      done()
+      if (error !== undefined) {
+        this.#fail('storage', error)
+        return
+      }
+
+      compaction?.recordStored(write)
+      onStored()
     })
   }
 
-  #restoreChunk({ token, offset, bytes }: RestoreChunkOutput): void {
-    if (offset === 0) {
-      this.#incoming = new IncomingSnapshot()
-      this.compaction?.cancel()
-    }
-    this.#incoming?.add(bytes)
-    this.#store({ chunk: { offset, bytes } }, token)
+  /** Starts over with an empty state, because the group no longer continues this replica's log. */
+  #archive(): void {
+    this.replicated = this.#createState()
+    this.#savedDigestIndex = 0
+    if (this.#storage !== null) this.#storage = archiveOnFirstWrite(this.#storage)
+
+    this.compaction?.cancel()
+    this.compaction = this.#createCompaction()
+
+    this.#inputs.push(this.#createApplier().appliedInput())
   }
 
-  #applier(): Applier {
+  // Applying entries
+
+  #createApplier(): Applier {
     return new Applier(this.replicated, this.engine.state.self.incarnation)
   }
 
-  *#apply({ first, entries }: ApplyOutput, applier: Applier): Steps<void> {
-    let index = first - 1
+  #startApplying(output: ApplyOutput): void {
+    const applier = this.#createApplier()
+    const steps = this.#applyEntries(output, applier)
+    this.#applySlice({ applier, steps, heldOutputs: [] })
+  }
+
+  /** Yields whenever the loop must pause, which can be between entries or in the middle of one. */
+  *#applyEntries({ first, entries }: ApplyOutput, applier: Applier): Steps<void> {
+    let index = first
+
     for (const { body, payload } of entries) {
-      index += 1
       if (this.#pacer.isSliceOver) yield
-      if (this.replicated.isMigratedBy(body)) this.#beginBlocking('migration')
+      if (this.replicated.isMigratedBy(body)) this.#prepareToBlock('migration')
+
       const { events, failures, resetSettings } = yield* applier.apply(index, body, this.#pacer)
       if (body.type === 'commands') this.appliedCommands += body.count
-      this.compaction?.applied(payload.length, this.replicated.versions.machine)
+      this.compaction?.recordApplied(payload.length, this.replicated.versions.machine)
+
       if (events.length > 0) this.#listener.emitted(index, events)
       for (const failure of failures) this.#listener.machineFailed(index, failure)
       if (resetSettings !== undefined) this.#listener.settingsReset?.(resetSettings)
       this.#reportSlowCall(index)
+
+      index += 1
     }
   }
 
-  /**
-   * Applies entries until they are all done or the machine must pause, and reports the ones that were
-   * completed.
-   */
-  #continue(applying: Applying): void {
-    const before = this.replicated.index
+  /** Runs a task for one time slice, reports the entries that it completed, and pauses if any are left. */
+  #applySlice(task: ApplyTask): void {
+    const startIndex = this.replicated.index
+
     let isDone: boolean
     try {
-      isDone = applying.steps.next().done === true
+      isDone = task.steps.next().done === true
     } catch (error) {
       this.#fail('machine', error as Error)
       return
     }
+
     const { index } = this.replicated
-    if (isDone || index > before) this.#report(applying.applier, index)
-    this.#paused = isDone || this.#stopped ? null : applying
-    if (this.#paused === null) return
-    applying.applier.clear()
+    if (isDone || index > startIndex) this.#reportApplied(task.applier, index)
+
+    if (isDone || this.#isStopped) {
+      this.#pausedTask = null
+      return
+    }
+
+    this.#pausedTask = task
+    task.applier.clear()
     this.#reportSlowCall(index + 1)
     this.#ports.paused?.()
   }
 
-  #reportSlowCall(index: Index): void {
-    const { slowCall } = this.#pacer
-    this.#pacer.slowCall = null
-    if (slowCall !== null) this.#listener.slow?.(index, slowCall)
-  }
-
-  #tryMigration(target: number): void {
-    this.#beginBlocking('migration')
+  #tryMigration(targetVersion: number): void {
+    this.#prepareToBlock('migration')
     const { index } = this.replicated
-    const { version, failure } = this.replicated.tryMigration(target)
+    const { version, failure } = this.replicated.tryMigration(targetVersion)
+
     // The result goes to the front of the queue, so that the next PROMISE includes it.
     this.#inputs.unshift({ type: 'trial', index, version, hasFailed: failure !== null })
     if (failure !== null) this.#listener.machineFailed(index, failure)
   }
 
-  #beginBlocking(work: BlockingWork): void {
-    // Drop the cached time, which will be so stale after this work that new timeouts would expire
-    // immediately.
-    this.#nowMs = null
+  #prepareToBlock(work: BlockingWork): void {
+    // The cached time will be so stale after this work that new timeouts would expire immediately.
+    this.#cachedNowMs = null
     this.#listener.busy(work)
   }
 
+  #reportApplied(applier: Applier, index: Index): void {
+    this.#inputs.push(...applier.digests, applier.appliedInput())
+
+    if (applier.outcomes.length > 0) this.#listener.outcomes(applier.outcomes, applier.costsMs)
+    this.#listener.applied(index)
+  }
+
   #reportReplayed(replayed: Replayed | null): void {
-    const { index } = this.replicated
-    this.compaction?.applied(replayed?.bytes ?? 0, this.replicated.versions.machine)
-    this.#inputs.push(...(replayed?.digests ?? []))
+    const { index, versions } = this.replicated
+    this.compaction?.recordApplied(replayed?.bytes ?? 0, versions.machine)
+    if (replayed !== null) this.#inputs.push(...replayed.digests)
+
     this.#listener.replayed(index)
-    this.#report(this.#applier(), index)
+    this.#reportApplied(this.#createApplier(), index)
+  }
+
+  #reportSlowCall(index: Index): void {
+    const { slowCall } = this.#pacer
+    if (slowCall === null) return
+
+    this.#pacer.slowCall = null
+    this.#listener.slow?.(index, slowCall)
+  }
+
+  // Transferring snapshots (snapshots.ts)
+
+  #captureOutgoingSnapshot(): void {
+    this.#outgoingSnapshot.capture(this.replicated)
+    this.#inputs.push({ type: 'snapshot', index: this.replicated.index })
+  }
+
+  #encodeOutgoingChunk(bytesMax: number): void {
+    const chunk = this.#outgoingSnapshot.encodeNextChunk(bytesMax)
+    if (chunk !== null) this.#inputs.push(chunk)
+  }
+
+  #receiveChunk({ token, offset, bytes }: RestoreChunkOutput): void {
+    // The donor's chunks must not be interleaved on disk with those of our own snapshot (R9.7).
+    if (offset === 0) {
+      this.#incomingSnapshot = new IncomingSnapshot()
+      this.compaction?.cancel()
+    }
+
+    this.#incomingSnapshot?.add(bytes)
+    this.#persist({ chunk: { offset, bytes } }, token)
+  }
+
+  #restoreIncomingSnapshot(index: Index): void {
+    const applier = this.#createApplier()
+    const snapshot = this.#incomingSnapshot as IncomingSnapshot
+
+    this.#prepareToBlock('restore')
+    try {
+      applier.restore(snapshot)
+    } catch (error) {
+      this.#fail('machine', error as Error)
+      return
+    }
+
+    this.compaction?.recordRestored(snapshot.bytes, this.replicated.versions.machine)
+    this.#incomingSnapshot = null
+    this.#reportApplied(applier, index)
+  }
+
+  /** Runs a function that encodes a snapshot, and stops the loop if it throws. */
+  #stopIfUnencodable(encode: () => void): void {
+    try {
+      encode()
+    } catch (error) {
+      this.#fail('machine', snapshotFailed(error))
+    }
+  }
+
+  // Compacting the log (compaction.ts)
+
+  #createCompaction(): Compaction | null {
+    if (this.#storage === null) return null
+
+    const { index, bytes } = this.#storage.stored?.snapshot ?? { index: 0, bytes: 0 }
+    const versions = this.engine.state.log.versionsAt(Math.max(index, 1))
+    return new Compaction(index, bytes, versions.machine, this.#ports.clock.monotonicMs())
   }
 
   /**
@@ -521,104 +569,66 @@ export class Loop {
    * processed, because the new chunks could overwrite a donor's snapshot that has fully arrived but is not
    * yet in use.
    */
-  #compact(): void {
+  #compactIfDue(): void {
+    if (this.#isStopped || this.#incomingSnapshot !== null) return
+
     const { limits, timeouts, nowMs, log } = this.engine.state
-    const { machine } = this.replicated.versions
-    if (this.#stopped || this.#incoming !== null) return
-    if (!this.compaction?.isDue(limits, timeouts, nowMs, machine)) return
-    const { index } = this.replicated
-    const at = { index, chain: log.chainAt(index) as Chain }
-    this.compaction.begin(at, this.replicated.captureSnapshot(), nowMs, machine)
-    this.#storeChunk(this.compaction)
+    const { index, versions } = this.replicated
+    if (!this.compaction?.isDue(limits, timeouts, nowMs, versions.machine)) return
+
+    const position = { index, chain: log.chainAt(index) as Chain }
+    this.compaction.start(position, this.replicated.captureSnapshot(), nowMs, versions.machine)
+    this.#storeNextChunk(this.compaction)
   }
 
-  #storeChunk(compaction: Compaction): void {
-    const next = compaction.next(this.engine.state.limits)
-    if (next === null || this.#stopped) return
-    const { at, last, ...chunk } = next
+  #storeNextChunk(compaction: Compaction): void {
+    const next = compaction.encodeNextChunk(this.engine.state.limits)
+    if (next === null || this.#isStopped) return
+
+    const { position, chunk, isLast } = next
     this.#write(this.#storage as LoopStorage, { chunk }, () => {
-      if (!compaction.isWriting(at)) return
-      if (!last) return this.#trySnapshot(() => this.#storeChunk(compaction))
-      compaction.finish()
-      this.input({ type: 'compact', at })
+      if (!compaction.isWriting(position)) return
+
+      if (isLast) {
+        compaction.finish()
+        this.input({ type: 'compact', at: position })
+      } else {
+        this.#stopIfUnencodable(() => this.#storeNextChunk(compaction))
+      }
     })
   }
 
-  #makeCompaction(): Compaction | null {
-    if (this.#storage === null) return null
-    const { index, bytes } = this.#storage.stored?.snapshot ?? { index: 0, bytes: 0 }
-    const { machine } = this.engine.state.log.versionsAt(Math.max(index, 1))
-    return new Compaction(index, bytes, machine, this.#ports.clock.monotonicMs())
-  }
+  // Housekeeping
 
-  #restore(index: Index): void {
-    const applier = this.#applier()
-    const incoming = this.#incoming as IncomingSnapshot
-    this.#beginBlocking('restore')
-    try {
-      applier.restore(incoming)
-    } catch (error) {
-      this.#fail('machine', error as Error)
-      return
-    }
-    this.compaction?.replaced(incoming.bytes, this.replicated.versions.machine)
-    this.#incoming = null
-    this.#report(applier, index)
-  }
+  #scheduleHousekeeping(): void {
+    if (this.#isStopped) return
 
-  #report(applier: Applier, index: Index): void {
-    this.#inputs.push(...applier.digests, applier.appliedInput())
-    if (applier.outcomes.length > 0) this.#listener.outcomes(applier.outcomes, applier.costsMs)
-    this.#listener.applied(index)
-  }
-
-  #archive(): void {
-    this.replicated = this.#makeState()
-    this.#savedIndex = 0
-    this.#storage = this.#storage && archiveOnFirstWrite(this.#storage)
-    this.compaction?.cancel()
-    this.compaction = this.#makeCompaction()
-    this.#inputs.push(this.#applier().appliedInput())
-  }
-
-  /** Runs a function that encodes a snapshot. If the machine's state cannot be encoded, the replica stops. */
-  #trySnapshot(act: () => void): void {
-    try {
-      act()
-    } catch (error) {
-      this.#fail('machine', snapshotFailed(error))
-    }
-  }
-
-  #fail(reason: Parameters<LoopListener['stopped']>[0], cause: Error): void {
-    if (this.#stopped) return
-    this.stop()
-    this.#listener.stopped(reason, cause)
-  }
-
-  #repeatEverySecond(): void {
-    if (this.#stopped) return
     const run = (): void => {
       this.#pacer.startSlice()
+
       // Poll the wall clock, because we get no notification when somebody sets it.
       this.input({ type: 'wall', offsetMs: this.#wallOffsetMs() })
-      this.#digestIfCheap()
-      this.#repeatEverySecond()
+
+      this.#digestWithinBudget()
+      this.#scheduleHousekeeping()
     }
-    this.#everySecondTimer = this.#ports.clock.setTimer(everySecondMs, run, false)
+    this.#cancelHousekeeping = this.#ports.clock.setTimer(housekeepingIntervalMs, run, /* keepsAlive */ false)
   }
 
   /**
    * Saves and compares the state's digest, unless that would exceed `digestShareMax`. A digest can be slow if
    * a large collection outside a table has changed, or contains dates or byte arrays.
    */
-  #digestIfCheap(): void {
+  #digestWithinBudget(): void {
     const { clock } = this.#ports
     const startMs = clock.monotonicMs()
     if (startMs < this.#nextDigestMs) return
+
     this.save()
     this.#compareIfIdle()
-    this.#nextDigestMs = startMs + (clock.monotonicMs() - startMs) / digestShareMax
+
+    const durationMs = clock.monotonicMs() - startMs
+    this.#nextDigestMs = startMs + durationMs / digestShareMax
   }
 
   /**
@@ -627,29 +637,37 @@ export class Loop {
    */
   #compareIfIdle(): void {
     const { index } = this.replicated
-    if (index === this.#earlierIndex && !this.isPaused && owesDigest(this.engine.state, index)) {
+    const isIdle = index === this.#indexAtLastIdleCheck && !this.isPaused
+    this.#indexAtLastIdleCheck = index
+
+    if (isIdle && owesDigest(this.engine.state, index)) {
       this.input({ type: 'digest', index, digest: this.replicated.digest() })
     }
-    this.#earlierIndex = index
   }
 
   #wallOffsetMs(): number {
     const { clock } = this.#ports
     return clock.wallMs() - clock.monotonicMs()
   }
+}
 
-  #setTimer(): void {
-    const { deadlineMs } = this.engine
-    if (this.#stopped || deadlineMs === this.#timerMs) return
-    this.#timer?.()
-    this.#timer = undefined
-    this.#timerMs = deadlineMs
-    if (deadlineMs === Number.POSITIVE_INFINITY) return
-    const { clock } = this.#ports
-    this.#timer = clock.setTimer(Math.max(0, deadlineMs - clock.monotonicMs()), () => {
-      this.#timer = undefined
-      this.#timerMs = Number.POSITIVE_INFINITY
-      this.input({ type: 'time' })
-    })
-  }
+/** Returns whether the machine can read all commands in a message, which the protocol treats as opaque. */
+function hasReadableCommands(message: Message): boolean {
+  if (message.type === 'propose') return isReadableBody(message.body)
+  if (message.type === 'entries') return message.entries.every(({ body }) => isReadableBody(body))
+  return true
+}
+
+function isReadableBody(body: EntryBody): boolean {
+  return body.type !== 'commands' || isReadable(body)
+}
+
+/** The engine sets unused fields to `null`, whereas the storage expects them to be absent. */
+function toStorageWrite({ record, truncate, append, snapshot, begin, forget }: PersistOutput): StorageWrite {
+  const write: { -readonly [Key in keyof StorageWrite]: StorageWrite[Key] } = { record, truncate, append }
+  if (snapshot !== null) write.snapshot = snapshot
+  if (begin !== null) write.begin = begin
+  if (forget !== null) write.forget = forget
+
+  return write
 }

@@ -1,10 +1,17 @@
-// Messages that the transport has rejected because its queue was full. They are sent in order once there is
-// room (R4.7).
+// Buffers outgoing messages while the transport's queue is full, and sends them in order once there is room
+// again (R4.7).
 
 import type { Message } from '../../wire/messages.ts'
 
-/** A message of these types replaces earlier ones of the same type, so the outbox keeps only the latest. */
-const superseding: ReadonlySet<Message['type']> = new Set([
+interface QueuedMessage {
+  readonly type: Message['type']
+  readonly bytes: Uint8Array
+}
+
+/**
+ * A message of one of these types makes earlier ones of the same type obsolete, so only the latest is kept.
+ */
+const supersedingTypes: ReadonlySet<Message['type']> = new Set([
   'prepare',
   'promise',
   'refuse',
@@ -16,27 +23,42 @@ const superseding: ReadonlySet<Message['type']> = new Set([
 ])
 
 export class Outbox {
-  readonly #send: (bytes: Uint8Array) => boolean
-  #waiting: { readonly type: Message['type']; readonly bytes: Uint8Array }[] = []
+  readonly #trySend: (bytes: Uint8Array) => boolean
+  #queue: QueuedMessage[] = []
 
-  constructor(send: (bytes: Uint8Array) => boolean) {
-    this.#send = send
+  /** @param trySend hands a message to the transport, and returns false if the transport did not accept it */
+  constructor(trySend: (bytes: Uint8Array) => boolean) {
+    this.#trySend = trySend
   }
 
+  /** Sends a message, or queues it if the transport is full or earlier messages are still waiting. */
   send(type: Message['type'], bytes: Uint8Array): void {
-    if (this.#waiting.length === 0 && this.#send(bytes)) return
-    if (superseding.has(type)) this.#waiting = this.#waiting.filter((each) => each.type !== type)
-    this.#waiting.push({ type, bytes })
+    if (this.#queue.length === 0) {
+      const wasAccepted = this.#trySend(bytes)
+      if (wasAccepted) return
+    }
+
+    if (supersedingTypes.has(type)) {
+      this.#queue = this.#queue.filter((message) => message.type !== type)
+    }
+    this.#queue.push({ type, bytes })
   }
 
-  /** Sends the waiting messages in order, as far as the transport accepts them. */
+  /** Sends queued messages until the transport is full again. */
   flush(): void {
-    const refused = this.#waiting.findIndex(({ bytes }) => !this.#send(bytes))
-    this.#waiting = refused === -1 ? [] : this.#waiting.slice(refused)
+    let sentCount = 0
+    for (const { bytes } of this.#queue) {
+      const wasAccepted = this.#trySend(bytes)
+      if (!wasAccepted) break
+
+      sentCount += 1
+    }
+
+    this.#queue = this.#queue.slice(sentCount)
   }
 
-  /** Drops all messages, because they were meant for a membership that has ended. */
+  /** Drops all queued messages. Call this when the membership that they were meant for no longer exists. */
   clear(): void {
-    this.#waiting = []
+    this.#queue = []
   }
 }

@@ -1,30 +1,40 @@
-// Lets the other voters of a group with the policy `votequorum` continue without a replica that closes
-// (R5.44).
+// With the `votequorum` policy, a commit needs every voter of the current epoch, so the others cannot simply
+// carry on when one of them disappears. A replica that is closing therefore hands over first: it announces
+// that it is leaving, and waits for a new epoch in which it no longer votes (R5.44).
 
 import type { Clock } from '../../ports/clock.ts'
 import { handOverOf } from '../../protocol/round/votequorum.ts'
 import type { Loop } from '../loop/loop.ts'
 
-/** A replica closes after this time even if it has not handed over. */
-const handOverMs = 8000
-const pollMs = 10
+interface ClosingReplica {
+  /** Replaced if the replica starts over, which can also happen during the hand-over. */
+  readonly loop: Loop
+
+  /** Set once the replica has stopped. */
+  readonly ended: Error | null
+}
+
+/** After this long, the replica closes even if it has not handed over. */
+const timeoutMs = 8000
+
+const pollIntervalMs = 10
 
 /**
- * Hands over. Returns false if other voters may still wait for this replica.
- *
- * @param runtime its loop is replaced if the replica starts over
+ * Returns true if the hand-over succeeded, and false if other voters may be left waiting for this replica.
  */
-export async function handOver(
-  runtime: { readonly loop: Loop; readonly ended: Error | null },
-  clock: Clock,
-): Promise<boolean> {
-  const endMs = clock.monotonicMs() + handOverMs
-  while (runtime.ended === null) {
-    const { loop } = runtime
+export async function handOver(replica: ClosingReplica, clock: Clock): Promise<boolean> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs
+
+  while (replica.ended === null) {
+    const { loop } = replica
     if (!loop.engine.state.isLeaving) loop.input({ type: 'leave' })
+
     const progress = handOverOf(loop.engine.state)
-    if (progress !== 'pending' || clock.monotonicMs() >= endMs) return progress === 'done'
-    await new Promise<void>((resolve) => clock.setTimer(pollMs, resolve))
+    if (progress !== 'pending') return progress === 'done'
+    if (clock.monotonicMs() >= deadlineMs) return false
+
+    await new Promise<void>((resolve) => clock.setTimer(pollIntervalMs, resolve))
   }
+
   return false
 }

@@ -55,8 +55,8 @@ function setUp() {
       published.push(name)
       if (name === 'current') current.push(event)
     },
-    quorumLost: () => published.push('(reads fail)'),
-    quorumFound: () => published.push('(ready)'),
+    onQuorumLost: () => published.push('(reads fail)'),
+    onPrimary: () => published.push('(ready)'),
   })
   const graceEnds = (): boolean => {
     const due = fire
@@ -69,62 +69,62 @@ function setUp() {
 
 test('an obstacle is cleared once the replica catches up', () => {
   const { participation } = setUp()
-  participation.notice({ notice: 'obstacle', obstacle })
+  participation.handleNotice({ notice: 'obstacle', obstacle })
   assert.equal(participation.obstacle, obstacle)
-  participation.notice(catchingUp)
+  participation.handleNotice(catchingUp)
   assert.is(participation.obstacle, null)
 })
 
 test('an obstacle is cleared once the replica adopts an epoch, even if the epoch cannot commit yet', () => {
   const { participation } = setUp()
-  participation.notice({ notice: 'obstacle', obstacle })
-  participation.notice(adopted)
+  participation.handleNotice({ notice: 'obstacle', obstacle })
+  participation.handleNotice(adopted)
   assert.is(participation.obstacle, null)
 })
 
 test('after a log was archived, `quorum` is not published before the first entry of the next epoch is applied', () => {
   const { participation, published } = setUp()
-  participation.view(view)
-  participation.notice(adopted)
-  participation.applied(11)
+  participation.handleView(view)
+  participation.handleNotice(adopted)
+  participation.handleApplied(11)
   published.length = 0
-  participation.notice({ notice: 'archived' })
-  participation.notice(adopted)
-  assert.is(participation.primary, false)
-  participation.applied(11)
+  participation.handleNotice({ notice: 'archived' })
+  participation.handleNotice(adopted)
+  assert.is(participation.isPrimary, false)
+  participation.handleApplied(11)
   assert.equal(published, ['warning', 'quorum', 'current', '(ready)'])
 })
 
 test('`quorum` is published once the first entry of the epoch is applied', () => {
   const { participation, published, graceEnds } = setUp()
-  participation.view(view)
-  participation.notice(adopted)
-  participation.applied(10)
+  participation.handleView(view)
+  participation.handleNotice(adopted)
+  participation.handleApplied(10)
   assert.equal(published, ['view'])
-  participation.applied(11)
+  participation.handleApplied(11)
   assert.equal(published, ['view', 'quorum', 'current', '(ready)'])
   assert.not(graceEnds())
 })
 
 test('`quorum` is published at once if a snapshot contained the first entry of the epoch', () => {
   const { participation, published } = setUp()
-  participation.notice(catchingUp)
-  participation.applied(12)
-  assert.not(participation.primary)
-  participation.notice(adopted)
-  assert.ok(participation.primary)
+  participation.handleNotice(catchingUp)
+  participation.handleApplied(12)
+  assert.not(participation.isPrimary)
+  participation.handleNotice(adopted)
+  assert.ok(participation.isPrimary)
   assert.equal(published, ['catching-up', 'quorum', 'transfer', 'current', '(ready)'])
 })
 
 test('the event `current` names a snapshot only if the replica received one to catch up', () => {
   const { participation, current } = setUp()
-  participation.notice(catchingUp)
-  participation.notice({ notice: 'restored', index: 9 })
-  participation.notice(adopted)
-  participation.applied(11)
-  participation.notice(left)
-  participation.notice(catchingUp)
-  participation.notice(adopted)
+  participation.handleNotice(catchingUp)
+  participation.handleNotice({ notice: 'restored', index: 9 })
+  participation.handleNotice(adopted)
+  participation.handleApplied(11)
+  participation.handleNotice(left)
+  participation.handleNotice(catchingUp)
+  participation.handleNotice(adopted)
   assert.equal(current, [
     { index: 11, snapshot: 9 },
     { index: 11, snapshot: null },
@@ -133,42 +133,42 @@ test('the event `current` names a snapshot only if the replica received one to c
 
 test('after noQuorumMs without `primary`, reads fail until the replica is `primary` again', () => {
   const { participation, published, graceEnds } = setUp()
-  participation.notice({ notice: 'obstacle', obstacle })
-  assert.not(participation.quorumLost)
+  participation.handleNotice({ notice: 'obstacle', obstacle })
+  assert.not(participation.isQuorumLost)
   assert.ok(graceEnds())
-  assert.ok(participation.quorumLost)
+  assert.ok(participation.isQuorumLost)
   assert.equal(participation.obstacle, obstacle)
   assert.equal(published, ['no-quorum', '(reads fail)'])
-  participation.notice(adopted)
-  participation.applied(11)
-  assert.not(participation.quorumLost)
+  participation.handleNotice(adopted)
+  participation.handleApplied(11)
+  assert.not(participation.isQuorumLost)
   assert.is(participation.obstacle, null)
 })
 
 test('a replica that does not know the obstacle still publishes `no-quorum`', () => {
   const { participation, published, graceEnds } = setUp()
-  participation.notice(adopted)
-  participation.applied(11)
-  participation.notice(left)
+  participation.handleNotice(adopted)
+  participation.handleApplied(11)
+  participation.handleNotice(left)
   graceEnds()
   assert.equal(published.slice(-2), ['no-quorum', '(reads fail)'])
 })
 
 test('reads wait while the replica catches up', () => {
   const { participation, published, graceEnds } = setUp()
-  participation.notice(catchingUp)
+  participation.handleNotice(catchingUp)
   for (let i = 0; i < 5; i++) assert.ok(graceEnds())
-  assert.not(participation.quorumLost)
-  participation.view(view)
+  assert.not(participation.isQuorumLost)
+  participation.handleView(view)
   assert.ok(graceEnds())
-  assert.ok(participation.quorumLost)
+  assert.ok(participation.isQuorumLost)
   assert.equal(published, ['catching-up', 'view', 'no-quorum', '(reads fail)'])
 })
 
 test('a replica that has caught up loses its quorum if the group still commits nothing', () => {
   const { participation, published, graceEnds } = setUp()
-  participation.notice(catchingUp)
-  participation.notice(adopted)
+  participation.handleNotice(catchingUp)
+  participation.handleNotice(adopted)
   assert.is(participation.catchingUp, null)
   assert.ok(graceEnds())
   assert.equal(published, ['catching-up', 'no-quorum', '(reads fail)'])
@@ -176,12 +176,12 @@ test('a replica that has caught up loses its quorum if the group still commits n
 
 test('`current` is not published again if the replica did not have to catch up', () => {
   const { participation, published } = setUp()
-  participation.notice(adopted)
-  participation.applied(11)
-  participation.notice(left)
+  participation.handleNotice(adopted)
+  participation.handleApplied(11)
+  participation.handleNotice(left)
   published.length = 0
-  participation.notice({ ...adopted, base: 20 })
-  participation.applied(21)
+  participation.handleNotice({ ...adopted, base: 20 })
+  participation.handleApplied(21)
   assert.equal(published, ['quorum', '(ready)'])
 })
 

@@ -1,4 +1,10 @@
-// Whether a replica takes part in its group: its view and its epoch, or the reason why it cannot take part.
+// Tracks whether a replica is taking part in its group, based on the transport's views and the engine's
+// notices, and publishes the changes as events.
+//
+// A replica is primary once it has adopted an epoch and applied that epoch's first entry, which shows that
+// the group can commit and that the replica is up to date. Every membership change interrupts this briefly.
+// Reads therefore keep waiting for a grace period of `noQuorumMs`, and only after that does the quorum count
+// as lost.
 
 import type { QuorateError } from '../../errors.ts'
 import type { Index } from '../../model/entry.ts'
@@ -6,232 +12,294 @@ import { describeRing, type Member } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import type { View } from '../../ports/transport.ts'
 import type { Notice, Obstacle } from '../../protocol/output.ts'
-import { copyOf, givenUp, whyNotPrimary } from '../calls/call-errors.ts'
-import { type CallOptions, onGiveUp, throwIfAborted } from '../calls/call-options.ts'
+import { callCancelled, copyError, explainNotPrimary } from '../calls/call-errors.ts'
+import { type CallOptions, onCancel, throwIfAborted } from '../calls/call-options.ts'
 import type { Fetched, ReplicaEventMap, ReplicaEventName } from '../reports/events.ts'
 
 interface ParticipationOptions {
   readonly clock: Clock
-  /** Returns the timeouts in force. After they have changed, call `restartGraceTimer`. */
-  timeouts(): { readonly noQuorumMs: number }
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void
-  /** Returns what donors have sent since the engine was created. */
+
+  /** Returns the current timeouts. Call `restartGraceTimer` after they change. */
+  timeouts(): { readonly noQuorumMs: number }
+
+  /** Returns how much the engine has fetched from other replicas since it was created. */
   fetched(): Fetched
+
   /**
-   * Returns whether another epoch follows soon, which upgrades the machine (R5.43) or lets this replica vote
-   * (R5.45).
+   * Returns true if the epoch will soon be replaced by one that upgrades the machine (R5.43) or lets this
+   * replica vote (R5.45).
    */
   isTransitional(): boolean
-  /** Called when reads must fail, because the replica has not been `primary` for `noQuorumMs`. */
-  quorumLost(): void
-  /** Called when the replica takes part in an epoch and is up to date. */
-  quorumFound(): void
+
+  /** Called when the grace period expires, and reads must fail. */
+  onQuorumLost(): void
+
+  /** Called when the replica becomes primary. */
+  onPrimary(): void
 }
 
-/** Follows the transport's views and the engine's notices, and publishes changes as events. */
+/** The point at which the replica started to fetch what it was missing. */
+interface TransferStart {
+  readonly index: Index
+  readonly fetchedBytes: number
+  readonly atMs: number
+}
+
 export class Participation {
-  /** Members of the view. Empty while the local daemon is down. */
+  /** Members of the current view. Empty while the local daemon is down. */
   members: readonly Member[] = []
-  /** Whether the replica takes part in an epoch and is up to date. */
-  primary = false
-  /** True if reads fail, because the replica has not been `primary` for `noQuorumMs`. */
-  quorumLost = false
-  /** True from the moment at which the replica gives up its state until it is `primary` again. */
+
+  isPrimary = false
+  isQuorumLost = false
+
+  /** True from the moment the replica discards its state until it is primary again. */
   isStartingOver = false
+
+  /** What prevents a new epoch, if the replica knows. */
   obstacle: Obstacle | null = null
+
+  /** Progress while the replica is fetching missing entries; otherwise `null`. */
   catchingUp: ReplicaEventMap['catching-up'] | null = null
+
   readonly #options: ParticipationOptions
-  /**
-   * Base of the adopted epoch: the index of the last entry before the epoch. `null` if the replica is in no
-   * epoch. `primary` becomes true once an entry after the base is applied.
-   */
-  #base: Index | null = null
-  #applied: Index = 0
-  /** Whether the group may have committed entries that this replica lacks. */
-  #behind = true
-  /** Index of the last snapshot that this replica received while catching up; `null` if there is none. */
-  #snapshot: Index | null = null
-  /** The start of the current transfer, which can span several rounds; `null` if there is none. */
-  #transfer: { readonly from: Index; readonly bytes: number; readonly atMs: number } | null = null
-  #cancelGrace: CancelTimer = () => {}
-  /**
-   * Start of the grace period of `noQuorumMs`, in which reads wait for the next epoch; `null` if none is
-   * running.
-   */
-  #graceBeganMs: number | null = null
-  /** Functions that respond to the callers of `ready`. */
-  readonly #waiters = new Set<(error?: QuorateError) => void>()
+  readonly #readyWaiters = new Set<(error?: QuorateError) => void>()
+  #appliedIndex: Index = 0
+
+  /** Index of the last entry before the adopted epoch; `null` while the replica is not in an epoch. */
+  #epochBase: Index | null = null
+
+  /** True if the group may have committed entries that this replica lacks. */
+  #mayBeBehind = true
+
+  /** `null` unless a transfer is in progress. One transfer can span several rounds. */
+  #transferStart: TransferStart | null = null
+
+  /** Index of the last snapshot received while catching up, if any. */
+  #snapshotIndex: Index | null = null
+
+  /** `null` outside a grace period. */
+  #graceStartMs: number | null = null
+
+  #cancelGraceTimer: CancelTimer = () => {}
 
   constructor(options: ParticipationOptions) {
     this.#options = options
-    this.#beginGrace()
+    this.#startGracePeriod()
   }
 
   /**
-   * The callers of `ready` expect that a voter votes, and the new version if this is the last build to be
-   * upgraded.
+   * Being primary is not enough for `ready`. Its callers also expect a voter to be voting, and the group to
+   * run the new version if this replica was the last one to be upgraded.
    */
   get isReady(): boolean {
-    return this.primary && !this.#options.isTransitional()
+    return this.isPrimary && !this.#options.isTransitional()
   }
 
-  /** Waits until the replica takes part. The caller has checked the options. */
-  ready(call: CallOptions): Promise<void> {
+  /** Waits for a replica that is not ready yet. `call` must already have been validated. */
+  waitUntilReady(call: CallOptions): Promise<void> {
     return new Promise((resolve, reject) => {
       throwIfAborted(call)
+
       const settle = (error?: QuorateError): void => {
         disarm()
-        this.#waiters.delete(settle)
+        this.#readyWaiters.delete(settle)
+
         if (error === undefined) resolve()
         else reject(error)
       }
-      const disarm = onGiveUp(this.#options.clock, call, (reason, cause) =>
-        settle(givenUp(reason, cause, `before the replica was ready: ${whyNotPrimary(this)}`)),
-      )
-      this.#waiters.add(settle)
+      const disarm = onCancel(this.#options.clock, call, (reason, cause) => {
+        settle(callCancelled(reason, cause, `before the replica was ready: ${explainNotPrimary(this)}`))
+      })
+
+      this.#readyWaiters.add(settle)
     })
   }
 
-  view({ members, left, ring, nodeids }: View): void {
-    this.members = members
-    this.obstacle = null
-    this.catchingUp = null
+  handleView({ members, left, ring, nodeids }: View): void {
+    this.#changeMembers(members)
     this.#options.publish('view', { members, left, ring: describeRing(ring), nodeids })
   }
 
-  down(error: Error): void {
-    this.members = []
-    this.obstacle = null
-    this.catchingUp = null
+  handleDown(error: Error): void {
+    this.#changeMembers([])
     this.#options.publish('down', { error })
   }
 
-  notice(notice: Notice): void {
+  handleNotice(notice: Notice): void {
     const { publish } = this.#options
-    if (notice.notice === 'adopted') {
-      this.#base = notice.base
-      this.obstacle = null
-      // Nothing is left to fetch. The grace period starts again, so that the group has time to commit the
-      // epoch's first entry.
-      if (this.catchingUp !== null && this.#graceBeganMs !== null) this.#beginGrace()
-      this.catchingUp = null
-      // The epoch's first entry may have come with a snapshot and be applied already.
-      this.applied(this.#applied)
-    } else if (notice.notice === 'left') this.#leave()
-    else if (notice.notice === 'obstacle') {
-      this.obstacle = notice.obstacle
-      publish('no-quorum', { obstacle: notice.obstacle })
-    } else if (notice.notice === 'catching-up') {
-      const { from, to } = notice
-      this.#transfer ??= {
-        from,
-        bytes: this.#options.fetched().bytes,
-        atMs: this.#options.clock.monotonicMs(),
-      }
-      this.#behind = true
-      // The group has an epoch, so no obstacle is left.
-      this.obstacle = null
-      this.catchingUp = { from, to, ...this.#fetchedSince(this.#transfer) }
-      publish('catching-up', this.catchingUp)
-    } else if (notice.notice === 'restored') this.#snapshot = notice.index
-    else {
-      if (notice.notice === 'diverged') publish('diverged', notice)
-      if (notice.notice === 'archived') this.reset()
-      publish('warning', notice)
+
+    switch (notice.notice) {
+      case 'adopted':
+        this.#enterEpoch(notice.base)
+        break
+      case 'left':
+        this.#leaveEpoch()
+        break
+      case 'obstacle':
+        this.obstacle = notice.obstacle
+        publish('no-quorum', { obstacle: notice.obstacle })
+        break
+      case 'catching-up':
+        this.#recordCatchUp(notice.from, notice.to)
+        break
+      case 'restored':
+        this.#snapshotIndex = notice.index
+        break
+      case 'diverged':
+        publish('diverged', notice)
+        publish('warning', notice)
+        break
+      case 'archived':
+        this.reset()
+        publish('warning', notice)
+        break
+      default:
+        publish('warning', notice)
     }
   }
 
-  /** Forgets what was applied, because the replica starts over. */
-  reset(): void {
-    this.#leave()
-    this.isStartingOver = true
-    this.#applied = 0
-    this.#behind = true
-    this.#snapshot = null
-    this.#transfer = null
-    this.catchingUp = null
-    this.obstacle = null
+  handleApplied(index: Index): void {
+    this.#appliedIndex = index
+
+    // The first entry after the base is the epoch's VIEW entry (R5.18).
+    const base = this.#epochBase
+    if (!this.isPrimary && base !== null && index > base) this.#becomePrimary(index, base)
+
+    // Check after every entry, because any of them can put the awaited upgrade on hold (R5.49).
+    if (this.#readyWaiters.size > 0 && this.isReady) {
+      for (const settle of this.#readyWaiters) settle()
+    }
   }
 
-  /** Entries up to `index` are applied. The first entry after the base is the epoch's VIEW entry (R5.18). */
-  applied(index: Index): void {
-    this.#applied = index
-    if (!this.primary && this.#base !== null && index > this.#base) this.#becomePrimary(index, this.#base)
-    // Any entry can hold the upgrade for which the callers wait (R5.49).
-    if (this.#waiters.size > 0 && this.isReady) for (const settle of this.#waiters) settle()
+  /** Forgets all progress when the replica starts over with an empty state. */
+  reset(): void {
+    this.#leaveEpoch()
+
+    this.isStartingOver = true
+    this.catchingUp = null
+    this.obstacle = null
+
+    this.#appliedIndex = 0
+    this.#mayBeBehind = true
+    this.#snapshotIndex = null
+    this.#transferStart = null
+  }
+
+  /** Applies the current `noQuorumMs` to a grace period that is already running. */
+  restartGraceTimer(): void {
+    if (this.#graceStartMs === null) return
+    this.#cancelGraceTimer()
+
+    const { clock, timeouts } = this.#options
+    const remainingMs = this.#graceStartMs + timeouts().noQuorumMs - clock.monotonicMs()
+    this.#cancelGraceTimer = clock.setTimer(Math.max(0, remainingMs), () => this.#handleGraceExpiry())
+  }
+
+  close(reason: QuorateError): void {
+    this.#cancelGracePeriod()
+    this.isPrimary = false
+
+    for (const settle of this.#readyWaiters) settle(copyError(reason))
+  }
+
+  #changeMembers(members: readonly Member[]): void {
+    this.members = members
+    this.obstacle = null
+    this.catchingUp = null
+  }
+
+  #enterEpoch(base: Index): void {
+    this.#epochBase = base
+    this.obstacle = null
+
+    // After catching up, restart the grace period so that the group has time to commit the epoch's first
+    // entry.
+    if (this.catchingUp !== null && this.#graceStartMs !== null) this.#startGracePeriod()
+    this.catchingUp = null
+
+    // That entry may already have been applied as part of a snapshot.
+    this.handleApplied(this.#appliedIndex)
+  }
+
+  #leaveEpoch(): void {
+    this.#epochBase = null
+    if (!this.isPrimary) return
+
+    this.isPrimary = false
+    this.#startGracePeriod()
   }
 
   #becomePrimary(index: Index, base: Index): void {
-    this.primary = true
+    this.isPrimary = true
     this.isStartingOver = false
-    this.quorumLost = false
+    this.isQuorumLost = false
     this.obstacle = null
-    this.#stopGrace()
+    this.#cancelGracePeriod()
+
     this.#options.publish('quorum', {})
-    this.#reportTransfer(base)
-    if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
-    this.#behind = false
-    this.#snapshot = null
-    this.#options.quorumFound()
+    this.#finishTransfer(base)
+    if (this.#mayBeBehind) this.#options.publish('current', { index, snapshot: this.#snapshotIndex })
+
+    this.#mayBeBehind = false
+    this.#snapshotIndex = null
+    this.#options.onPrimary()
   }
 
-  /** Restarts the timer of a running grace period, with the current `noQuorumMs`. */
-  restartGraceTimer(): void {
-    const { clock, timeouts } = this.#options
-    if (this.#graceBeganMs === null) return
-    this.#cancelGrace()
-    const restMs = this.#graceBeganMs + timeouts().noQuorumMs - clock.monotonicMs()
-    this.#cancelGrace = clock.setTimer(Math.max(0, restMs), () => this.#endGrace())
+  #recordCatchUp(from: Index, to: Index): void {
+    const { clock, fetched, publish } = this.#options
+    this.#transferStart ??= { index: from, fetchedBytes: fetched().bytes, atMs: clock.monotonicMs() }
+    this.#mayBeBehind = true
+
+    // There is an epoch to catch up with, so any earlier obstacle is gone.
+    this.obstacle = null
+
+    this.catchingUp = { from, to, ...this.#fetchedSince(this.#transferStart) }
+    publish('catching-up', this.catchingUp)
   }
 
-  /** Cancels the timer, and rejects the callers of `ready`. */
-  end(reason: QuorateError): void {
-    this.#stopGrace()
-    this.primary = false
-    for (const settle of this.#waiters) settle(copyOf(reason))
-  }
-
-  #fetchedSince(start: Pick<Fetched, 'bytes'>): Fetched {
-    const { bytes, donor } = this.#options.fetched()
-    return { bytes: bytes - start.bytes, donor: bytes > start.bytes ? donor : null }
-  }
-
-  #reportTransfer(to: Index): void {
-    const start = this.#transfer
+  #finishTransfer(to: Index): void {
+    const start = this.#transferStart
     if (start === null) return
-    this.#transfer = null
-    const durationMs = Math.round(this.#options.clock.monotonicMs() - start.atMs)
-    const transfer = { from: start.from, to, snapshot: this.#snapshot, durationMs }
-    this.#options.publish('transfer', { ...transfer, ...this.#fetchedSince(start) })
+
+    this.#transferStart = null
+    this.#options.publish('transfer', {
+      from: start.index,
+      to,
+      snapshot: this.#snapshotIndex,
+      durationMs: Math.round(this.#options.clock.monotonicMs() - start.atMs),
+      ...this.#fetchedSince(start),
+    })
   }
 
-  #leave(): void {
-    this.#base = null
-    if (!this.primary) return
-    this.primary = false
-    this.#beginGrace()
+  #fetchedSince(start: TransferStart): Fetched {
+    const total = this.#options.fetched()
+    const bytes = total.bytes - start.fetchedBytes
+    return { bytes, donor: bytes > 0 ? total.donor : null }
   }
 
-  #beginGrace(): void {
-    this.#graceBeganMs = this.#options.clock.monotonicMs()
+  #startGracePeriod(): void {
+    this.#graceStartMs = this.#options.clock.monotonicMs()
     this.restartGraceTimer()
   }
 
-  #stopGrace(): void {
-    this.#graceBeganMs = null
-    this.#cancelGrace()
+  #cancelGracePeriod(): void {
+    this.#graceStartMs = null
+    this.#cancelGraceTimer()
   }
 
-  #endGrace(): void {
-    // A replica that is catching up gets more time, because its group has a quorum.
+  #handleGraceExpiry(): void {
+    // A replica that is catching up gets more time, because its group does have a quorum.
     if (this.catchingUp !== null) {
-      this.#beginGrace()
+      this.#startGracePeriod()
       return
     }
-    this.#graceBeganMs = null
-    this.quorumLost = true
-    // If this replica knows the obstacle, it has already published `no-quorum`.
+
+    this.#graceStartMs = null
+    this.isQuorumLost = true
+
+    // If the obstacle is known, `no-quorum` has already been published.
     if (this.obstacle === null) this.#options.publish('no-quorum', { obstacle: null })
-    this.#options.quorumLost()
+    this.#options.onQuorumLost()
   }
 }

@@ -1,6 +1,8 @@
-// Tells the group what only this process knows: the failure detection time of its transport, its limit for
-// the state, and whether it is stopping. The group forgets a report when the process leaves, so the reporter
-// compares after each change.
+// Tells the group what only this process can know: how long its transport takes to detect a failure, its
+// limit on the size of the state, and whether it is stopping.
+//
+// Sending this report once is not enough, because the group forgets it whenever the process drops out. The
+// reporter therefore compares it with the replicated state after every change.
 
 import type { ProcessReport } from '../../machine/state/nodes.ts'
 import type { StateMemory } from '../../machine/state/replicated-state.ts'
@@ -8,64 +10,86 @@ import type { CancelTimer, Clock } from '../../ports/clock.ts'
 
 interface ReporterOptions {
   readonly clock: Clock
-  /** Returns what is true now. */
-  present(): ProcessReport
-  /** Returns what the replicated state knows. */
-  known(): ProcessReport
   submit(command: '$report', report: ProcessReport): Promise<unknown>
+
+  /** Returns the report that the group should have. */
+  currentReport(): ProcessReport
+
+  /** Returns the report that the replicated state has. */
+  replicatedReport(): ProcessReport
 }
 
-/** Pause before a report is submitted again after an error, such as the end of this process's session. */
-const pauseMs = 1000
+/** Delay before a report is resubmitted after an error, such as the expiry of this process's session. */
+const retryDelayMs = 1000
 
-/** Returns the report of a process. While the state is tiny, the limit alone is not worth a log entry. */
-export function makeReport(
+/** A state counts as tiny if it would fit into its limit more than this many times. */
+const tinyStateRatio = 100
+
+/**
+ * Builds the report of a process. While the state is tiny, the size limit alone is not worth a log entry, so
+ * it is left out unless the group already has a limit or there is a failure detection time to report anyway.
+ */
+export function createReport(
   facts: ProcessReport & { readonly stateBytesMax: number },
-  { bytes, idempotencyBytes, bytesMax }: StateMemory,
+  memory: StateMemory,
 ): ProcessReport {
-  const isTiny = bytes + idempotencyBytes < facts.stateBytesMax / 100
-  const isNeeded = !isTiny || Number.isFinite(bytesMax) || facts.failureDetectionMs > 0
-  return isNeeded ? facts : { ...facts, stateBytesMax: null }
+  const isStateTiny = memory.bytes + memory.idempotencyBytes < facts.stateBytesMax / tinyStateRatio
+  const groupHasLimit = Number.isFinite(memory.bytesMax)
+  const includesLimit = !isStateTiny || groupHasLimit || facts.failureDetectionMs > 0
+
+  return includesLimit ? facts : { ...facts, stateBytesMax: null }
 }
 
 export class Reporter {
   readonly #options: ReporterOptions
-  /** The report that was submitted last, until it completes. */
+  #cancelRetry: CancelTimer = () => {}
+  #isClosed = false
+
+  /** The latest report that was submitted, until it is applied or its retry delay is over. */
   #inFlight: ProcessReport | null = null
-  #cancelPause: CancelTimer = () => {}
-  #ended = false
 
   constructor(options: ReporterOptions) {
     this.#options = options
   }
 
-  /** Submits a report if the last one is outdated. */
+  /** Submits a new report if the last one is out of date. */
   update(): void {
-    const { clock, present, known, submit } = this.#options
-    if (this.#ended) return
-    const report = present()
-    const last = this.#inFlight ?? known()
-    if (
-      report.failureDetectionMs === last.failureDetectionMs &&
-      report.isStopping === last.isStopping &&
-      report.stateBytesMax === last.stateBytesMax
-    ) {
-      return
-    }
-    this.#cancelPause()
+    if (this.#isClosed) return
+
+    const report = this.#options.currentReport()
+    const lastReport = this.#inFlight ?? this.#options.replicatedReport()
+    if (!isSameReport(report, lastReport)) this.#submit(report)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#cancelRetry()
+  }
+
+  #submit(report: ProcessReport): void {
+    this.#cancelRetry()
     this.#inFlight = report
-    const onResponse = (): void => {
+
+    const finish = (): void => {
       if (this.#inFlight !== report) return
+
       this.#inFlight = null
       this.update()
     }
-    submit('$report', report).then(onResponse, () => {
-      if (!this.#ended && this.#inFlight === report) this.#cancelPause = clock.setTimer(pauseMs, onResponse)
-    })
-  }
 
-  end(): void {
-    this.#ended = true
-    this.#cancelPause()
+    const finishAfterDelay = (): void => {
+      if (this.#isClosed || this.#inFlight !== report) return
+      this.#cancelRetry = this.#options.clock.setTimer(retryDelayMs, finish)
+    }
+
+    this.#options.submit('$report', report).then(finish, finishAfterDelay)
   }
+}
+
+function isSameReport(a: ProcessReport, b: ProcessReport): boolean {
+  return (
+    a.failureDetectionMs === b.failureDetectionMs &&
+    a.isStopping === b.isStopping &&
+    a.stateBytesMax === b.stateBytesMax
+  )
 }

@@ -494,14 +494,14 @@ test('ready() resolves if a hold arrives while it waits for the switch', async (
     fetched: () => ({ bytes: 0, donor: null }),
     isTransitional: () => !isHeld,
     publish() {},
-    quorumLost() {},
-    quorumFound() {},
+    onQuorumLost() {},
+    onPrimary() {},
   })
-  const ready = participation.ready({ deadlineMs: 1 })
-  participation.notice({ notice: 'adopted', base: 0 } as Notice)
-  participation.applied(1)
+  const ready = participation.waitUntilReady({ deadlineMs: 1 })
+  participation.handleNotice({ notice: 'adopted', base: 0 } as Notice)
+  participation.handleApplied(1)
   isHeld = true
-  participation.applied(2)
+  participation.handleApplied(2)
   await ready
 })
 

@@ -1,5 +1,5 @@
-// Checks the limits and timeouts of a replica, together called its bounds, and changes them while the replica
-// runs.
+// Validates a replica's limits and timeouts, which together are called its bounds. They are set when the
+// replica is opened, and most of them can be changed later with `replica.admin.tune`.
 
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
@@ -13,104 +13,20 @@ import {
   type ReplicaTimeouts,
 } from '../../model/limits-and-timeouts.ts'
 
-const defaultBounds: ReplicaBounds = { limits: defaultReplicaLimits, timeouts: defaultReplicaTimeouts }
-
-/** New values for some of the numbers in `T`. `undefined` means the default. */
+/** New values for some of the numbers in `T`. An explicit `undefined` selects the default. */
 export type Changes<T> = { readonly [Name in keyof T]?: number | undefined }
 
-/** Lowest `collectionMsMax` that is allowed. Members must store and send their PROMISEs within that time. */
-const collectionMsMaxLeast = 100
+type BoundsChanges = { readonly [Name in keyof ReplicaBounds]?: Changes<ReplicaBounds[Name]> | undefined }
 
 /**
- * Returns `current` with these changes, and checks that the limits suit the machine and the number of voters.
- *
- * @param defaults values for bounds that are given as `undefined`
- */
-export function changeBounds(
-  changes: { readonly [Name in keyof ReplicaBounds]?: Changes<ReplicaBounds[Name]> | undefined },
-  machine: Machine,
-  voters: readonly number[],
-  current: ReplicaBounds = defaultBounds,
-  defaults: ReplicaBounds = current,
-): ReplicaBounds {
-  const limits = completeNumbers('limits', current.limits, changes.limits, defaults.limits)
-  const timeouts = completeNumbers('timeouts', current.timeouts, changes.timeouts, defaults.timeouts)
-  const { collectionMsMax } = timeouts
-  if (collectionMsMax < collectionMsMaxLeast) {
-    badOption(
-      `timeouts.collectionMsMax must be at least ${collectionMsMaxLeast} (got ${collectionMsMax}). Rounds would otherwise ` +
-        'start over before they can finish, and the group would commit nothing',
-    )
-  }
-  checkLimits(limits, machine, voters.length)
-  return { limits, timeouts }
-}
-
-/**
- * Returns `current` with the numbers in `given`.
- *
- * @param defaults values for numbers that are given as `undefined`
- */
-export function completeNumbers<T extends { readonly [Name in keyof T]: number }>(
-  what: string,
-  current: T,
-  given: Changes<NoInfer<T>> = {},
-  defaults: T = current,
-): T {
-  if (typeof given !== 'object' || given === null) {
-    badOption(`${what} must be an object (got ${inspect(given)})`)
-  }
-  failOnProblem('', unknownName(Object.keys(given), Object.keys(current), `${what}.`))
-  const complete = { ...current }
-  for (const [name, value = defaults[name as keyof T]] of Object.entries(given)) {
-    if (!Number.isSafeInteger(value) || (value as number) < 1) {
-      badOption(`${what}.${name} must be a positive integer (got ${inspect(value)})`)
-    }
-    complete[name as keyof T] = value as T[keyof T]
-  }
-  return Object.freeze(complete)
-}
-
-const diskTooSlow = 'slow disks could prevent the group from committing anything'
-
-/**
- * Pairs of limits. The second limit must be at least the first one, multiplied by the number of voters. The
- * text says what happens if the second limit is lower.
- */
-const limitPairs = [
-  ['openBytesMax', 'queuedBytesMax', 'a replica could not keep the commands that arrive while it joins'],
-  ['openBytesMax', 'backlogBytesMax', diskTooSlow],
-  ['uncommittedEntriesMax', 'backlogEntriesMax', diskTooSlow],
-] as const
-
-function checkLimits(limits: ReplicaLimits, machine: Machine, voters: number): void {
-  const { openCommandsMax } = machine.limits
-  if (limits.openCommandsMax > openCommandsMax) {
-    badOption(
-      `limits.openCommandsMax is ${limits.openCommandsMax}, but the machine allows only ${openCommandsMax} open commands of ` +
-        "one replica. Lower it, or raise openCommandsMax in the machine's limits",
-    )
-  }
-  for (const [ofOne, name, reason] of limitPairs) {
-    const least = limits[ofOne] * voters
-    if (limits[name] < least) {
-      badOption(
-        `limits.${name} must be at least ${least} (got ${limits[name]}). The minimum is limits.${ofOne} times the number ` +
-          `of voters. With less, ${reason}`,
-      )
-    }
-  }
-}
-
-/**
- * Limits that cannot change while a replica runs, because a transfer of state in progress depends on them.
- * For example, the sender uses the chunk size to find a position in its snapshot.
+ * Limits that cannot change while a replica runs, because state transfers in progress depend on them. For
+ * example, the sender uses the chunk size to find a position in its snapshot.
  */
 const fixedLimits = ['chunkBytesMax', 'chunksInFlightMax'] as const
 
 /**
- * Changes for `replica.admin.tune`. Bounds that are left out do not change. `undefined` restores the value at
- * opening.
+ * The argument of `replica.admin.tune`. Omitted bounds stay as they are, and an explicit `undefined` restores
+ * the value that the replica was opened with.
  */
 export interface Tunables {
   readonly limits?: Changes<Omit<ReplicaLimits, (typeof fixedLimits)[number]>> | undefined
@@ -119,46 +35,155 @@ export interface Tunables {
 
 const tunableNames = namesOf<Tunables>({ limits: true, timeouts: true })
 
+const defaultBounds: ReplicaBounds = { limits: defaultReplicaLimits, timeouts: defaultReplicaTimeouts }
+
+/** The lowest valid `collectionMsMax`, within which members must store and send their PROMISE messages. */
+const collectionTimeoutFloorMs = 100
+
+const slowDiskRisk = 'slow disks could prevent the group from committing anything'
+
+/** Each `total` limit must leave room for all voters to use up their `perVoter` limit at the same time. */
+const dependentLimits = [
+  {
+    total: 'queuedBytesMax',
+    perVoter: 'openBytesMax',
+    risk: 'a replica could not keep the commands that arrive while it joins',
+  },
+  { total: 'backlogBytesMax', perVoter: 'openBytesMax', risk: slowDiskRisk },
+  { total: 'backlogEntriesMax', perVoter: 'uncommittedEntriesMax', risk: slowDiskRisk },
+] as const
+
 /**
- * Returns the bounds after a call of `replica.admin.tune`.
+ * Returns `current` with `changes` applied, after checking that the result suits the machine and the number
+ * of voters.
  *
- * @param opened the bounds with which the replica was opened
+ * @param defaults the values for bounds that `changes` sets to `undefined`
+ */
+export function changeBounds(
+  changes: BoundsChanges,
+  machine: Machine,
+  voters: readonly number[],
+  current: ReplicaBounds = defaultBounds,
+  defaults: ReplicaBounds = current,
+): ReplicaBounds {
+  const limits = mergeNumbers('limits', current.limits, changes.limits, defaults.limits)
+  const timeouts = mergeNumbers('timeouts', current.timeouts, changes.timeouts, defaults.timeouts)
+
+  checkTimeouts(timeouts)
+  checkLimits(limits, machine, voters.length)
+
+  return { limits, timeouts }
+}
+
+/**
+ * Returns the bounds after a call to `replica.admin.tune`.
+ *
+ * @param initial the bounds that the replica was opened with
  */
 export function tuneBounds(
   changes: Tunables,
   machine: Machine,
   voters: readonly number[],
   current: ReplicaBounds,
-  opened: ReplicaBounds,
+  initial: ReplicaBounds,
 ): ReplicaBounds {
   if (typeof changes !== 'object' || changes === null) {
     badOption(`replica.admin.tune needs an object with limits or timeouts (got ${inspect(changes)})`)
   }
   failOnProblem('replica.admin.tune: ', unknownName(Object.keys(changes), tunableNames, 'option '))
-  const tuned = changeBounds(changes, machine, voters, current, opened)
-  const fixed = fixedLimits.find((name) => tuned.limits[name] !== current.limits[name])
-  if (fixed !== undefined) {
-    badOption(`limits.${fixed} cannot change while a replica runs. Give it to openReplica`)
+
+  const tuned = changeBounds(changes, machine, voters, current, initial)
+  for (const name of fixedLimits) {
+    if (tuned.limits[name] !== current.limits[name]) {
+      badOption(`limits.${name} cannot change while a replica runs. Give it to openReplica`)
+    }
   }
+
   return tuned
 }
 
-/** Returns the names of the bounds that differ, such as `limits.batchCommandsMax`. */
-export function changedNames(before: ReplicaBounds, now: ReplicaBounds): string[] {
-  return (['limits', 'timeouts'] as const).flatMap((what) => {
-    const valuesBefore = new Map(Object.entries(before[what]))
-    const changed = Object.entries(now[what]).filter(([name, value]) => value !== valuesBefore.get(name))
-    return changed.map(([name]) => `${what}.${name}`)
-  })
+/**
+ * Returns a frozen copy of `current` with `changes` applied. Every new value must be a positive integer.
+ *
+ * @param optionName what error messages call the object
+ * @param defaults the values for numbers that `changes` sets to `undefined`
+ */
+export function mergeNumbers<T extends { readonly [Name in keyof T]: number }>(
+  optionName: string,
+  current: T,
+  changes: Changes<NoInfer<T>> = {},
+  defaults: T = current,
+): T {
+  if (typeof changes !== 'object' || changes === null) {
+    badOption(`${optionName} must be an object (got ${inspect(changes)})`)
+  }
+  failOnProblem('', unknownName(Object.keys(changes), Object.keys(current), `${optionName}.`))
+
+  const merged = { ...current }
+  for (const name of Object.keys(changes) as (keyof T & string)[]) {
+    const requested: number | undefined = changes[name]
+    const value = requested === undefined ? defaults[name] : requested
+    if (!Number.isSafeInteger(value) || value < 1) {
+      badOption(`${optionName}.${name} must be a positive integer (got ${inspect(value)})`)
+    }
+
+    merged[name] = value as T[typeof name]
+  }
+
+  return Object.freeze(merged)
 }
 
-/**
- * Returns the bounds for the protocol engine.
- *
- * @param messageBytesMax size of the largest batch or chunk that fits into one message of the transport
- */
-export function engineBounds({ limits, timeouts }: ReplicaBounds, messageBytesMax: number): ReplicaBounds {
-  const batchBytesMax = Math.min(limits.batchBytesMax, messageBytesMax)
-  const chunkBytesMax = Math.min(limits.chunkBytesMax, messageBytesMax)
+function checkTimeouts({ collectionMsMax }: ReplicaTimeouts): void {
+  if (collectionMsMax < collectionTimeoutFloorMs) {
+    badOption(
+      `timeouts.collectionMsMax must be at least ${collectionTimeoutFloorMs} (got ${collectionMsMax}). ` +
+        'Rounds would otherwise start over before they can finish, and the group would commit nothing',
+    )
+  }
+}
+
+/** Checks that the limits suit the machine and the number of voters. */
+export function checkLimits(limits: ReplicaLimits, machine: Machine, voterCount: number): void {
+  if (limits.openCommandsMax > machine.limits.openCommandsMax) {
+    badOption(
+      `limits.openCommandsMax is ${limits.openCommandsMax}, ` +
+        `but the machine allows only ${machine.limits.openCommandsMax} open commands of one replica. ` +
+        "Lower it, or raise openCommandsMax in the machine's limits",
+    )
+  }
+
+  for (const { total, perVoter, risk } of dependentLimits) {
+    const minimum = limits[perVoter] * voterCount
+    if (limits[total] < minimum) {
+      badOption(
+        `limits.${total} must be at least ${minimum} (got ${limits[total]}). ` +
+          `The minimum is limits.${perVoter} times the number of voters. With less, ${risk}`,
+      )
+    }
+  }
+}
+
+/** Returns the names of the bounds that differ, such as `limits.batchCommandsMax`. */
+export function listChangedBounds(before: ReplicaBounds, after: ReplicaBounds): string[] {
+  const changed: string[] = []
+
+  for (const section of ['limits', 'timeouts'] as const) {
+    const oldValues = new Map(Object.entries(before[section]))
+    for (const [name, value] of Object.entries(after[section])) {
+      if (value !== oldValues.get(name)) changed.push(`${section}.${name}`)
+    }
+  }
+
+  return changed
+}
+
+/** Caps the sizes of batches and snapshot chunks at the payload that fits into one transport message. */
+export function capToMessageSize(
+  { limits, timeouts }: ReplicaBounds,
+  payloadBytesMax: number,
+): ReplicaBounds {
+  const batchBytesMax = Math.min(limits.batchBytesMax, payloadBytesMax)
+  const chunkBytesMax = Math.min(limits.chunkBytesMax, payloadBytesMax)
+
   return { limits: { ...limits, batchBytesMax, chunkBytesMax }, timeouts }
 }

@@ -1,25 +1,37 @@
+// The default `Clock`, which uses the host's clocks and Node.js timers.
+
 import type { Clock } from '../../ports/clock.ts'
 
-/** Longest delay of `setTimeout` in milliseconds. Node.js treats a longer delay as 1 ms. */
+/** The longest delay that `setTimeout` supports. Node.js treats anything longer as 1 ms. */
 const timeoutMsMax = 2 ** 31 - 1
 
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   stopwatchMs: performance.now.bind(performance),
+
+  /** Unlike `setTimeout`, this never fires early, and supports delays of any length. */
   setTimer(delayMs, fire, keepsAlive = true) {
     const dueMs = performance.now() + delayMs
-    const start = (waitMs: number): NodeJS.Timeout => {
-      const started = setTimeout(check, Math.min(Math.ceil(waitMs), timeoutMsMax))
-      return keepsAlive ? started : started.unref()
+    let timeout: NodeJS.Timeout
+
+    const schedule = (waitMs: number): void => {
+      timeout = setTimeout(fireIfDue, Math.min(Math.ceil(waitMs), timeoutMsMax))
+      if (!keepsAlive) timeout.unref()
     }
-    // Node reads the time once per turn, so a timer can fire a fraction of a millisecond early.
-    const check = (): void => {
-      const restMs = dueMs - performance.now()
-      if (restMs <= 0) fire()
-      else timeout = start(restMs)
+
+    // Even a short timeout can expire a fraction of a millisecond early, because Node.js reads the time only
+    // once per turn of the event loop.
+    const fireIfDue = (): void => {
+      const remainingMs = dueMs - performance.now()
+      if (remainingMs <= 0) {
+        fire()
+      } else {
+        schedule(remainingMs)
+      }
     }
-    let timeout = start(delayMs)
+
+    schedule(delayMs)
     return () => clearTimeout(timeout)
   },
 }

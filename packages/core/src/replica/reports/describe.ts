@@ -1,251 +1,395 @@
-// Descriptions of obstacles and warnings for operators: what is wrong, and what to do.
+// Turns obstacles and warnings into messages that tell an operator what is wrong and what to do. An obstacle
+// is the reason why a group cannot commit, whereas a warning is about a replica that keeps running.
+//
+// Forcing a group can lose confirmed commands, so a message suggests it only if nothing safer would let the
+// remaining nodes continue.
 
 import { describeNames, newVersionAdvice } from '../../model/versions.ts'
 import type { Evidence, Obstacle, Unable } from '../../protocol/output.ts'
 import type { Warning } from './warnings.ts'
 
-/** The names of the commands that a hint may advise. */
-interface Commands {
+type ObstacleOf<Reason extends Obstacle['reason']> = Extract<Obstacle, { reason: Reason }>
+
+/** The recovery actions that a message can suggest, spelled either as API calls or as CLI commands. */
+interface RecoveryActions {
   readonly force: string
-  /** Continues with the best remaining log, while all voters are present. */
+
+  /** Continues with the best remaining log when all voters are present. */
   readonly acceptLoss: string
+
+  /** Continues with the log of this node. */
+  chooseLog(nodeid: number): string
+
   /** Reports that the replica on a node has stopped. */
-  fenced(nodeid: number): string
-  choose(nodeid: number): string
-  /** Reports to all groups that a host is off. */
-  fencedHost(nodeid: number): string
+  reportFenced(nodeid: number): string
+
+  /** Reports to all groups that a host is powered off. */
+  reportHostFenced(nodeid: number): string
 }
 
-type ObstacleTexts = {
-  readonly [Reason in Obstacle['reason']]: (
-    obstacle: Extract<Obstacle, { reason: Reason }>,
-    commands: Commands,
-  ) => string
+const apiActions: RecoveryActions = {
+  force: 'replica.admin.force',
+  acceptLoss: 'replica.admin.force({})',
+  chooseLog: (nodeid) => `replica.admin.force({ logOf: ${nodeid} })`,
+  reportFenced: (nodeid) => `replica.admin.reportFenced(${nodeid})`,
+  reportHostFenced: (nodeid) => `reportFenced(${nodeid}) of each replica`,
 }
 
-/** Names nodes in a sentence: `node 1`, `nodes 2, 3`. */
-export const nodes = (nodeids: readonly number[]): string =>
-  nodeids.length === 1 ? `node ${nodeids}` : `nodes ${nodeids.join(', ')}`
+function cliActions(cli: string): RecoveryActions {
+  const command = (args: string): string => `\`${cli} ${args}\``
 
-const areMissing = (nodeids: readonly number[]): string =>
-  `${nodes(nodeids)} ${nodeids.length === 1 ? 'is' : 'are'} missing`
-
-const them = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it' : 'them')
-
-function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unable): string {
-  if (names === undefined) {
-    return (
-      `${nodes(nodeids)} cannot run machine version ${machine} with protocol version ${protocol}: ` +
-      'start a build there that supports these versions'
-    )
+  return {
+    force: command('force --help'),
+    acceptLoss: command('force --yes'),
+    chooseLog: (nodeid) => command(`force --log-of ${nodeid} --yes`),
+    reportFenced: (nodeid) => command(`fenced ${nodeid}`),
+    reportHostFenced: (nodeid) => command(`fenced --all ${nodeid}`),
   }
-  return (
-    `the definition of machine version ${machine} on ${nodes(nodeids)} ${describeNames(names)}: ` +
-    `restore ${newVersionAdvice(machine)}`
-  )
 }
 
-const chooseGroup =
-  'back up both, and compare their data. Keep the group that clients have used. Only then stop all nodes outside of that group, ' +
-  'move their data directories away, and start them with a list of voters that includes those of the group that you keep'
+export const policyAdvice: string =
+  "To change the group's policy instead, restore a backup as a new group with that policy " +
+  '(docs/operations/pacemaker.md)'
 
-/** The side without data is the one that must change. */
-function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason: 'strangers' }>): string {
-  const have = `${nodes(nodeids)} ${nodeids.length === 1 ? 'has' : 'have'}`
-  if (data === 'both') return `${have} the data of another group of the same name: ${chooseGroup}`
-  const cause = `${have} ${policy === undefined ? 'a different list of voters' : `another policy (${policy})`}`
-  if (data === 'none') {
-    return `${cause}: restart all nodes with the same voters and policy. A group keeps the policy with which it starts`
-  }
-  const [keeper, newcomer] = data === 'here' ? ['this node', nodes(nodeids)] : [nodes(nodeids), 'this node']
-  const advice = `${cause}: keep the data of ${keeper}, and restart ${newcomer} with`
-  if (policy === undefined) return `${advice} a list that contains the group's voters`
-  const ownPolicy = policy === 'majority' ? 'votequorum' : 'majority'
-  return `${advice} the policy ${data === 'here' ? ownPolicy : policy}. ${policyAdvice}`
-}
+const twoGroupsAdvice =
+  'back up both, and compare their data. Keep the group that clients have used. ' +
+  'Only then stop all nodes outside of that group, move their data directories away, ' +
+  'and start them with a list of voters that includes those of the group that you keep'
 
-/** Says how a group gets another policy. */
-export const policyAdvice =
-  "To change the group's policy instead, restore a backup as a new group with that policy (docs/operations/pacemaker.md)"
+const impureReducerAdvice =
+  'Look for a reducer that uses anything other than its arguments, such as a variable of the module. ' +
+  'If the builds differ, look for a definition that was changed without a new version.'
 
-const theyAre = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it is' : 'they are')
-
-const cutOff = (missing: readonly number[]): string =>
-  `${areMissing(missing)}, or this node is cut off from ${them(missing)}`
-
-const startOrForce = (nodeids: readonly number[], force: string): string =>
-  `check the status there, and start ${them(nodeids)} or restore the network. Only if ${theyAre(nodeids)} lost for good, see ${force}`
-
-/** A text names `force` only if nothing safer lets the present nodes continue. */
-const evidenceTexts: {
-  readonly [Data in Evidence['data']]: (
-    missing: readonly number[],
-    nodeids: readonly number[],
-    commands: Commands,
-  ) => string
-} = {
-  complete: (missing) =>
-    `this node has all data, but Corosync has no quorum without ${nodes(missing)}: start ${them(missing)}, or restore the ` +
-    `network. Or, once ${theyAre(missing)} certainly off, and unless the group was forced there, run \`pcs quorum unblock\`. ` +
-    'With a qdevice, or without pcs or wait_for_all, see docs/operations/pacemaker.md',
-  'awaits-fencing': (_, nodeids, { fenced, fencedHost }) =>
-    `${cutOff(nodeids)}. This node has all data: start ${nodes(nodeids)}, or restore the network. Or, once ` +
-    `${theyAre(nodeids)} certainly off, let all services continue with ${nodeids.map(fencedHost).join(' and ')}. ` +
-    `If only this service has stopped there, use ${nodeids.map(fenced).join(' and ')}. ` +
-    'Do not restart this node before that',
-  unknown: (_, nodeids, { force }) =>
-    `${cutOff(nodeids)}. This node cannot know whether ${nodes(nodeids)} continued without it: ${startOrForce(nodeids, force)}`,
-  behind: (_, nodeids, { force }) =>
-    `${cutOff(nodeids)}. The group has continued there without this node's vote, so expect newer data there: ` +
-    startOrForce(nodeids, force),
-}
+// Obstacles
 
 /**
- * A node that still runs when the group continues fills the directory below its mount point, which leaves an
- * old copy.
+ * Describes an obstacle in the form `CAUSE: HINT`, such as `nodes 2, 3 are missing, …: check …`. The cause
+ * never contains a colon, and the result has no final period.
+ *
+ * @param cli the name of the CLI whose commands the hint should suggest. By default, it suggests the methods
+ * of `Replica`.
  */
-const checkMounts = (nodeids: readonly number[]): string =>
-  `check that the right data directory is mounted on ${nodes(nodeids)}. If not, stop every node that lacks its volume, ` +
-  'and only then mount the volumes and start these nodes'
+export function describeObstacle(obstacle: Obstacle, cli?: string): string {
+  const actions = cli === undefined ? apiActions : cliActions(cli)
 
-function describeNoQuorum(
-  { missing, withoutData, evidence }: Extract<Obstacle, { reason: 'no-quorum' }>,
-  commands: Commands,
-): string {
+  switch (obstacle.reason) {
+    case 'no-quorum':
+      return describeNoQuorum(obstacle, actions)
+    case 'bootstrap':
+      return describeBootstrap(obstacle, actions)
+    case 'ambiguous':
+      return describeAmbiguousLogs(obstacle, actions)
+    case 'siblings':
+      return describeSiblings(obstacle, actions)
+    case 'strangers':
+      return describeStrangers(obstacle)
+    case 'two-votes':
+      return describeTwoVotes(obstacle)
+    case 'version':
+      return describeIncompatibleNodes(obstacle)
+
+    case 'groups':
+      return `${describeNodes(obstacle.nodeids)} belong to two groups of the same name: ${twoGroupsAdvice}`
+
+    case 'lost-data':
+      return (
+        `${describeNodes(obstacle.nodeids)} started without the group's data, ` +
+        `and may have had the only copy of confirmed changes: first ${mountAdvice(obstacle.nodeids)}. ` +
+        `Only if that data is lost for good, give up those changes with ${actions.acceptLoss} ` +
+        'on a node that still has data'
+      )
+
+    case 'cut-off':
+      return (
+        `this node does not vote, and does not reach ${describeNodes(obstacle.missing)}: ` +
+        "check the group on a voter's node, and restore the network. " +
+        'If this node was removed from the cluster, stop its replica'
+      )
+
+    case 'broken-order':
+      return (
+        `two different entries were committed at index ${obstacle.index}, which the transport must prevent: ` +
+        'keep all data directories, and report the bug'
+      )
+
+    case 'no-such-log':
+      return (
+        `the operator's 'force' order names the log of node ${obstacle.nodeid}, which is not in the view: ` +
+        'start the node, or name another'
+      )
+
+    case 'no-voter':
+      return (
+        `the operator's 'force' order lets only ${describeNodes(obstacle.voters)} vote, ` +
+        'but no such voter can take part: give the order on a node that reaches one, or name other voters'
+      )
+  }
+}
+
+function describeNoQuorum(obstacle: ObstacleOf<'no-quorum'>, actions: RecoveryActions): string {
+  const { missing, withoutData, evidence } = obstacle
   if (missing.length === 0) return 'the quorum service reports no quorum: see corosync-quorumtool -s'
 
   const description =
     evidence === undefined
-      ? `${cutOff(missing)}: ${startOrForce(missing, commands.force)}`
-      : evidenceTexts[evidence.data](missing, evidence.nodeids, commands)
+      ? `${describeUnreachable(missing)}: ${startOrForceAdvice(missing, actions)}`
+      : describeEvidence(evidence, missing, actions)
   if (withoutData === undefined) return description
-  return `${description}. The group's current data is also missing on ${nodes(withoutData)}. If that is unexpected, do not force, but ${checkMounts(withoutData)}`
-}
 
-const obstacleTexts: ObstacleTexts = {
-  'no-quorum': describeNoQuorum,
-  'lost-data': ({ nodeids }, { acceptLoss }) =>
-    `${nodes(nodeids)} started without the group's data, and may have had the only copy of confirmed changes: ` +
-    `first ${checkMounts(nodeids)}. Only if that data is lost for good, give up those changes with ${acceptLoss} ` +
-    'on a node that still has data',
-  'cut-off': ({ missing }) =>
-    `this node does not vote, and does not reach ${nodes(missing)}: check the group on a voter's node, and restore the ` +
-    'network. If this node was removed from the cluster, stop its replica',
-  bootstrap: ({ missing }, { force }) =>
-    missing.length === 0
-      ? 'the voters in the view have no state, but another member knows of an earlier group: start the voters that ' +
-        `have the data directories of that group. Only if these are lost for good, continue with the data that remains: see ${force}`
-      : `the group has not started, because not all nodes have responded: start ${nodes(missing)}, or restart ` +
-        `${them(missing)} if ${missing.length === 1 ? 'it already runs' : 'they already run'}`,
-  ambiguous: ({ index, missing }, { force }) =>
-    `the logs differ at entry ${index}, and ` +
-    (missing.length === 0
-      ? `no node can tell which is right: see ${force}, and name the log to use`
-      : `only a missing node can tell which is right: start ${nodes(missing)}. If that is impossible, see ${force}, and name the log to use`),
-  groups: ({ nodeids }) => `${nodes(nodeids)} belong to two groups of the same name: ${chooseGroup}`,
-  strangers: describeStrangers,
-  siblings: ({ sides }, { choose }) =>
-    `the group was forced separately on ${sides.map(nodes).join(' and on ')}, so their data differs: keep the side ` +
-    'that clients rely on. All other nodes then archive their data. ' +
-    sides.map(([nodeid = 0]) => `To keep the data of node ${nodeid}, run ${choose(nodeid)} there`).join('. '),
-  'two-votes': ({ nodeids }) =>
-    nodeids.length === 1
-      ? `${nodes(nodeids)} runs two voting processes, and neither vote counts: stop one of the processes`
-      : `${nodes(nodeids)} each run two voting processes, and none of these votes counts: stop one process on each node`,
-  'broken-order': ({ index }) =>
-    `two different entries were committed at index ${index}, which the transport must prevent: keep all data directories, ` +
-    'and report the bug',
-  version: describeUnable,
-  'no-such-log': ({ nodeid }) =>
-    `the operator's 'force' order names the log of node ${nodeid}, which is not in the view: start the node, or name another`,
-  'no-voter': ({ voters }) =>
-    `the operator's 'force' order lets only ${nodes(voters)} vote, but no such voter can take part: ` +
-    'give the order on a node that reaches one, or name other voters',
-}
-
-/**
- * Describes an obstacle as `CAUSE: HINT`, such as `nodes 2, 3 are missing, …: check …`. The cause has no
- * colon, and the text has no full stop at its end.
- *
- * @param cli name of the CLI whose commands the hint advises. Default: the hint names the methods of
- * `Replica`
- */
-export function describeObstacle(obstacle: Obstacle, cli?: string): string {
-  const describe = obstacleTexts[obstacle.reason] as (obstacle: Obstacle, commands: Commands) => string
-  return describe(
-    obstacle,
-    cli === undefined
-      ? {
-          force: 'replica.admin.force',
-          acceptLoss: 'replica.admin.force({})',
-          fenced: (nodeid) => `replica.admin.reportFenced(${nodeid})`,
-          choose: (nodeid) => `replica.admin.force({ logOf: ${nodeid} })`,
-          fencedHost: (nodeid) => `reportFenced(${nodeid}) of each replica`,
-        }
-      : {
-          force: `\`${cli} force --help\``,
-          acceptLoss: `\`${cli} force --yes\``,
-          fenced: (nodeid) => `\`${cli} fenced ${nodeid}\``,
-          choose: (nodeid) => `\`${cli} force --log-of ${nodeid} --yes\``,
-          fencedHost: (nodeid) => `\`${cli} fenced --all ${nodeid}\``,
-        },
+  return (
+    `${description}. The group's current data is also missing on ${describeNodes(withoutData)}. ` +
+    `If that is unexpected, do not force, but ${mountAdvice(withoutData)}`
   )
 }
 
-type WithoutText = Exclude<Warning, { readonly text: string }>
-type WarningTexts = {
-  readonly [Name in WithoutText['notice']]: (
-    warning: Extract<WithoutText, { notice: Name }>,
+/** Describes a lost quorum in the light of what this node knows about whether its own data is complete. */
+function describeEvidence(
+  { data, nodeids }: Evidence,
+  missing: readonly number[],
+  actions: RecoveryActions,
+): string {
+  switch (data) {
+    case 'complete':
+      return (
+        `this node has all data, but Corosync has no quorum without ${describeNodes(missing)}: ` +
+        `start ${them(missing)}, or restore the network. Or, once ${theyAre(missing)} certainly off, ` +
+        'and unless the group was forced there, run `pcs quorum unblock`. ' +
+        'With a qdevice, or without pcs or wait_for_all, see docs/operations/pacemaker.md'
+      )
+
+    case 'awaits-fencing':
+      return (
+        `${describeUnreachable(nodeids)}. This node has all data: start ${describeNodes(nodeids)}, ` +
+        `or restore the network. Or, once ${theyAre(nodeids)} certainly off, ` +
+        `let all services continue with ${nodeids.map(actions.reportHostFenced).join(' and ')}. ` +
+        `If only this service has stopped there, use ${nodeids.map(actions.reportFenced).join(' and ')}. ` +
+        'Do not restart this node before that'
+      )
+
+    case 'unknown':
+      return (
+        `${describeUnreachable(nodeids)}. This node cannot know whether ${describeNodes(nodeids)} ` +
+        `continued without it: ${startOrForceAdvice(nodeids, actions)}`
+      )
+
+    case 'behind':
+      return (
+        `${describeUnreachable(nodeids)}. The group has continued there without this node's vote, ` +
+        `so expect newer data there: ${startOrForceAdvice(nodeids, actions)}`
+      )
+  }
+}
+
+function describeBootstrap({ missing }: ObstacleOf<'bootstrap'>, { force }: RecoveryActions): string {
+  if (missing.length === 0) {
+    return (
+      'the voters in the view have no state, but another member knows of an earlier group: ' +
+      'start the voters that have the data directories of that group. ' +
+      `Only if these are lost for good, continue with the data that remains: see ${force}`
+    )
+  }
+
+  return (
+    `the group has not started, because not all nodes have responded: start ${describeNodes(missing)}, ` +
+    `or restart ${them(missing)} if ${pluralize(missing, 'it already runs', 'they already run')}`
+  )
+}
+
+function describeAmbiguousLogs(
+  { index, missing }: ObstacleOf<'ambiguous'>,
+  { force }: RecoveryActions,
+): string {
+  const cause = `the logs differ at entry ${index}`
+  const lastResort = `see ${force}, and name the log to use`
+  if (missing.length === 0) return `${cause}, and no node can tell which is right: ${lastResort}`
+
+  return (
+    `${cause}, and only a missing node can tell which is right: ` +
+    `start ${describeNodes(missing)}. If that is impossible, ${lastResort}`
+  )
+}
+
+function describeSiblings({ sides }: ObstacleOf<'siblings'>, { chooseLog }: RecoveryActions): string {
+  const choices = sides.map(
+    ([nodeid = 0]) => `To keep the data of node ${nodeid}, run ${chooseLog(nodeid)} there`,
+  )
+
+  return (
+    `the group was forced separately on ${sides.map(describeNodes).join(' and on ')}, so their data differs: ` +
+    `keep the side that clients rely on. All other nodes then archive their data. ${choices.join('. ')}`
+  )
+}
+
+/** Describes voters that belong to another group with the same name, or would start one. */
+function describeStrangers({ nodeids, data, policy: theirPolicy }: ObstacleOf<'strangers'>): string {
+  const strangers = describeNodes(nodeids)
+  const strangersHave = `${strangers} ${pluralize(nodeids, 'has', 'have')}`
+  if (data === 'both')
+    return `${strangersHave} the data of another group of the same name: ${twoGroupsAdvice}`
+
+  const difference =
+    theirPolicy === undefined ? 'a different list of voters' : `another policy (${theirPolicy})`
+  const cause = `${strangersHave} ${difference}`
+  if (data === 'none') {
+    return (
+      `${cause}: restart all nodes with the same voters and policy. ` +
+      'A group keeps the policy with which it starts'
+    )
+  }
+
+  // Only one side has data, so the other side is the one that must adapt.
+  const sideWithData = data === 'here' ? 'this node' : strangers
+  const emptySide = data === 'here' ? strangers : 'this node'
+  const advice = `keep the data of ${sideWithData}, and restart ${emptySide}`
+  if (theirPolicy === undefined) return `${cause}: ${advice} with a list that contains the group's voters`
+
+  const ourPolicy = theirPolicy === 'majority' ? 'votequorum' : 'majority'
+  const groupPolicy = data === 'here' ? ourPolicy : theirPolicy
+  return `${cause}: ${advice} with the policy ${groupPolicy}. ${policyAdvice}`
+}
+
+function describeTwoVotes({ nodeids }: ObstacleOf<'two-votes'>): string {
+  const nodes = describeNodes(nodeids)
+
+  return pluralize(
+    nodeids,
+    `${nodes} runs two voting processes, and neither vote counts: stop one of the processes`,
+    `${nodes} each run two voting processes, and none of these votes counts: stop one process on each node`,
+  )
+}
+
+function describeIncompatibleNodes({ needed, nodeids, names }: Unable): string {
+  const nodes = describeNodes(nodeids)
+  if (names === undefined) {
+    return (
+      `${nodes} cannot run machine version ${needed.machine} with protocol version ${needed.protocol}: ` +
+      'start a build there that supports these versions'
+    )
+  }
+
+  return (
+    `the definition of machine version ${needed.machine} on ${nodes} ${describeNames(names)}: ` +
+    `restore ${newVersionAdvice(needed.machine)}`
+  )
+}
+
+function describeUnreachable(nodeids: readonly number[]): string {
+  const verb = pluralize(nodeids, 'is', 'are')
+  return `${describeNodes(nodeids)} ${verb} missing, or this node is cut off from ${them(nodeids)}`
+}
+
+function startOrForceAdvice(nodeids: readonly number[], { force }: RecoveryActions): string {
+  return (
+    `check the status there, and start ${them(nodeids)} or restore the network. ` +
+    `Only if ${theyAre(nodeids)} lost for good, see ${force}`
+  )
+}
+
+/**
+ * The order of these steps matters. A node that is still running without its volume when the group continues
+ * would write to the directory beneath the mount point, and leave a stale copy there.
+ */
+function mountAdvice(nodeids: readonly number[]): string {
+  return (
+    `check that the right data directory is mounted on ${describeNodes(nodeids)}. ` +
+    'If not, stop every node that lacks its volume, and only then mount the volumes and start these nodes'
+  )
+}
+
+// Warnings
+
+type WarningWithoutText = Exclude<Warning, { readonly text: string }>
+
+type WarningFormatters = {
+  readonly [Name in WarningWithoutText['notice']]: (
+    warning: Extract<WarningWithoutText, { notice: Name }>,
     cli?: string,
   ) => string
 }
 
-const impureReducer =
-  'Look for a reducer that uses anything other than its arguments, such as a variable of the module. If the builds ' +
-  'differ, look for a definition that was changed without a new version.'
-
-const warningTexts: WarningTexts = {
+const warningFormatters: WarningFormatters = {
   'intact-minority': ({ intact }) =>
-    `The group continues with the forced or restored data of ${nodes(intact)}, which most voters do not have. This is ` +
-    'expected right after a force or a restore. Anything that the other voters confirmed in the meantime is lost.',
+    `The group continues with the forced or restored data of ${describeNodes(intact)}, ` +
+    'which most voters do not have. This is expected right after a force or a restore. ' +
+    'Anything that the other voters confirmed in the meantime is lost.',
+
   conflict: ({ conflict }, cli) =>
     `Replicas of this name may be confirming different commands, because ${describeObstacle(conflict, cli)}.`,
-  'left-out': (unable) => `A member is left out of the group, because ${describeUnable(unable)}.`,
+
+  'left-out': (warning) =>
+    `A member is left out of the group, because ${describeIncompatibleNodes(warning)}.`,
+
   'upgrade-blocked': ({ needed, nodeids, names = { added: [], removed: [] } }) =>
-    `The group keeps its version, because the definition of machine version ${needed.machine} on ${nodes(nodeids)} ` +
-    `${describeNames(names)}. Start the same build on all nodes.`,
+    `The group keeps its version, because the definition of machine version ${needed.machine} ` +
+    `on ${describeNodes(nodeids)} ${describeNames(names)}. Start the same build on all nodes.`,
+
   'slow-disk': ({ entries, bytes }) =>
-    `The disk is ${entries} entries (${bytes} bytes) behind the group. This replica takes no part until the disk has caught up.`,
+    `The disk is ${entries} entries (${bytes} bytes) behind the group. ` +
+    'This replica takes no part until the disk has caught up.',
+
   'fencing-rejected': ({ fenced }) =>
-    `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has started since the fencing. The report was late or wrong, and is ignored.`,
+    `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has started since the fencing. ` +
+    'The report was late or wrong, and is ignored.',
+
   'hand-over-failed': () =>
-    'This replica stops without a hand-over, because no other voter has taken over in time. Voters that still run may wait ' +
-    'for it: start it again, or follow the advice of the status on their nodes.',
+    'This replica stops without a hand-over, because no other voter has taken over in time. ' +
+    'Voters that still run may wait for it: start it again, or follow the advice of the status on their nodes.',
+
   diverged: ({ after, index }) =>
-    `The state of this replica has differed from that of a majority since an entry between ${after + 1} and ${index}, so the replica ` +
-    `gives it up. ${impureReducer}`,
+    'The state of this replica has differed from that of a majority ' +
+    `since an entry between ${after + 1} and ${index}, so the replica gives it up. ${impureReducerAdvice}`,
+
   'states-differ': ({ after, index, nodeids }) =>
-    `The states of ${nodeids.map(nodes).join(' and ')} have differed since an entry between ${after + 1} and ${index}, and no majority ` +
-    `tells which is right. ${impureReducer} Do not restart or empty any replica yet. Stop the clients, and back up the replica ` +
-    'with the right state while it still runs. Then stop all replicas, fix the reducer, and restore that backup ' +
+    `The states of ${nodeids.map(describeNodes).join(' and ')} have differed ` +
+    `since an entry between ${after + 1} and ${index}, and no majority tells which is right. ` +
+    `${impureReducerAdvice} Do not restart or empty any replica yet. ` +
+    'Stop the clients, and back up the replica with the right state while it still runs. ' +
+    'Then stop all replicas, fix the reducer, and restore that backup ' +
     '(see "If the states differ" in docs/core/failures.md).',
+
   archived: () =>
-    "The group no longer continues this replica's log: an operator has forced another one, or the voters have started a new group. This replica archives its state, and fetches that of the group.",
+    "The group no longer continues this replica's log: an operator has forced another one, " +
+    'or the voters have started a new group. This replica archives its state, and fetches that of the group.',
+
   'voters-differ': ({ voters, configured }) =>
-    `This node is configured with ${nodes(configured)}, and the voters of the group are ${nodes(voters)}. The ` +
-    "configuration should list all voters. To let other nodes vote, change the group's voters. With the policy votequorum, you must force the group to do that.",
+    `This node is configured with ${describeNodes(configured)}, ` +
+    `and the voters of the group are ${describeNodes(voters)}. The configuration should list all voters. ` +
+    "To let other nodes vote, change the group's voters. " +
+    'With the policy votequorum, you must force the group to do that.',
+
   'vote-held': ({ lock }) =>
-    `Another replica on this node has the node's vote (${lock}). This replica waits until the other has stopped. Close the other, or open this one with ` +
-    "role: 'learner' (`ss -xlp | grep quorate-vote` shows the other process).",
+    `Another replica on this node has the node's vote (${lock}). ` +
+    "This replica waits until the other has stopped. Close the other, or open this one with role: 'learner' " +
+    '(`ss -xlp | grep quorate-vote` shows the other process).',
 }
 
 /**
  * Describes a warning in one or more sentences.
  *
- * @param cli as for `describeObstacle`
+ * @param cli see {@link describeObstacle}
  */
 export function describeWarning(warning: Warning, cli?: string): string {
   if ('text' in warning) return warning.text
-  const describe = warningTexts[warning.notice] as (warning: Warning, cli?: string) => string
-  return describe(warning, cli)
+
+  const format = warningFormatters[warning.notice] as (warning: Warning, cli?: string) => string
+  return format(warning, cli)
+}
+
+// Grammar
+
+/** Returns a phrase such as `node 1` or `nodes 2, 3`. */
+export function describeNodes(nodeids: readonly number[]): string {
+  return `${pluralize(nodeids, 'node', 'nodes')} ${nodeids.join(', ')}`
+}
+
+function them(nodeids: readonly number[]): string {
+  return pluralize(nodeids, 'it', 'them')
+}
+
+function theyAre(nodeids: readonly number[]): string {
+  return pluralize(nodeids, 'it is', 'they are')
+}
+
+function pluralize(nodeids: readonly number[], singular: string, plural: string): string {
+  return nodeids.length === 1 ? singular : plural
 }

@@ -7,7 +7,8 @@ import * as assert from 'uvu/assert'
 import type { Obstacle } from '../../protocol/output.ts'
 import { type CounterReplica, failureOf, onCluster, onOneNode } from '../cluster.test-support.ts'
 import { describeObstacle } from './describe.ts'
-import type { Emitted, ReplicaEventName } from './events.ts'
+import type { ReplicaEventName } from './events.ts'
+import type { Emitted } from './machine-events.ts'
 
 const test = suite('events')
 type Three = [CounterReplica, CounterReplica, CounterReplica]

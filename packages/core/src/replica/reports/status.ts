@@ -1,3 +1,8 @@
+// Defines `replica.status`, and assembles it on demand from the parts of the runtime.
+//
+// The view is the set of processes that the transport can currently reach. An epoch is a period during which
+// an agreed set of them commits entries. Between two epochs, nothing is committed.
+
 import type { QuorateError } from '../../errors.ts'
 import type { DrainEnd } from '../../machine/state/nodes.ts'
 import type { StateMemory } from '../../machine/state/replicated-state.ts'
@@ -16,208 +21,269 @@ import type { NodeDrain } from '../members/drains.ts'
 import type { ReplicaRuntime } from '../runtime.ts'
 import type { Leader, ReplicaEventMap } from './events.ts'
 
-/** State of a replica and its group at one moment, as the replica knows it. */
+/** What a replica knows about itself and its group at one moment. */
 export interface ReplicaStatus {
   readonly group: string
-  /** Node id and pid of this process. */
+
+  /** The node id and pid of this process. */
   readonly self: Member
+
   readonly role: Role
-  /** The nodes that vote, and the quorum policy. `next` is present while the voters change. */
+
+  /** The nodes that vote, and the quorum policy. `next` is present while the voters are changing. */
   readonly voters: VoterSet
+
   /**
-   * Nodes that take part without a vote, and can be added to the voters. Ascending; empty between two epochs.
+   * Nodes that take part without voting and could become voters, in ascending order. Empty between epochs.
    */
   readonly standbys: readonly number[]
-  /** Voters and standbys that have caught up in the current epoch. Ascending; empty between two epochs. */
+
+  /** Voters and standbys that have caught up in this epoch, in ascending order. Empty between epochs. */
   readonly upToDate: readonly number[]
+
   /**
-   * Random id of the group. A restored backup gets a new one. `null` while this replica belongs to no group.
+   * The group's random id, or `null` while this replica belongs to no group. Restoring a backup creates a new
+   * id.
    */
   readonly groupId: number | null
+
   /** Changes each time `replica.admin.force` takes effect. `null` while this replica belongs to no group. */
   readonly generation: string | null
-  /** Processes in the view, sorted by node id. Empty while the local daemon is down. */
+
+  /** The processes in the view, sorted by node id. Empty while the local daemon is down. */
   readonly members: readonly Member[]
+
   /**
-   * Other members to which the direct channel has no connection. Reads and state transfers then use the ring,
-   * which is slower. A new member is listed until it has connected. Empty if the transport has no direct
+   * Other members that the direct channel is not connected to, so that reads and state transfers fall back to
+   * the slower ring. A new member is listed until it has connected. Empty if the transport has no direct
    * channel.
    */
   readonly unconnected: readonly Member[]
-  /**
-   * Whether this replica takes part in a primary view: one with a quorum. Only then is its state up to date.
-   */
+
+  /** Whether this replica takes part in a view that has a quorum. Only then is its state up to date. */
   readonly primary: boolean
-  /**
-   * The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it.
-   */
+
+  /** The group's leader (see `whileLeading`), or `null` if there is none or this replica does not know it. */
   readonly leader: Leader | null
+
   /** True from `replica.admin.holdUpgrades` until `replica.admin.releaseUpgrades`. */
   readonly isUpgradeHeld: boolean
-  /** When the drain of this replica ends; `null` if it is not draining. The event `drain` reports changes. */
-  readonly drainingUntil: DrainEnd | null
-  /** The nodes that are draining, sorted by node id: see `replica.admin.drain`. */
-  readonly drains: readonly NodeDrain[]
+
   /**
-   * How long the group is unavailable when a host dies, in milliseconds: the longest time that a voter in the
-   * view reports. 0 if the transport does not know it.
+   * How long this replica's drain lasts, or `null` if it is not draining. The `drain` event reports changes.
+   */
+  readonly drainingUntil: DrainEnd | null
+
+  /** The nodes that are draining, sorted by node id. See `replica.admin.drain`. */
+  readonly drains: readonly NodeDrain[]
+
+  /**
+   * How long the group is unavailable when a host dies, in milliseconds. This is the longest time reported by
+   * any voter in the view, or 0 if the transport does not know it.
    */
   readonly failureDetectionMs: number
-  /**
-   * The default TTL of a lease in milliseconds, which follows from `failureDetectionMs`. See `ctx.leaseMs`.
-   */
+
+  /** The default TTL of a lease in milliseconds, derived from `failureDetectionMs`. See `ctx.leaseMs`. */
   readonly leaseMs: number
+
   /** Why the view is not primary; `null` if it is, or if this replica does not know the reason. */
   readonly obstacle: Obstacle | null
+
   /**
-   * Members of the view that have another history: of a group that was forced separately, or of another group
-   * of the same name. This replica may be `primary` nevertheless, and so may they. `null` if there are none.
+   * Members of the view that have a different history, because they were forced separately or belong to
+   * another group with the same name. Both sides may still be `primary`. `null` if there is no such member.
    */
   readonly conflict: Conflict | null
-  /** Progress while this replica fetches missing entries; otherwise `null`. */
+
+  /** Progress while this replica is fetching missing entries; otherwise `null`. */
   readonly catchingUp: ReplicaEventMap['catching-up'] | null
+
   /** Index of the last applied entry. */
   readonly applied: Index
-  /**
-   * Number of commands that this replica has applied since it was opened, or since the last event `diverged`.
-   */
+
+  /** Number of commands applied since this replica was opened, or since the last `diverged` event. */
   readonly appliedCommands: number
+
   /** Index of the last entry that this replica knows to be committed. */
   readonly committed: Index
+
   /** Cluster time at `applied`, in milliseconds since 1970. */
   readonly timeMs: number
+
   /** This replica's estimate of the current cluster time. */
   readonly nowMs: number
+
   /**
    * True while this node's clock differs from the group's time by a minute or more, and a quorum of the
-   * voters' clocks confirms the group's time.
+   * voters' clocks agrees with the group's time.
    */
   readonly hasWrongClock: boolean
+
   /**
-   * True while it differs as much, but no quorum confirms the group's time. This node's clock may be the
-   * right one.
+   * Like `hasWrongClock`, except that no quorum confirms the group's time, so this node's clock may be right.
    */
   readonly hasDisputedClock: boolean
-  /** Versions of the protocol and the machine that the group runs. */
+
+  /** The protocol and machine versions that the group runs. */
   readonly versions: Versions
-  /** Size of the replicated state, and its limit. */
+
+  /** The size of the replicated state, and its limit. */
   readonly memory: StateMemory
-  /** The machine's timers that are due, and have not run. */
+
+  /** The machine's timers that are due but have not run yet. */
   readonly timers: {
-    /**
-     * For how long the first of them has been due, in milliseconds; 0 if there is none. Postponed ones do not
-     * count.
-     */
+    /** How late the earliest of them is in milliseconds, ignoring postponed timers; 0 if there is none. */
     readonly lateMs: number
-    /** Number of users' timers that wait for room in the users' share. */
+
+    /** Number of users' timers that are waiting for room in the users' share of the state. */
     readonly postponed: number
   }
+
   /** Calls on this replica that have no response yet. */
   readonly pending: {
     readonly commands: number
-    /**
-     * How many of the commands wait because `limits.openCommandsMax` or `limits.openBytesMax` leaves no room.
-     */
+
+    /** How many of the commands are queued because of `limits.openCommandsMax` or `limits.openBytesMax`. */
     readonly waiting: number
+
     /** Total size of the commands, except those counted in `waiting`. */
     readonly bytes: number
+
     readonly reads: number
   }
+
   /** Number of messages that could not be read, by reason. */
   readonly unreadable: Readonly<Record<UnreadableReason, number>>
+
   /** How often the state has differed from that of a majority. If not 0, look for a bug in the machine. */
   readonly divergences: number
-  /** True from the warning `states-differ` until the voters' states agree again. */
+
+  /** True from a `states-differ` warning until the voters' states agree again. */
   readonly statesDiffer: boolean
-  /** Content of the replica's disk; `null` if it has no storage. */
+
+  /** The state of the replica's storage, or `null` if it has none. */
   readonly stored: {
     /** Index of the newest snapshot; 0 if there is none. */
     readonly snapshot: Index
+
     /**
-     * Entries up to this index are on disk. An estimate while a donor's snapshot or a shortened log is
-     * stored.
+     * Index of the last entry on disk. This is only an estimate while a received snapshot or a truncated log
+     * is being written.
      */
     readonly last: Index
-    /** Bytes of the applied entries after the snapshot. */
+
+    /** Total size of the entries applied since the snapshot. */
     readonly logBytes: number
+
     /** Entries that are not on disk yet. */
     readonly waiting: { readonly entries: number; readonly bytes: number }
-    /** For how long the oldest write has waited for the disk; 0 if none waits. */
+
+    /** How long the oldest unfinished write has been waiting; 0 if there is none. */
     readonly waitingMs: number
-    /**
-     * Time that a write takes: the shorter of the last two measurements, so that a single slow one does not
-     * show.
-     */
+
+    /** Write latency. This is the lower of the last two measurements, which hides a single outlier. */
     readonly writeMs: number
   } | null
-  /**
-   * Other processes of this node that read their messages too slowly, as the warning `slow-consumer` reports.
-   */
+
+  /** Other processes on this node that read their messages too slowly. See the `slow-consumer` warning. */
   readonly slowConsumers: readonly Consumer[]
-  /** Why the replica has stopped or was closed; `null` while it is open. */
+
+  /** Why the replica stopped or was closed; `null` while it is open. */
   readonly ended: QuorateError | null
 }
 
-export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
-  const { loop, leader, submissions, ended } = runtime
-  const { self, role, voters, group, commit, written, backlog, installed, connections, writeTimes } =
-    loop.engine.state
-  const standbys = installed?.install.participants.filter((each) => each.role === 'standby') ?? []
-  const { members, primary, obstacle, catchingUp } = runtime.participation
-  const { index, timeMs, versions, effects, memory, timers, timeOfDayOffsetMs } = loop.replicated
-  const { compaction: stored, clusterTimeMs: nowMs } = loop
-  // During a pause, the engine does not learn of finished writes.
-  const diskKnownMs = loop.isPaused ? loop.engine.state.nowMs : runtime.options.clock.monotonicMs()
-  const peers = runtime.options.channel.sendTo === undefined ? [] : members
+export function collectStatus(runtime: ReplicaRuntime): ReplicaStatus {
+  const { loop, participation, drains } = runtime
+  const { replicated, clusterTimeMs: nowMs } = loop
+  const { versions, effects, timers } = replicated
+  const { state } = loop.engine
+  const { self, group, installed } = state
+
+  const participants = installed?.install.participants ?? []
+  const upToDate = installed?.upToDate ?? []
+  const clockVerdict = judgeClock(state)
+
   return {
     group: runtime.options.group,
-    role,
-    voters,
-    standbys: standbys.map(({ nodeid }) => nodeid),
-    upToDate: unite([...(installed?.upToDate ?? [])]),
+    role: state.role,
+    voters: state.voters,
+    standbys: participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid),
+    upToDate: unite([...upToDate]),
     groupId: group?.random ?? null,
     generation: group && describeBallot(group.generation),
-    members,
-    unconnected: peers.filter((peer) => ![self, ...connections].some((each) => sameMember(each, peer))),
-    primary,
-    leader,
-    isUpgradeHeld: runtime.loop.replicated.isUpgradeHeld,
-    drainingUntil: runtime.drains.until,
-    drains: runtime.drains.all,
+    members: participation.members,
+    unconnected: findUnconnectedMembers(runtime),
+
+    primary: participation.isPrimary,
+    leader: runtime.leader,
+    isUpgradeHeld: replicated.isUpgradeHeld,
+    drainingUntil: drains.until,
+    drains: drains.all,
     failureDetectionMs: effects.nodes.failureDetectionMs,
     leaseMs: effects.nodes.leaseMs,
-    obstacle,
-    conflict: findConflict(loop.engine.state),
-    catchingUp,
-    timeMs,
+    obstacle: participation.obstacle,
+    conflict: findConflict(state),
+    catchingUp: participation.catchingUp,
+
+    timeMs: replicated.timeMs,
     nowMs,
-    hasWrongClock: judgeClock(loop.engine.state) === 'wrong',
-    hasDisputedClock: judgeClock(loop.engine.state) === 'disputed',
+    hasWrongClock: clockVerdict === 'wrong',
+    hasDisputedClock: clockVerdict === 'disputed',
+
     versions: { protocol: versions.protocol, machine: versions.machine },
-    memory: Number.isFinite(memory.bytesMax)
-      ? memory
-      : { ...memory, bytesMax: runtime.bounds.limits.stateBytesMax },
+    memory: collectMemoryStatus(runtime),
     timers: {
-      lateMs: Math.max(0, nowMs - timers.nextDueMs(timeOfDayOffsetMs)),
+      lateMs: Math.max(0, nowMs - timers.nextDueMs(replicated.timeOfDayOffsetMs)),
       postponed: timers.postponedCount,
     },
-    ended,
+
+    ended: runtime.ended,
     self: { nodeid: self.nodeid, pid: self.pid },
-    applied: index,
+    applied: replicated.index,
     appliedCommands: loop.appliedCommands,
-    committed: commit,
+    committed: state.commit,
     divergences: runtime.divergences.count,
-    statesDiffer: loop.engine.state.statesDiffer,
-    stored: stored && {
-      snapshot: stored.index,
-      last: written - backlog.entries,
-      logBytes: stored.logBytes,
-      waiting: { ...backlog },
-      waitingMs: oldestWriteMs(loop.engine.state, diskKnownMs),
-      writeMs: Math.min(writeTimes.previousMs, writeTimes.lastMs),
-    },
+    statesDiffer: state.statesDiffer,
+
+    stored: collectStorageStatus(runtime),
     slowConsumers: runtime.consumerWatch.slowConsumers,
-    pending: { ...submissions.pending, reads: runtime.reads.pending },
+    pending: { ...runtime.submissions.pending, reads: runtime.reads.pending },
     unreadable: { ...loop.unreadable },
+  }
+}
+
+function findUnconnectedMembers({ options, loop, participation }: ReplicaRuntime): Member[] {
+  const hasDirectChannel = options.channel.sendTo !== undefined
+  if (!hasDirectChannel) return []
+
+  const { self, connections } = loop.engine.state
+  const reachable = [self, ...connections]
+  return participation.members.filter((member) => !reachable.some((other) => sameMember(other, member)))
+}
+
+function collectMemoryStatus({ loop, bounds }: ReplicaRuntime): StateMemory {
+  const { memory } = loop.replicated
+  if (Number.isFinite(memory.bytesMax)) return memory
+
+  // No voter has reported a limit to the group, so show our own.
+  return { ...memory, bytesMax: bounds.limits.stateBytesMax }
+}
+
+function collectStorageStatus({ loop, options }: ReplicaRuntime): ReplicaStatus['stored'] {
+  const { compaction } = loop
+  if (compaction === null) return null
+
+  // The engine does not learn of finished writes while the loop is paused, so that time does not count as
+  // waiting.
+  const { state } = loop.engine
+  const asOfMs = loop.isPaused ? state.nowMs : options.clock.monotonicMs()
+
+  return {
+    snapshot: compaction.snapshotIndex,
+    last: state.written - state.backlog.entries,
+    logBytes: compaction.logBytes,
+    waiting: { ...state.backlog },
+    waitingMs: oldestWriteMs(state, asOfMs),
+    writeMs: Math.min(state.writeTimes.previousMs, state.writeTimes.lastMs),
   }
 }

@@ -8,7 +8,8 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Consumer } from '../../ports/transport.ts'
 import { Divergences, divergencesWithinMs } from '../loop/divergence.ts'
 import type { LoopStorage } from '../loop/loop-storage.ts'
-import { ConsumerWatch, checkEveryMs, DiskWatch, queuedMax, retryAfterMs, silentMs } from './supervision.ts'
+import { ConsumerWatch, checkEveryMs, queuedMax, retryAfterMs } from './consumer-watch.ts'
+import { DiskWatch, silentMs } from './disk-watch.ts'
 import type { SlowConsumer } from './warnings.ts'
 
 const test = suite('supervision')
@@ -36,7 +37,7 @@ function watchedDisk() {
     ({ forMs }) => warnings.push(forMs),
     (error) => failures.push(error),
   )
-  watch.watch(storage)
+  watch.instrument(storage)
   const pass = (ms: number): void => {
     const endMs = nowMs + ms
     while (timer !== null && timer.atMs <= endMs) {
@@ -98,7 +99,7 @@ test('an idle replica makes empty writes, and reports their errors', () => {
 test('after end(), a silent disk is not reported', () => {
   const { watch, warnings, ends, pass, write } = watchedDisk()
   write()
-  watch.end()
+  watch.close()
   pass(10 * silentMs)
   assert.equal([warnings.length, ends.length], [0, 1])
 })
@@ -212,13 +213,13 @@ test('after end(), the answer to a check is ignored', async () => {
   const node = new WatchedNode()
   await node.check(1, 2)
   node.respond = async () => {
-    node.watch.end()
+    node.watch.close()
     return [consumer(queuedMax + 3)]
   }
   await node.fire()
   assert.equal([node.warnings, node.delayMs], [[], null])
   const other = new WatchedNode()
-  other.watch.end()
+  other.watch.close()
   assert.is(other.delayMs, null)
 })
 
@@ -290,7 +291,8 @@ function notedAt(...timesMs: number[]): boolean[] {
   const divergences = new Divergences(clock)
   return timesMs.map((timeMs) => {
     nowMs = timeMs
-    return divergences.record()
+    divergences.record()
+    return divergences.mayStartOver
   })
 }
 

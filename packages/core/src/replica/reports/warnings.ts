@@ -1,4 +1,6 @@
-// The warnings that a replica reports with its event `warning`.
+// The payloads of a replica's `warning` event, which are told apart by their `notice` field. Some come
+// straight from the protocol engine, and the rest are declared here. `describeWarning` turns any of them into
+// a message for the operator.
 
 import { inspect } from 'node:util'
 import type { ResetSetting } from '../../machine/define/settings/schema.ts'
@@ -7,10 +9,12 @@ import type { Index } from '../../model/entry.ts'
 import type { Consumer } from '../../ports/transport.ts'
 import type { Notice } from '../../protocol/output.ts'
 
-/** Something that an operator should look at. The replica continues. */
+/** Something that needs an operator's attention. The replica keeps running. */
 export type Warning =
   | Exclude<Notice, { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' }>
-  /** With the policy `votequorum`, this replica has closed although other voters may wait for it (R5.44). */
+  /**
+   * With the `votequorum` policy, this replica closed although other voters may still wait for it (R5.44).
+   */
   | { readonly notice: 'hand-over-failed' }
   | VotersDiffer
   | VoteHeld
@@ -23,37 +27,46 @@ export type Warning =
   | SignalIgnored
 
 /**
- * `openReplica` waits, because another replica holds this node's vote. `replica.on` cannot report this
- * warning, because the replica is not open yet. Subscribe to the diagnostics channel `quorate:warning`
- * instead. Without subscribers there, the warning becomes a process warning.
+ * `openReplica` is waiting because another replica holds this node's vote. Since the replica is not open yet,
+ * `replica.on` cannot report this warning. It is published on the diagnostics channel `quorate:warning`, or
+ * becomes a process warning if that channel has no subscribers.
  */
 export interface VoteHeld {
   readonly notice: 'vote-held'
+
   /** The lock that the other replica holds. */
   readonly lock: string
 }
 
 /**
- * A function of the machine threw an error, and no caller waits for its result. Its changes were undone on
- * every replica. A cron timer fires again at its next time. Any other timer has ended, and `done` of an
- * effect is not called again. While the trial of a migration fails, the group stays at its version.
+ * One of the machine's functions threw an error, and there is no caller to receive it. Its changes were
+ * undone on every replica. What happens next depends on the function:
+ *
+ * - A cron timer fires again at its next time, but any other timer is gone.
+ * - An effect's `done` function is not called again.
+ * - As long as the trial run of a migration fails, the group stays at its current version.
  */
 export interface MachineFailed {
   readonly notice: 'machine-failed'
-  /** The function that failed: a timer's function, `done` of an effect, `onMembership`, or `migrate`. */
+
+  /** What failed: a timer's function, an effect's `done`, `onMembership`, or `migrate`. */
   readonly phase: 'timers' | 'effects' | 'membership' | 'migration'
-  /** Name of the function or effect. If a cron expression cannot be used, this is the key of its timer. */
+
+  /** The name of the function or effect or, for an unusable cron expression, the key of its timer. */
   readonly name: string
-  /** Index of the entry at which the function ran; for `migrate`, index of the last applied entry. */
+
+  /** The entry at which the function ran or, for `migrate`, the last applied entry. */
   readonly index: Index
+
   readonly error: unknown
+
   /** Explains what happened and what to do. */
   readonly text: string
 }
 
 /**
- * A function given to `replica.whileLeading` threw an error, so this replica no longer leads. One second
- * later, another replica leads, or this one again if there is no other.
+ * A function passed to `replica.whileLeading` threw an error, so this replica no longer leads. After one
+ * second, another replica takes over, or this one leads again if there is no other.
  */
 export interface LeadingFailed {
   readonly notice: 'leading-failed'
@@ -62,45 +75,49 @@ export interface LeadingFailed {
 }
 
 /**
- * An effect's handler, or a function given to `replica.whileLeading`, still runs five seconds after its
- * signal has fired. The group no longer waits for it, so the same work may start again, even in this process.
+ * An effect's handler, or a function passed to `replica.whileLeading`, is still running five seconds after
+ * its signal fired. The group has stopped waiting for it, so the same work may start again, even in this
+ * process.
  */
 export interface SignalIgnored {
   readonly notice: 'signal-ignored'
-  /** Key of the effect; `null` for `whileLeading`. */
+
+  /** The effect's key, or `null` for `whileLeading`. */
   readonly key: string | null
+
   readonly text: string
 }
 
-/**
- * Writes are in flight, and none has finished for `forMs`. After a write has finished, this can be reported
- * again.
- */
+/** Writes are in flight, but none has finished for `forMs` milliseconds. Reported once per stall. */
 export interface SilentDisk {
   readonly notice: 'silent-disk'
   readonly forMs: number
+
   /** Explains what happened and what to do. */
   readonly text: string
 }
 
 /**
- * Another process of this node leaves more and more messages unread, which the daemon keeps in RAM without a
- * limit. After the process has caught up, this can be reported again.
+ * Another process on this node has a growing backlog of unread messages, which the daemon keeps in memory
+ * without any limit. The process can be reported again after it has caught up.
  */
 export interface SlowConsumer extends Consumer {
   readonly notice: 'slow-consumer'
+
   /** Explains what happened and what to do. */
   readonly text: string
 }
 
 /**
- * A function of the machine has blocked the event loop for a second or more. Each is reported at most once a
- * minute.
+ * One of the machine's functions blocked the event loop for a second or more. Each function is reported at
+ * most once a minute.
  */
 export interface SlowFunction extends SlowCall {
   readonly notice: 'slow-function'
-  /** Index of the entry at which the function ran. */
+
+  /** The entry at which the function ran. */
   readonly index: Index
+
   /** Explains what happened and what to do. */
   readonly text: string
 }
@@ -108,23 +125,28 @@ export interface SlowFunction extends SlowCall {
 /** The group's voters differed from the configured ones when this replica first took part (R3.4, R3.5). */
 export interface VotersDiffer {
   readonly notice: 'voters-differ'
-  /** The group's voters. */
+
+  /** The group's actual voters. */
   readonly voters: readonly number[]
-  /** The option `voters`, or the nodes of the cluster's configuration when the replica was opened. */
+
+  /**
+   * The `voters` option or, without it, the nodes in the cluster's configuration when the replica was opened.
+   */
   readonly configured: readonly number[]
 }
 
-/**
- * The group has switched to a version that does not accept the value of a setting. The setting now has its
- * default.
- */
+/** A setting was reset to its default, because the group switched to a version that rejects its value. */
 export interface SettingReset extends ResetSetting {
   readonly notice: 'setting-reset'
   readonly text: string
 }
 
-export function describeReset(reset: ResetSetting): SettingReset {
+export function settingResetWarning(reset: ResetSetting): SettingReset {
   const { name, before, value, reason } = reset
-  const text = `The setting ${name} has returned to its default ${inspect(value)}, because the new version rejects ${inspect(before)}: ${reason}. Set another value if the default does not fit`
+  const text =
+    `The setting ${name} has returned to its default ${inspect(value)}, ` +
+    `because the new version rejects ${inspect(before)}: ${reason}. ` +
+    'Set another value if the default does not fit'
+
   return { notice: 'setting-reset', ...reset, text }
 }

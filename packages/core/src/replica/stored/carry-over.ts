@@ -1,6 +1,8 @@
-// Lets a development group continue after any edit of its machine. A replica must never do this: other
-// replicas, and the clients, rely on what the old code has computed. `openReplica` rejects such a change
-// instead (R5.42, R13.6).
+// Lets a development group keep its data when its machine is edited without a new version, by rewriting the
+// state as a snapshot that the edited machine accepts.
+//
+// A replica must never do this itself, because clients and other replicas rely on what the old code computed.
+// `openReplica` rejects such an edit instead (R5.42, R13.6).
 
 import { QuorateError } from '../../errors.ts'
 import { ChunkDecoder } from '../../machine/data/chunk-decoder.ts'
@@ -9,21 +11,24 @@ import type { Machine } from '../../machine/define/machine.ts'
 import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import { findVersion, listNames } from '../../machine/define/versions.ts'
 import { hasFields } from '../../machine/history/reads/read-set.ts'
-import { restoreGroupState, snapshotEncoder } from '../../machine/state/group-state.ts'
+import { type GroupState, restoreGroupState, snapshotEncoder } from '../../machine/state/group-state.ts'
 import { checkPendingWork } from '../../machine/state/migration.ts'
 import { settingRecordKey } from '../../machine/state/setting-records.ts'
 import type { Stored } from '../../ports/storage.ts'
 import { replayAll } from './offline-tools.ts'
 
 /**
- * Returns a snapshot of the state at the end of the stored log, which this machine accepts as its own. It
- * keeps the timers, the effects, the version, and fields that the machine lacks. New top-level fields come
- * from `initial`. A setting that somebody has set keeps its value, or else goes to `report`.
+ * Returns a snapshot of the state at the end of the stored log, adapted to `machine`.
  *
- * Call it also before the edit. Otherwise the edited machine has to apply the log.
+ * The snapshot keeps the timers, the effects, the version, and any fields that the machine no longer has. New
+ * top-level fields get their values from `initial`. A setting that was set explicitly keeps its value if the
+ * machine still accepts it, and is otherwise reset and passed to `report`.
  *
- * @throws {QuorateError} `MachineChanged`, `UnknownReducer`: the machine cannot repeat the log, or lacks the
- * function of a pending timer or effect; `VersionTooNew`, `VersionTooOld`: it cannot run the stored version
+ * Call this before the edit as well as after it, so that the edited machine does not have to replay the log.
+ *
+ * @throws {QuorateError} `MachineChanged` or `UnknownReducer` if the machine cannot replay the log, or lacks
+ * the function for a pending timer or effect
+ * @throws {QuorateError} `VersionTooNew` or `VersionTooOld` if the machine cannot run the stored version
  */
 export async function carryOver(
   machine: Machine,
@@ -34,41 +39,67 @@ export async function carryOver(
   if (changedAt !== null) {
     throw new QuorateError('MachineChanged', `entry ${changedAt} of the log now leads to another state`)
   }
+
+  // A round trip through a snapshot gives us a copy of the state that we can modify.
   const decoder = new ChunkDecoder()
   decoder.add(replicated.snapshot())
   const { group, application } = restoreGroupState(machine, decoder.finish())
-  const running = findVersion(machine, group.versions.machine)
-  try {
-    checkPendingWork(running, group.timers, group.effects)
-  } catch (cause) {
-    throw new QuorateError('UnknownReducer', `${(cause as Error).message.split('. ')[0]}`, { cause })
-  }
-  group.versions = { ...group.versions, names: listNames(running) }
-  group.limits = running.limits
-  const initial = running.open()
-  initial.begin(running)
-  const isSet = (name: string): boolean => group.metadata.encoded.has(settingRecordKey(name))
-  const completed = addFields(application, initial.save(), running, isSet)
-  const state = running.functions.carrySettings(completed, completed, report)
-  return snapshotEncoder(machine, group, { save: () => state }).next(Number.MAX_SAFE_INTEGER).bytes
+
+  const definition = findVersion(machine, group.versions.machine)
+  adoptDefinition(group, definition)
+
+  const wasSet = (setting: string): boolean => group.metadata.encoded.has(settingRecordKey(setting))
+  const merged = mergeWithInitial(application, createInitialState(definition), definition, wasSet)
+  const state = definition.functions.carrySettings(merged, merged, report)
+
+  const encoder = snapshotEncoder(machine, group, { save: () => state })
+  return encoder.next(Number.MAX_SAFE_INTEGER).bytes
 }
 
-/** Also removes the settings that nobody has set, so that they take the edited defaults. */
-function addFields(
+/**
+ * Records the edited definition as the one that the group runs, provided that it can handle the pending work.
+ */
+function adoptDefinition(group: GroupState, definition: Machine): void {
+  try {
+    checkPendingWork(definition, group.timers, group.effects)
+  } catch (cause) {
+    // The rest of the message is advice on migrations, which does not apply here.
+    const [firstSentence = ''] = (cause as Error).message.split('. ')
+    throw new QuorateError('UnknownReducer', firstSentence, { cause })
+  }
+
+  group.versions = { ...group.versions, names: listNames(definition) }
+  group.limits = definition.limits
+}
+
+function createInitialState(machine: Machine): unknown {
+  const instance = machine.open()
+  instance.begin(machine)
+  return instance.save()
+}
+
+/**
+ * Adds the top-level fields that only `initial` has, and drops the settings that were never set so that they
+ * pick up their edited defaults. Does the same for each part of a combined machine.
+ */
+function mergeWithInitial(
   saved: unknown,
   initial: unknown,
   machine: Machine,
-  isSet: (name: string) => boolean,
+  wasSet: (setting: string) => boolean,
 ): unknown {
   if (!hasFields(saved) || !hasFields(initial)) return saved
   const state = { ...initial, ...saved }
+
   if (machine.settings !== null) {
-    state['settings'] = Object.fromEntries(
-      Object.entries(state['settings'] ?? {}).filter(([name]) => isSet(name)),
-    )
+    const settings = Object.entries(state['settings'] ?? {})
+    state['settings'] = Object.fromEntries(settings.filter(([name]) => wasSet(name)))
   }
-  for (const [name, part] of Object.entries(partsOf(machine))) {
-    state[name] = addFields(state[name], initial[name], part, (setting) => isSet(`${name}.${setting}`))
+
+  for (const [partName, part] of Object.entries(partsOf(machine))) {
+    const wasSetInPart = (setting: string): boolean => wasSet(`${partName}.${setting}`)
+    state[partName] = mergeWithInitial(state[partName], initial[partName], part, wasSetInPart)
   }
+
   return state
 }

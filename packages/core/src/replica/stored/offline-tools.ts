@@ -1,5 +1,6 @@
-// Functions for stored data without a running replica: they compute the state at an index, and start a new
-// group.
+// Works with stored data without a running replica: computes the state at any index, checks whether a new
+// build could open and migrate the data, and prepares a backup for use as the start of a new group. Nothing
+// in this file writes to the storage.
 
 import { failOnProblem, nodeListProblem } from '../../check-options.ts'
 import { random53 } from '../../digest.ts'
@@ -17,41 +18,48 @@ import type { Versions } from '../../model/versions.ts'
 import type { StorageOwner, StorageRecord, Stored } from '../../ports/storage.ts'
 import { firstGeneration } from '../../protocol/round/generations.ts'
 import { historyChanged } from '../calls/call-errors.ts'
-import { replay } from '../loop/apply.ts'
 import type { LoadedState, Replayed } from '../loop/loop-storage.ts'
+import { replay } from '../loop/replay.ts'
 import { systemClock } from '../open/clock.ts'
 import type { CompleteOptions } from '../open/options.ts'
-import { checkStoredVersions, loadSnapshot } from './stored-state.ts'
+import { checkStoredLog, loadSnapshot } from './stored-state.ts'
 
-/** The replicated state at an index of the log. */
+/** The replicated state at one index of the log. */
 export interface StateAt {
   readonly index: Index
+
   /** The machine's state, as `replica.state` shows it. */
   readonly state: unknown
-  /** Digest of 53 bits, equal on all replicas that have applied the same entries. */
+
+  /** A 53-bit hash that is the same on all replicas that have applied the same entries. */
   readonly digest: number
-  /** Cluster time in milliseconds since 1970. */
+
+  /** Cluster time, in milliseconds since 1970. */
   readonly timeMs: number
+
   readonly versions: Versions
   readonly members: readonly GroupMember[]
 }
 
 /**
- * Computes the state after the last stored entry, even if that entry was not committed. Use {@link upTo} for
- * the state at an earlier index.
+ * Computes the state after the last stored entry, even if that entry was not committed. Combine it with
+ * {@link upTo} for the state at an earlier index.
  *
- * @throws {QuorateError} `WrongMachine`: the data belongs to another machine; other codes: the data is
- * damaged, or the machine cannot apply it
+ * @throws {QuorateError} `WrongMachine` if the data belongs to another machine, or another code if the data
+ * is damaged or the machine cannot apply it
  * @throws the signal's reason
  */
 export async function stateAtEnd(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<StateAt> {
   const { replicated, changedAt } = await replayAll(machine, stored, signal)
-  // This is no error here, because a replay is the way to debug such a machine.
+
+  // A replica would refuse to start, but here we only warn, because replaying is how such a machine is
+  // debugged.
   if (changedAt !== null) {
     process.emitWarning(`At entry ${changedAt}, this machine gives another state than the replica had`, {
       code: 'QUORATE_HISTORY_CHANGED',
     })
   }
+
   const { index, timeMs, members } = replicated
   const versions = { protocol: replicated.versions.protocol, machine: replicated.versions.machine }
   return { index, state: replicated.state, digest: replicated.digest(), timeMs, versions, members }
@@ -60,63 +68,76 @@ export async function stateAtEnd(machine: Machine, stored: Stored, signal?: Abor
 /** Applies all stored entries, even those that were not committed. */
 export async function replayAll(machine: Machine, stored: Stored, signal?: AbortSignal): Promise<Replayed> {
   checkMachineName(machine, stored)
-  const found = await loadSnapshot(stored)
-  const commit = found.start.index + found.entries.length
-  const whole = { ...found, record: { ...found.record, commit } }
-  return replay(new ReplicatedState(machine), whole, systemClock, signal)
+
+  const loaded = await loadSnapshot(stored)
+  const lastIndex = loaded.start.index + loaded.entries.length
+  const asIfCommitted = { ...loaded, record: { ...loaded.record, commit: lastIndex } }
+
+  return replay(new ReplicatedState(machine), asIfCommitted, systemClock, signal)
 }
 
 function checkMachineName(machine: Machine, { owner }: Stored): void {
-  if (machine.name !== owner.machine) {
-    throw new QuorateError(
-      'WrongMachine',
-      `The stored data belongs to the machine '${owner.machine}', not to '${machine.name}'. Pass the machine that wrote this data`,
-    )
-  }
+  if (machine.name === owner.machine) return
+
+  throw new QuorateError(
+    'WrongMachine',
+    `The stored data belongs to the machine '${owner.machine}', not to '${machine.name}'. ` +
+      'Pass the machine that wrote this data',
+  )
 }
 
 type ReplayOptions = Pick<CompleteOptions, 'machine' | 'clock'> &
   Partial<Pick<CompleteOptions, 'guard' | 'history' | 'signal' | 'acceptHistory'>>
 
+type ReplayedState = LoadedState & Required<Pick<LoadedState, 'replayed' | 'migrationFailure'>>
+
 /**
- * Does with stored data what a replica does when it opens: checks it, applies the committed entries, and
- * tries to migrate.
+ * Checks the stored data, applies the committed entries, and makes a trial run of any migration. This is the
+ * part of opening a replica that needs no group.
  */
-export async function replayStored(
-  stored: Stored,
-  { machine, clock, signal, acceptHistory, ...options }: ReplayOptions,
-): Promise<LoadedState & Required<Pick<LoadedState, 'replayed' | 'migrationFailure'>>> {
-  const found = await loadSnapshot(stored)
-  checkStoredVersions(found, machine)
-  const replayed = await replay(new ReplicatedState(machine, options), found, clock, signal)
+export async function replayStored(stored: Stored, options: ReplayOptions): Promise<ReplayedState> {
+  const { machine, clock, signal, acceptHistory, ...stateOptions } = options
+
+  const loaded = await loadSnapshot(stored)
+  checkStoredLog(loaded, machine)
+
+  const replayed = await replay(new ReplicatedState(machine, stateOptions), loaded, clock, signal)
   const { replicated, changedAt } = replayed
-  // The last VIEW entry may be in the snapshot.
+
+  // `checkStoredLog` could not check this if the last VIEW entry has been compacted into the snapshot.
   checkNames(machine, replicated.versions)
+
   if (changedAt !== null && changedAt !== acceptHistory) {
     throw historyChanged(replicated.versions, stored.record.digest as StoredDigest)
   }
-  // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
-  return { ...found, replayed, migrationFailure: replicated.tryMigration().failure }
+
+  // A trial run at this point delays no other replica, and reveals a faulty `migrate` on the very first node
+  // of a rolling upgrade.
+  const { failure } = replicated.tryMigration()
+  return { ...loaded, replayed, migrationFailure: failure }
 }
 
-/** Result of {@link checkUpgrade}. */
+/** The result of {@link checkUpgrade}. */
 export interface UpgradeCheck {
-  /** Last committed entry of the data. */
+  /** The last committed entry in the data. */
   readonly index: Index
-  /** Number of entries that were applied again. The others were part of a snapshot. */
+
+  /** Number of entries that were replayed. Earlier entries were covered by a snapshot. */
   readonly replayed: number
-  /** Version of the machine in the data. */
+
+  /** The machine's version in the stored data. */
   readonly from: number
-  /** Version after the migration. */
+
+  /** The machine's version after the migration. */
   readonly to: number
 }
 
 /**
- * Checks that a replica with this machine could open the stored data, and migrate it to its version. Changes
- * nothing.
+ * Checks that a replica with this machine could open the stored data and migrate it to its version. The data
+ * is not modified.
  *
- * @throws {QuorateError} `WrongMachine`; `MachineFailed`: `migrate` fails; or as `openReplica` would for this
- * data
+ * @throws {QuorateError} `WrongMachine`, `MachineFailed` if `migrate` fails, or whatever `openReplica` would
+ * throw for this data
  * @throws the signal's reason
  */
 export async function checkUpgrade(
@@ -125,37 +146,41 @@ export async function checkUpgrade(
   signal?: AbortSignal,
 ): Promise<UpgradeCheck> {
   checkMachineName(machine, stored)
+
   const { replayed, migrationFailure } = await replayStored(stored, { machine, clock: systemClock, signal })
   const { index, versions } = replayed.replicated
+  const from = versions.machine
+  const to = machine.version
+
   if (migrationFailure !== null) {
-    throw new QuorateError(
-      'MachineFailed',
-      `The migration from version ${versions.machine} to ${machine.version} fails: ${messageOf(migrationFailure.error)}. Fix migrate`,
-      { cause: migrationFailure.error },
-    )
+    const cause = migrationFailure.error
+    const message = `The migration from version ${from} to ${to} fails: ${messageOf(cause)}. Fix migrate`
+    throw new QuorateError('MachineFailed', message, { cause })
   }
-  return {
-    index,
-    replayed: index - (stored.snapshot?.index ?? 0),
-    from: versions.machine,
-    to: machine.version,
-  }
+
+  const snapshotIndex = stored.snapshot?.index ?? 0
+  return { index, replayed: index - snapshotIndex, from, to }
 }
 
 /**
  * Returns the stored data as if the log ended at `index`.
  *
- * @throws {QuorateError} `BadOption`: the state at `index` cannot be computed from the stored data
+ * @throws {QuorateError} `BadOption` if the state at `index` cannot be computed from the stored data
  */
 export function upTo(stored: Stored, index: Index): Stored {
   const { record, snapshot, start, entries } = stored
+
   const oldest = snapshot?.index ?? 0
   const newest = start.index + entries.length
   if (index < oldest) badOption(`index ${index} is too old: the oldest state available is ${oldest}`)
   if (index > newest) badOption(`index ${index} is beyond the log: its last entry is ${newest}`)
+
+  // Nothing in the record may refer to an entry beyond the new end.
   const certain = Math.min(record.certain, index)
   const commit = Math.min(record.commit, index)
-  const digest = (record.digest?.index ?? 0) <= index ? record.digest : null
+  const digestIndex = record.digest?.index ?? 0
+  const digest = digestIndex <= index ? record.digest : null
+
   return {
     ...stored,
     record: { ...record, certain, commit, digest },
@@ -163,18 +188,25 @@ export function upTo(stored: Stored, index: Index): Stored {
   }
 }
 
-/** Options of {@link newGroup}. Default: the values of the old group. */
+/** Returns the position of the last stored entry. */
+export function endOf({ start, entries }: Stored): Position {
+  return { index: start.index + entries.length, chain: entries.at(-1)?.chain ?? start.chain }
+}
+
+/** Options of {@link newGroup}. Each defaults to its value in the old group. */
 export interface NewGroupOptions {
   readonly group?: string | undefined
-  /** Node on which the storage will be used, one of the voters. */
+
+  /** The node on which the storage will be used. It must be one of the voters. */
   readonly nodeid?: number | undefined
+
   readonly voters?: readonly number[] | undefined
   readonly policy?: QuorumPolicy | undefined
 }
 
 /**
- * Owner and record for the storage of the new group's first voter. The snapshot and the entries stay the
- * same.
+ * The owner and record to store on the new group's first voter, along with the unchanged snapshot and
+ * entries.
  */
 export interface NewGroup {
   readonly owner: StorageOwner
@@ -182,21 +214,29 @@ export interface NewGroup {
 }
 
 /**
- * Makes a stored replica the first voter of a new group. The group continues the replica's state and log
- * (R5.35).
+ * How many ballot numbers a new group skips. The old group may have run more rounds since the data was
+ * stored, and its ballots must not be reused.
+ */
+const ballotGap = 2 ** 20
+
+/**
+ * Turns a stored replica into the first voter of a new group, which continues from its state and log (R5.35).
  *
- * @throws {QuorateError} `BadOption`: an option is not valid, or the stored log is empty
+ * @throws {QuorateError} `BadOption` if an option is invalid, or the stored log is empty
  */
 export function newGroup(stored: Stored, options: NewGroupOptions = {}): NewGroup {
   const storeId = random53() as StoreId
   const { owner, record } = stored
+
   const { index } = endOf(stored)
-  if (index === 0) bad('the stored log is empty, so there is nothing to start a group with')
+  if (index === 0) failRestore('the stored log is empty, so there is nothing to start a group with')
+
   const { nodeid = owner.nodeid, group = owner.group } = options
-  const voters = voterSet(record.voters, options)
+  const voters = chooseVoters(record.voters, options)
   if (!voters.nodeids.includes(nodeid)) {
-    bad(`node ${nodeid}, which will use the storage, is not among the voters (${voters.nodeids})`)
+    failRestore(`node ${nodeid}, which will use the storage, is not among the voters (${voters.nodeids})`)
   }
+
   return {
     owner: { ...owner, nodeid, group: checkGroupName(group) },
     record: {
@@ -207,7 +247,7 @@ export function newGroup(stored: Stored, options: NewGroupOptions = {}): NewGrou
       certain: index,
       commit: index,
       group: firstGeneration(random53()),
-      promised: ballotAfter(record),
+      promised: ballotAfterGap(record),
       epoch: { ballot: noBallot, participants: [] },
       wallAheadMs: record.wallAheadMs,
       digest: record.digest,
@@ -215,26 +255,24 @@ export function newGroup(stored: Stored, options: NewGroupOptions = {}): NewGrou
   }
 }
 
-export function endOf({ start, entries }: Stored): Position {
-  return { index: start.index + entries.length, chain: entries.at(-1)?.chain ?? start.chain }
+function ballotAfterGap({ promised, epoch }: StorageRecord): Ballot {
+  const highestKnown = Math.max(promised.number, epoch.ballot.number)
+  return { ...noBallot, number: highestKnown + ballotGap }
 }
 
-/**
- * Returns a ballot above those of the old group, which may have run more rounds since the data was stored.
- */
-function ballotAfter({ promised, epoch }: StorageRecord): Ballot {
-  return { ...noBallot, number: Math.max(promised.number, epoch.ballot.number) + 2 ** 20 }
-}
-
-function voterSet(before: VoterSet, { voters, policy = before.policy }: NewGroupOptions): VoterSet {
+function chooseVoters(oldVoters: VoterSet, options: NewGroupOptions): VoterSet {
+  const { voters, policy = oldVoters.policy } = options
   if (policy !== 'majority' && policy !== 'votequorum') {
-    bad(`policy must be 'majority' or 'votequorum' (got ${policy})`)
+    failRestore(`policy must be 'majority' or 'votequorum' (got ${policy})`)
   }
-  if (voters === undefined) return { nodeids: before.next ?? before.nodeids, policy }
+
+  // If the old group was in the middle of changing its voters, the new set is the default.
+  if (voters === undefined) return { nodeids: oldVoters.next ?? oldVoters.nodeids, policy }
+
   failOnProblem('The group cannot be restored: voters ', nodeListProblem(voters))
-  return { nodeids: [...voters].sort((a, b) => a - b), policy }
+  return { nodeids: voters.toSorted((a, b) => a - b), policy }
 }
 
-function bad(message: string): never {
-  throw new QuorateError('BadOption', `The group cannot be restored: ${message}`)
+function failRestore(reason: string): never {
+  throw new QuorateError('BadOption', `The group cannot be restored: ${reason}`)
 }
