@@ -64,7 +64,7 @@ export function commandFailed(failure: MachineFailure | null): QuorateError {
     return new QuorateError(
       'CommandFailed',
       'The reducer threw an error. Nothing was changed. The error is not known here, ' +
-        "because the command ran before this replica's snapshot, or as an earlier copy. " +
+        "because the command ran before this replica's snapshot, or on an earlier attempt. " +
         'Submit it as a new command to see the error',
       { outcome: 'unapplied' },
     )
@@ -108,7 +108,7 @@ export function noQuorum(status: ParticipationStatus): QuorateError {
 
 export function explainNotPrimary({ obstacle, members, catchingUp }: ParticipationStatus): string {
   if (members.length === 0) {
-    return 'the local daemon is down, or has not reported any members yet. Check that it runs'
+    return 'the local daemon is down, or has not reported any members yet. Check that it is running'
   }
   if (catchingUp !== null) {
     return `this replica is catching up, at entry ${catchingUp.from} of ${catchingUp.to}. Give it more time`

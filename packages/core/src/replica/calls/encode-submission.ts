@@ -32,7 +32,7 @@ export function encodeSubmission(command: Command, call: SubmitOptions, bytesMax
     throw new QuorateError(
       'BadOption',
       `The command '${command.name}' has ${bytes.length} bytes, ` +
-        `but one message of the transport has room for ${bytesMax}. Submit less at a time`,
+        `but one message of the transport has room for ${bytesMax}. Split it into smaller commands`,
       { outcome: 'unapplied' },
     )
   }

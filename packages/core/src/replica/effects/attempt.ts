@@ -221,7 +221,7 @@ export function unrecordableOutcome(error: unknown): Extract<EffectOutcome, { st
   return {
     status: 'failed',
     error:
-      'The handler has succeeded and is not repeated, but it must return plain data of limited size. ' +
+      'The handler succeeded and will not run again, but it must return plain data of limited size. ' +
       messageOf(error),
   }
 }

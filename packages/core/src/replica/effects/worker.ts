@@ -281,7 +281,7 @@ export class EffectWorker {
       ? 'A function given to whileLeading'
       : `The handler '${name}' of the effect ${key}`
     const text =
-      `${subject} still runs ${graceMs} ms after its signal has fired, ` +
+      `${subject} is still running ${graceMs} ms after its signal fired, ` +
       'so its work may run twice at the same time. Pass the signal to everything that it awaits'
     this.#options.warn({ notice: 'signal-ignored', key: isLeadership ? null : key, text })
   }

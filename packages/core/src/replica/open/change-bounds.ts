@@ -157,7 +157,7 @@ export function checkLimits(limits: ReplicaLimits, machine: Machine, voterCount:
     if (limits[total] < minimum) {
       badOption(
         `limits.${total} must be at least ${minimum} (got ${limits[total]}). ` +
-          `The minimum is limits.${perVoter} times the number of voters. With less, ${risk}`,
+          `The minimum is limits.${perVoter} times the number of voters. With a lower value, ${risk}`,
       )
     }
   }

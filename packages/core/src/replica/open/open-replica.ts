@@ -60,7 +60,7 @@ export async function openReplica<M extends Machine>(options: ReplicaOptions<M>)
     checkOptions(options)
 
     const { signal } = options
-    const when = 'while the transport was asked for the nodes of the cluster'
+    const when = 'while asking the transport for the nodes of the cluster'
     const completed = await unlessAborted(signal, when, completeOptions(options))
     const nodeid = await unlessAborted(signal, when, completed.transport.nodeid())
 
@@ -128,18 +128,14 @@ async function joinGroup<M extends Machine>(options: JoinOptions, nodeid: number
   try {
     const tracking = transport.trackFailureDetection?.(() => runtime?.reporter.update())
     if (tracking) {
-      failureDetection = await openUnlessAborted(
-        signal,
-        'while the timeouts of the transport were read',
-        tracking,
-      )
+      failureDetection = await openUnlessAborted(signal, "while reading the transport's timeouts", tracking)
     }
 
     // The transport delivers its first event only after `join` has resolved, by which time the runtime
     // exists.
     const listener = (event: TransportEvent | DirectEvent): void => runtime?.receive(event)
     const joining = transport.join(group, listener, listener)
-    channel = await openUnlessAborted(signal, 'while the group was joined', joining)
+    channel = await openUnlessAborted(signal, 'while joining the group', joining)
 
     const { self } = channel
     if (self.nodeid !== nodeid) {

@@ -165,7 +165,7 @@ const expectedInterfaces = {
   },
   clock: {
     methods: ['monotonicMs', 'wallMs', 'setTimer'],
-    hint: 'give a Clock, or leave it out for the clock of the system',
+    hint: 'give a Clock, or leave it out to use the system clock',
     isOptional: true,
   },
 } satisfies { readonly [Name in keyof ReplicaOptions]?: ExpectedInterface }

@@ -157,7 +157,7 @@ function voteBlocked(
     'BadOption',
     `The vote of node ${nodeid} in group '${group}' is blocked by ${holder}, ` +
       `which listens on the abstract socket @${socket}. ` +
-      'End that process (`ss -xlp` as root shows it), or, if it is a replica, run this one as the same user',
+      'Stop that process (`ss -xlp` as root shows it), or, if it is a replica, run this one as the same user',
     { cause },
   )
 }

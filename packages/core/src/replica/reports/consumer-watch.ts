@@ -134,9 +134,9 @@ function assessBacklog(consumer: Consumer, previous: Backlog | undefined): Backl
 function slowConsumerWarning(consumer: Consumer): SlowConsumer {
   const { pid, name, queued } = consumer
   const text =
-    `Process ${pid} (${name}) on this node has ${queued} unread messages, and their number grows: ` +
-    "it hangs or is too slow. The node's daemon keeps them in RAM. Other processes are not slowed down. " +
-    'Kill this process, or let its service manager kill it when it hangs (WatchdogSec= of systemd)'
+    `Process ${pid} (${name}) on this node has ${queued} unread messages, and the backlog is growing: ` +
+    "it is hung or too slow. The node's daemon keeps them in RAM. Other processes are not slowed down. " +
+    'Kill this process, or let its service manager kill it when it hangs (WatchdogSec= in systemd)'
 
   return { notice: 'slow-consumer', ...consumer, text }
 }

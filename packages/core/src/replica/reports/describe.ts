@@ -57,7 +57,7 @@ const twoGroupsAdvice =
   'and start them with a list of voters that includes those of the group that you keep'
 
 const impureReducerAdvice =
-  'Look for a reducer that uses anything other than its arguments, such as a variable of the module. ' +
+  'Look for a reducer that uses anything other than its arguments, such as a module-level variable. ' +
   'If the builds differ, look for a definition that was changed without a new version.'
 
 // Obstacles
@@ -325,7 +325,7 @@ const warningFormatters: WarningFormatters = {
 
   'slow-disk': ({ entries, bytes }) =>
     `The disk is ${entries} entries (${bytes} bytes) behind the group. ` +
-    'This replica takes no part until the disk has caught up.',
+    'This replica will not take part until the disk has caught up.',
 
   'fencing-rejected': ({ fenced }) =>
     `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has started since the fencing. ` +
@@ -333,11 +333,11 @@ const warningFormatters: WarningFormatters = {
 
   'hand-over-failed': () =>
     'This replica stops without a hand-over, because no other voter has taken over in time. ' +
-    'Voters that still run may wait for it: start it again, or follow the advice of the status on their nodes.',
+    'The remaining voters may wait for it: start it again, or follow the advice in their status.',
 
   diverged: ({ after, index }) =>
     'The state of this replica has differed from that of a majority ' +
-    `since an entry between ${after + 1} and ${index}, so the replica gives it up. ${impureReducerAdvice}`,
+    `since an entry between ${after + 1} and ${index}, so the replica discards it. ${impureReducerAdvice}`,
 
   'states-differ': ({ after, index, nodeids }) =>
     `The states of ${nodeids.map(describeNodes).join(' and ')} have differed ` +
@@ -349,7 +349,7 @@ const warningFormatters: WarningFormatters = {
 
   archived: () =>
     "The group no longer continues this replica's log: an operator has forced another one, " +
-    'or the voters have started a new group. This replica archives its state, and fetches that of the group.',
+    'or the voters have started a new group. This replica archives its state and fetches the current one.',
 
   'voters-differ': ({ voters, configured }) =>
     `This node is configured with ${describeNodes(configured)}, ` +

@@ -115,9 +115,9 @@ export class DiskWatch {
 function silentDiskWarning(forMs: number): SilentDisk {
   const seconds = Math.round(forMs / 1000)
   const text =
-    `The disk of this replica has finished no write for ${seconds} s. ` +
+    `This replica's disk has not completed a write for ${seconds} s. ` +
     'Entries wait in RAM, and this replica does not count towards a majority. ' +
-    'Check the disk, its controller and its connection, and the log of the kernel'
+    'Check the disk, its controller, its connection and the kernel log'
 
   return { notice: 'silent-disk', forMs, text }
 }

@@ -144,9 +144,9 @@ export interface SettingReset extends ResetSetting {
 export function settingResetWarning(reset: ResetSetting): SettingReset {
   const { name, before, value, reason } = reset
   const text =
-    `The setting ${name} has returned to its default ${inspect(value)}, ` +
+    `The setting ${name} was reset to its default ${inspect(value)}, ` +
     `because the new version rejects ${inspect(before)}: ${reason}. ` +
-    'Set another value if the default does not fit'
+    'Set another value if the default is not suitable'
 
   return { notice: 'setting-reset', ...reset, text }
 }
