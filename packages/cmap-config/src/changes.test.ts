@@ -22,7 +22,7 @@ const shown = (differences: CmapDifference[]): unknown[] =>
 /** Returns known entries that have all been reported. */
 function settled(...entries: CmapEntry[]): KnownEntries {
   const known = new KnownEntries()
-  known.settle(entries)
+  known.setEntries(entries)
   known.flush()
   return known
 }
@@ -30,7 +30,7 @@ function settled(...entries: CmapEntry[]): KnownEntries {
 test('several changes of a key become one difference, from the reported value to the newest one', () => {
   const known = settled(entry('k', 1), entry('b', 1))
   for (const each of [change(1, 2), change(2, 3), change(1, undefined, 'b'), change(undefined, 7, 'a')]) {
-    known.take(each)
+    known.record(each)
   }
   equal(shown(known.flush()), [
     ['a', undefined, 7],
@@ -49,7 +49,7 @@ test('several changes of a key become one difference, from the reported value to
 
 test('a key that returns to its reported value has no difference', () => {
   const known = settled(entry('k', 1))
-  for (const each of [change(1, undefined), change(undefined, 2), change(2, 1)]) known.take(each)
+  for (const each of [change(1, undefined), change(undefined, 2), change(2, 1)]) known.record(each)
   equal(known.flush(), [])
 })
 
@@ -59,8 +59,8 @@ test('a change that arrived before the entries were read does not replace the va
     [change(3, undefined), change(undefined, 3)],
   ]) {
     const known = new KnownEntries()
-    for (const each of chain) known.take(each)
-    known.settle([entry('k', 3)])
+    for (const each of chain) known.record(each)
+    known.setEntries([entry('k', 3)])
     known.flush()
     equal(number(known.entries[0]), 3)
   }
@@ -69,7 +69,7 @@ test('a change that arrived before the entries were read does not replace the va
 /** Adds the changes one by one. Returns what is reported after each. */
 const takeEach = (known: KnownEntries, changes: CmapChange[]): unknown[] =>
   changes.flatMap((each) => {
-    known.take(each)
+    known.record(each)
     return shown(known.flush())
   })
 
@@ -87,8 +87,8 @@ test('the reported changes lead from the value that was read to the newest value
   for (let read = 0; read < values.length; read++) {
     for (let held = 0; held <= read; held++) {
       const known = new KnownEntries()
-      for (const each of changes.slice(0, held)) known.take(each)
-      known.settle(values[read] === undefined ? [] : [entry('k', values[read] as number)])
+      for (const each of changes.slice(0, held)) known.record(each)
+      known.setEntries(values[read] === undefined ? [] : [entry('k', values[read] as number)])
       known.flush()
       const first = number(known.entries[0])
       const reported = takeEach(known, changes.slice(held))
@@ -100,11 +100,11 @@ test('the reported changes lead from the value that was read to the newest value
 
 test('after an interruption, the new entries are compared with the reported ones', () => {
   const known = settled(entry('a', 1), entry('b', 1), entry('c', 1))
-  known.take(change(1, 9, 'a'))
+  known.record(change(1, 9, 'a'))
   known.interrupt()
-  known.take(change(undefined, 5, 'd'))
+  known.record(change(undefined, 5, 'd'))
   equal(known.flush(), [])
-  known.settle([entry('a', 1), entry('b', 2)])
+  known.setEntries([entry('a', 1), entry('b', 2)])
   equal(shown(known.flush()), [
     ['b', 1, 2],
     ['c', 1, undefined],
@@ -114,15 +114,15 @@ test('after an interruption, the new entries are compared with the reported ones
 
 test('a number that Corosync increments in place is reported, although the change has no old value', () => {
   const known = settled(entry('k', 1))
-  known.take({ event: 'MODIFY', key: 'k', value: value(2), oldValue: undefined })
+  known.record({ event: 'MODIFY', key: 'k', value: value(2), oldValue: undefined })
   equal(shown(known.flush()), [['k', 1, 2]])
 })
 
 test('a change of the statistics is reported, although Corosync sends equal old and new values', () => {
   const known = settled(entry('k', 1), entry('gone', 1))
-  known.take({ event: 'MODIFY', key: 'k', value: value(5), oldValue: value(5) })
-  known.take({ event: 'ADD', key: 'new', value: value(3), oldValue: value(3) })
-  known.take({ event: 'DELETE', key: 'gone', value: value(4), oldValue: value(4) })
+  known.record({ event: 'MODIFY', key: 'k', value: value(5), oldValue: value(5) })
+  known.record({ event: 'ADD', key: 'new', value: value(3), oldValue: value(3) })
+  known.record({ event: 'DELETE', key: 'gone', value: value(4), oldValue: value(4) })
   equal(shown(known.flush()), [
     ['gone', 1, undefined],
     ['k', 1, 5],
@@ -144,7 +144,7 @@ test('a value has changed if its type or its content differs', () => {
     found === undefined ? [] : [{ key: 'k', ...found }]
   for (const [one, other, same] of cases) {
     const known = settled(...entries(one))
-    known.settle(entries(other))
+    known.setEntries(entries(other))
     is(known.flush().length === 0, same)
   }
 })

@@ -1,4 +1,6 @@
-// Compares the entries of a map, collects changes into sets, and iterates over the sets.
+// Turns changes to single keys into change sets, and delivers the sets to an async iterator. A change set
+// (`CmapChanges`) holds the keys that changed together, such as during one reload, each with its old and new
+// value.
 
 import { isDeepStrictEqual } from 'node:util'
 import { CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
@@ -20,47 +22,53 @@ import type {
  */
 export class KnownEntries {
   readonly #reported = new Map<string, CmapValue>()
+
   /** New values of the keys that have changed since the last report. */
-  readonly #newest = new Map<string, CmapValue | undefined>()
+  readonly #unreported = new Map<string, CmapValue | undefined>()
+
   /** Changes that arrived before the entries were read; `undefined` afterwards. */
-  #early: CmapChange[] | undefined = []
+  #queued: CmapChange[] | undefined = []
 
   /** The reported values, sorted by key. */
   get entries(): CmapEntry[] {
     return [...this.#reported].map(([key, value]) => ({ key, ...value })).sort(byKey)
   }
 
-  take(change: CmapChange): void {
-    if (this.#early === undefined) this.#apply(change)
-    else this.#early.push(change)
+  record(change: CmapChange): void {
+    if (this.#queued === undefined) this.#apply(change)
+    else this.#queued.push(change)
   }
 
-  /** Forgets the unreported changes, and queues later ones until `settle` is called with new entries. */
+  /** Forgets the unreported changes, and queues later ones until `setEntries` is called. */
   interrupt(): void {
-    this.#newest.clear()
-    this.#early = []
+    this.#unreported.clear()
+    this.#queued = []
   }
 
   /** Sets the current entries. They must be read after tracking has started. */
-  settle(entries: readonly CmapEntry[]): void {
-    for (const key of this.#reported.keys()) this.#newest.set(key, undefined)
-    for (const { key, ...value } of entries) this.#newest.set(key, value)
-    const early = this.#early ?? []
-    this.#early = undefined
-    for (const change of early) this.#apply(change)
+  setEntries(entries: readonly CmapEntry[]): void {
+    for (const key of this.#reported.keys()) this.#unreported.set(key, undefined)
+    for (const { key, ...value } of entries) this.#unreported.set(key, value)
+
+    const queued = this.#queued ?? []
+    this.#queued = undefined
+    for (const change of queued) this.#apply(change)
   }
 
   /** Returns the differences since the last report, sorted by key, and counts them as reported. */
   flush(): CmapDifference[] {
-    const differences = [...this.#newest].flatMap(([key, value]) => {
+    const differences: CmapDifference[] = []
+    for (const [key, value] of this.#unreported) {
       const oldValue = this.#reported.get(key)
-      return isDeepStrictEqual(value, oldValue) ? [] : [{ key, value, oldValue }]
-    })
-    this.#newest.clear()
+      if (!isDeepStrictEqual(value, oldValue)) differences.push({ key, value, oldValue })
+    }
+    this.#unreported.clear()
+
     for (const { key, value } of differences) {
       if (value === undefined) this.#reported.delete(key)
       else this.#reported.set(key, value)
     }
+
     return differences.sort(byKey)
   }
 
@@ -69,18 +77,20 @@ export class KnownEntries {
    * after the change and already contain it.
    */
   #apply({ event, key, value, oldValue }: CmapChange): void {
-    const known = this.#newest.has(key) ? this.#newest.get(key) : this.#reported.get(key)
+    const known = this.#unreported.has(key) ? this.#unreported.get(key) : this.#reported.get(key)
+
     // Corosync sends no old value if it increments a number in place. In the map `stats`, the old value is
     // only a copy of the new one.
     const isOldValueReliable =
       !isDeepStrictEqual(value, oldValue) && (event === 'ADD' || oldValue !== undefined)
     if (isOldValueReliable && !isDeepStrictEqual(oldValue, known)) return
-    this.#newest.set(key, event === 'DELETE' ? undefined : value)
+
+    this.#unreported.set(key, event === 'DELETE' ? undefined : value)
   }
 }
 
-function byKey(one: { readonly key: string }, other: { readonly key: string }): number {
-  return one.key < other.key ? -1 : 1
+function byKey(a: { readonly key: string }, b: { readonly key: string }): number {
+  return a.key < b.key ? -1 : 1
 }
 
 /** Causes of changes, the most general first. */
@@ -90,46 +100,52 @@ const causes = ['reconnect', 'reload', 'set'] as const
  * Joins sets of changes into one, with the oldest and the newest value of each key, and the most general
  * cause. A key is left out if its two values are equal.
  */
-export function joinChanges(all: readonly CmapChanges[]): CmapChanges {
+export function joinChanges(changeSets: readonly CmapChanges[]): CmapChanges {
   const joined = new Map<string, CmapDifference>()
-  for (const { key, value, oldValue } of all.flatMap(({ differences }) => differences)) {
+  for (const { key, value, oldValue } of changeSets.flatMap(({ differences }) => differences)) {
     const first = joined.get(key)
     joined.set(key, { key, value, oldValue: first === undefined ? oldValue : first.oldValue })
   }
-  return {
-    cause: causes.find((cause) => all.some((changes) => changes.cause === cause)) ?? 'set',
-    differences: [...joined.values()].filter(({ value, oldValue }) => !isDeepStrictEqual(value, oldValue)),
-  }
+
+  const cause = causes.find((candidate) => changeSets.some((changes) => changes.cause === candidate)) ?? 'set'
+  const differences = [...joined.values()].filter(
+    ({ value, oldValue }) => !isDeepStrictEqual(value, oldValue),
+  )
+  return { cause, differences }
 }
 
-/** Sets of changes that wait for the reader of an iterator. */
+/** Buffers change sets until an iterator reads them. */
 export class UnreadChanges {
-  readonly #max: number
+  readonly #unreadMax: number
   #unread: CmapChanges[] = []
-  #ended = false
+  #hasEnded = false
   #error: Error | undefined
+
   /** Wakes `read` if it waits for changes. */
   #wake = (): void => {}
 
   /** @param unreadMax maximum number of unread sets. If there are more, they are joined into one */
   constructor(unreadMax = 1024) {
-    this.#max = unreadMax
+    this.#unreadMax = unreadMax
   }
 
   push(changes: CmapChanges): void {
-    if (this.#ended) return
+    if (this.#hasEnded) return
+
     this.#unread.push(changes)
-    if (this.#unread.length > this.#max) {
+    if (this.#unread.length > this.#unreadMax) {
       const joined = joinChanges(this.#unread)
       this.#unread = joined.differences.length > 0 ? [joined] : []
     }
+
     this.#wake()
   }
 
   /** Ends the iteration, with `error` if it is given. Drops the unread changes. */
   end(error?: Error): void {
-    if (this.#ended) return
-    this.#ended = true
+    if (this.#hasEnded) return
+
+    this.#hasEnded = true
     this.#error = error
     this.#unread = []
     this.#wake()
@@ -138,15 +154,17 @@ export class UnreadChanges {
   async *read(): AsyncGenerator<CmapChanges, undefined> {
     for (;;) {
       const changes = this.#unread.shift()
-      if (changes !== undefined) yield changes
-      else if (this.#error !== undefined) throw this.#error
-      else if (this.#ended) {
-        return
-      } else {
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve
-        })
+      if (changes !== undefined) {
+        yield changes
+        continue
       }
+
+      if (this.#error !== undefined) throw this.#error
+      if (this.#hasEnded) return
+
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
     }
   }
 }
@@ -161,22 +179,28 @@ export function iterateChanges(
   checkKeys(keys)
   const problem = signalOptionProblem(options)
   if (problem !== null) throw new CorosyncError('CS_ERR_INVALID_PARAM', 'cmap_track_add', `${problem}.`)
+
   const { signal } = options
   const unread = new UnreadChanges()
   const reader = unread.read()
   const tracking = map.track(keys, (changes) => unread.push(changes))
+
   const end = async (error?: Error): Promise<void> => {
     signal?.removeEventListener('abort', abort)
     closing.removeEventListener('abort', abort)
     unread.end(error)
-    const begun = await tracking.catch(() => undefined)
-    begun?.stop()
+
+    // If the tracking failed to start, there is nothing to stop.
+    const started = await tracking.catch(() => undefined)
+    started?.stop()
   }
   const abort = (): void => void end()
+
   signal?.addEventListener('abort', abort)
   closing.addEventListener('abort', abort)
   tracking.catch(end)
   if (signal?.aborted === true) abort()
+
   return {
     next: () => reader.next(),
     // The generator's own `return` would wait for the next changes.

@@ -1,3 +1,6 @@
+// The interfaces of a configuration map, such as CMAP, the key-value store in each Corosync daemon. As in
+// libcmap, a tracking is a subscription to the changes of some keys.
+
 import type { CmapInput, CmapType, CmapValue, CmapValues } from './cmap/values.ts'
 
 export type CmapEntry = CmapValue & { readonly key: string }
@@ -10,8 +13,10 @@ export type CmapKeys =
 /** A changed key. */
 export interface CmapDifference {
   readonly key: string
+
   /** `undefined` if the key was deleted. */
   readonly value: CmapValue | undefined
+
   /** `undefined` if the key is new. */
   readonly oldValue: CmapValue | undefined
 }
@@ -24,13 +29,15 @@ export interface CmapChanges {
    * - `reconnect`: the connection to the daemon was lost and restored. Intermediate values are unknown.
    */
   readonly cause: 'set' | 'reload' | 'reconnect'
+
   readonly differences: readonly CmapDifference[]
 }
 
 export interface Tracking {
-  /** The entries at the start. The handler receives every change after that, and no earlier one. */
+  /** The entries when tracking started. The handler receives exactly the changes made after that. */
   readonly entries: readonly CmapEntry[]
-  /** A second call does nothing. */
+
+  /** Unsubscribes the handler. Calling it again has no effect. */
   stop(): void
 }
 
@@ -39,7 +46,7 @@ export interface ChangesOptions {
   readonly signal?: AbortSignal
 }
 
-/** Configuration of a running Corosync (`Cmap`). It can be read and followed. */
+/** Read-only access to the configuration of a running Corosync. `Cmap` implements it. */
 export interface ConfigMap extends AsyncDisposable {
   /**
    * Returns a key's value with its type and length. If `type` is given, returns only the value.
@@ -49,23 +56,27 @@ export interface ConfigMap extends AsyncDisposable {
    */
   get(key: string): Promise<CmapValue>
   get<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]>
+
   /** Returns the entries whose keys start with `prefix`, sorted by key. */
   entries(prefix?: string): Promise<CmapEntry[]>
+
   /**
    * Calls `handler` with each `CmapChanges` from now on, in order. An error that it throws becomes an
    * uncaught exception.
    *
-   * Corosync crashes if a tracked prefix covers `quorum.cancel_wait_for_all`. So the prefix `quorum.` stands
+   * Corosync crashes if a tracked prefix covers `quorum.cancel_wait_for_all`, so the prefix `quorum.` stands
    * for the settings of votequorum(5) and for `quorum.device.`.
    *
    * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: another prefix covers that key, such as `''`
    */
   track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking>
+
   /**
    * Iterates over the `CmapChanges` from now on, with `for await`. If more than 1,024 of them are unread,
    * they are joined into one, with the oldest and the newest value of each key.
    */
   changes(keys: CmapKeys, options?: ChangesOptions): AsyncIterableIterator<CmapChanges>
+
   /** Stops all trackings and iterations. A second call waits for the first one. */
   close(): Promise<void>
 }
@@ -76,11 +87,12 @@ export interface ConfigMap extends AsyncDisposable {
  */
 export interface WritableMap extends Pick<ConfigMap, 'entries' | 'track'> {
   set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void>
+
   /** @throws {CorosyncError} `CS_ERR_NOT_EXIST` */
   delete(key: string): Promise<void>
 }
 
-/** A value as a `ConfigSource` has it. */
+/** A raw value from a `ConfigSource`, before any conversion. */
 export interface SourceValue {
   readonly value: unknown
 }
@@ -91,10 +103,11 @@ export interface SourceChanges {
   readonly differences: readonly { readonly key: string; readonly value: SourceValue | undefined }[]
 }
 
-/** The keys that `liveConfig` can follow: each `ConfigMap`, and `StoreClient` of `@quorate/client`. */
+/** A source of keys for `liveConfig`: any `ConfigMap`, or the `StoreClient` of `@quorate/client`. */
 export interface ConfigSource {
   /** The character between the levels of a key. Default: a dot. */
   readonly separator?: string
+
   /** As in `ConfigMap`. The source calls `failed` if it can report no further changes. */
   track(
     keys: { readonly prefix: string },

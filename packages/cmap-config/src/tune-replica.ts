@@ -3,7 +3,7 @@ import type { ConfigMap } from './config-map.ts'
 import { liveConfig } from './live-config/live-config.ts'
 import { nest } from './live-config/nest.ts'
 import { type ConfigProblem, describeProblems, reportNew } from './live-config/problems.ts'
-import { named, schemaOf, section, whole } from './schemas/sections.ts'
+import { named, section, toSchema, wholeNumber } from './schemas/sections.ts'
 
 /** The parts of a replica that `tuneReplica` needs. Replicas of @quorate/core have them. */
 export interface TunableReplica {
@@ -20,6 +20,7 @@ export interface TunableReplica {
 export interface TuneReplicaOptions {
   /** Prefix of the keys. Default: `quorate.GROUP`. Required if the group's name cannot be part of a key. */
   readonly prefix?: string
+
   /** Called with new problems. Default: emits a process warning with the code `QUORATE_TUNING_REJECTED`. */
   warning?(problems: readonly ConfigProblem[]): void
 }
@@ -28,6 +29,7 @@ export interface TuneReplicaOptions {
 export interface ReplicaTuning extends AsyncDisposable {
   /** Keys whose values are not used now, with the reasons. */
   readonly problems: readonly ConfigProblem[]
+
   /** Stops following the map. Limits and timeouts stay as they are. */
   close(): Promise<void>
 }
@@ -36,8 +38,8 @@ export interface ReplicaTuning extends AsyncDisposable {
 type Values = Readonly<Record<string, number>>
 type Settings = Readonly<Record<'limits' | 'timeouts', Values>>
 
-const settings = schemaOf(
-  section<Settings>({ limits: ['limits', named(whole)], timeouts: ['timeouts', named(whole)] }),
+const settingsSchema = toSchema(
+  section<Settings>({ limits: ['limits', named(wholeNumber)], timeouts: ['timeouts', named(wholeNumber)] }),
 )
 
 /**
@@ -54,24 +56,32 @@ export async function tuneReplica(
   replica: TunableReplica,
   map: Pick<ConfigMap, 'track'>,
   // The default includes the final dot. `liveConfig` would not add it if the group's name ended with a dot.
-  { prefix = `quorate.${replica.status.group}.`, warning = warn }: TuneReplicaOptions = {},
+  { prefix = `quorate.${replica.status.group}.`, warning = emitProcessWarning }: TuneReplicaOptions = {},
 ): Promise<ReplicaTuning> {
   if (!isKey(`${prefix}.limits.x`)) {
     const problem = `"${prefix}" cannot be part of a key (the group is "${replica.status.group}")`
     const hint = "Choose another prefix: { prefix: 'quorate.NAME' }."
     throw new RangeError(`tuneReplica: ${problem}. A key has ${keyRule}. ${hint}`)
   }
-  const config = await liveConfig({ map, prefix, schema: settings, invalid: warning })
+
+  const config = await liveConfig({ map, prefix, schema: settingsSchema, invalid: warning })
   const tuner = new Tuner(replica, config.prefix)
+
   let rejected: readonly ConfigProblem[] = []
-  const follow = (): void => {
-    if (replica.status.ended !== null) return void config.close()
+  const applyConfig = (): void => {
+    if (replica.status.ended !== null) {
+      void config.close()
+      return
+    }
+
     const rejectedNow = tuner.apply(config.value)
     reportNew(rejected, rejectedNow, warning)
     rejected = rejectedNow
   }
-  config.on('change', follow)
-  follow()
+
+  config.on('change', applyConfig)
+  applyConfig()
+
   const close = (): Promise<void> => config.close()
   return {
     get problems() {
@@ -82,22 +92,27 @@ export async function tuneReplica(
   }
 }
 
-function warn(problems: readonly ConfigProblem[]): void {
+function emitProcessWarning(problems: readonly ConfigProblem[]): void {
   const message = `Some settings of a replica are not used: ${describeProblems(problems)}`
   process.emitWarning(message, { code: 'QUORATE_TUNING_REJECTED' })
 }
 
-/**
- * A limit or a timeout: its path, such as `limits.batchCommandsMax`, and its value. `undefined` restores the
- * value that the replica was opened with.
- */
-type Setting = readonly [path: string, value: number | undefined]
+/** A limit or a timeout. */
+interface Setting {
+  /** For example, `limits.batchCommandsMax`. */
+  readonly path: string
 
+  /** `undefined` restores the value that the replica was opened with. */
+  readonly value: number | undefined
+}
+
+/** Applies as many settings as the replica accepts. */
 class Tuner {
   readonly #replica: TunableReplica
   readonly #prefix: string
+
   /** Paths that the replica has accepted. Only these are restored when their keys are deleted. */
-  readonly #applied = new Set<string>()
+  readonly #appliedPaths = new Set<string>()
 
   constructor(replica: TunableReplica, prefix: string) {
     this.#replica = replica
@@ -105,16 +120,22 @@ class Tuner {
   }
 
   /**
-   * Gives the replica all settings of the map, not only the changed ones. It may now accept a setting that it
-   * rejected before. Returns the rejected settings.
+   * Applies all settings in the map, not only the changed ones, because the replica may now accept a setting
+   * that it rejected before. Returns the rejected settings.
    */
   apply(settings: Settings): ConfigProblem[] {
-    const present = Object.entries<Values>({ ...settings }).flatMap(([part, values]) =>
-      Object.entries(values).map(([name, value]): Setting => [`${part}.${name}`, value]),
+    const present = Object.entries<Values>(settings).flatMap(([kind, values]) =>
+      Object.entries(values).map(([name, value]) => ({ path: `${kind}.${name}`, value })),
     )
-    const deleted = [...this.#applied].filter((path) => !present.some(([other]) => other === path))
-    const all = [...present, ...deleted.map((path): Setting => [path, undefined])]
-    return this.#tune(all) === null ? [] : this.#tuneEach(all)
+    const deleted = [...this.#appliedPaths]
+      .filter((path) => !present.some((setting) => setting.path === path))
+      .map((path) => ({ path, value: undefined }))
+    const changes = [...present, ...deleted]
+
+    const rejection = this.#tryTune(changes)
+    if (rejection === null) return []
+
+    return this.#tuneEach(changes)
   }
 
   /**
@@ -124,25 +145,34 @@ class Tuner {
   #tuneEach(settings: readonly Setting[]): ConfigProblem[] {
     const rejected: Setting[] = []
     const problems: ConfigProblem[] = []
+
     for (const setting of settings) {
-      const reason = this.#tune([setting])
+      const reason = this.#tryTune([setting])
       if (reason === null) continue
+
       rejected.push(setting)
-      problems.push({ key: this.#prefix + setting[0], reason })
+      problems.push({ key: this.#prefix + setting.path, reason })
     }
-    return rejected.length === 0 || rejected.length === settings.length ? problems : this.#tuneEach(rejected)
+
+    const hasMadeProgress = rejected.length < settings.length
+    if (rejected.length > 0 && hasMadeProgress) return this.#tuneEach(rejected)
+
+    return problems
   }
 
-  /** Returns the reason why the replica rejects the settings, or `null` if it has accepted them. */
-  #tune(settings: readonly Setting[]): string | null {
+  /** Applies all of the settings or none. Returns why the replica rejected them, or `null` on success. */
+  #tryTune(settings: readonly Setting[]): string | null {
+    const valuesByPath = new Map(settings.map(({ path, value }) => [path, value]))
+
     try {
-      this.#replica.admin.tune(nest(new Map(settings)).value as object)
+      this.#replica.admin.tune(nest(valuesByPath).value as object)
     } catch (error) {
       return error instanceof Error ? error.message : `${error}`
     }
-    for (const [path, value] of settings) {
-      if (value === undefined) this.#applied.delete(path)
-      else this.#applied.add(path)
+
+    for (const { path, value } of settings) {
+      if (value === undefined) this.#appliedPaths.delete(path)
+      else this.#appliedPaths.add(path)
     }
     return null
   }

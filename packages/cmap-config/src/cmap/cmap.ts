@@ -10,18 +10,20 @@ import type {
   WritableMap,
 } from '../config-map.ts'
 import type { CmapMap } from './handle.ts'
-import { CmapSession, endedError } from './session.ts'
-import { Tracked } from './tracked.ts'
+import { KeyTracker } from './key-tracker.ts'
+import { CmapSession, createDisconnectedError } from './session.ts'
 import { bareValue, type CmapInput, type CmapType, type CmapValue, type CmapValues } from './values.ts'
 
 export interface CmapOptions {
   /** `'icmap'` (default) is the configuration, and `'stats'` the daemon's counters, which are read-only. */
   readonly map?: CmapMap
+
   /**
    * Called when the daemon has died, and when reconnecting fails for a new reason. Calls fail until `up`.
-   * Attempts to reconnect go on, with pauses of at most 5 seconds.
+   * The map keeps trying to reconnect, with a delay of at most 5 seconds.
    */
   down?(error: Error): void
+
   /**
    * Called when the daemon is back. All changes made meanwhile have been reported, unless the daemon is
    * reloading corosync.conf. In that case, they are reported when the reload ends.
@@ -34,7 +36,7 @@ export interface CmapOptions {
  * `RangeError` or `CS_ERR_INVALID_PARAM` means that an argument is wrong.
  *
  * Calls wait for the daemon on another thread, one after the other. If the daemon hangs, they wait until
- * `close`. If it does not run, they fail immediately with `CS_ERR_LIBRARY`. A write that was in flight when
+ * `close`. If it is not running, they fail immediately with `CS_ERR_LIBRARY`. A write that was in flight when
  * the daemon died may or may not have been made.
  *
  * Trackings continue after a restart of the daemon. All changes made meanwhile are reported together, with
@@ -49,12 +51,12 @@ export interface CmapOptions {
  */
 export class Cmap implements ConfigMap, WritableMap {
   readonly #reconnector: Reconnector<CmapSession>
-  readonly #tracked = new Set<Tracked>()
+  readonly #trackers = new Set<KeyTracker>()
   readonly #closing = new AbortController()
 
   private constructor({ map = 'icmap', down, up }: CmapOptions) {
     this.#reconnector = new Reconnector<CmapSession>({
-      connect: (ended) => this.#connect(map, ended),
+      connect: (onDown) => this.#connect(map, onDown),
       resume: (session) => this.#resume(session),
       down: (error) => callHandler(down, error),
       up: () => callHandler(up),
@@ -67,6 +69,7 @@ export class Cmap implements ConfigMap, WritableMap {
    */
   static async open(options: CmapOptions = {}): Promise<Cmap> {
     checkObject('cmap_initialize_map', 'options', options, ['down', 'up'])
+
     const cmap = new Cmap(options)
     await cmap.#reconnector.open()
     return cmap
@@ -75,12 +78,12 @@ export class Cmap implements ConfigMap, WritableMap {
   get(key: string): Promise<CmapValue>
   get<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]>
   async get(key: string, type?: CmapType): Promise<CmapValue | CmapValues[CmapType]> {
-    const found = await this.#session('cmap_get').get(key)
-    return type === undefined ? found : bareValue(found, type, key)
+    const typedValue = await this.#requireSession('cmap_get').get(key)
+    return type === undefined ? typedValue : bareValue(typedValue, type, key)
   }
 
   async entries(prefix = ''): Promise<CmapEntry[]> {
-    return this.#session('cmap_iter_init').entries({ prefix })
+    return this.#requireSession('cmap_iter_init').entries({ prefix })
   }
 
   /**
@@ -91,7 +94,7 @@ export class Cmap implements ConfigMap, WritableMap {
    * valid (3 to 255 characters of `[A-Za-z0-9._/:-]`); `CS_ERR_INVALID_PARAM`: the value is too long
    */
   async set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void> {
-    await this.#session('cmap_set').set(key, type, value)
+    await this.#requireSession('cmap_set').set(key, type, value)
   }
 
   /**
@@ -100,7 +103,7 @@ export class Cmap implements ConfigMap, WritableMap {
    * @throws {CorosyncError} `CS_ERR_NOT_EXIST`; `CS_ERR_ACCESS`: the key is read-only
    */
   async delete(key: string): Promise<void> {
-    await this.#session('cmap_delete').delete(key)
+    await this.#requireSession('cmap_delete').delete(key)
   }
 
   /**
@@ -108,18 +111,20 @@ export class Cmap implements ConfigMap, WritableMap {
    */
   async track(keys: CmapKeys, handler: (changes: CmapChanges) => void): Promise<Tracking> {
     checkTracking(keys, handler)
-    const { reloads } = this.#session('cmap_track_add')
-    const tracked = new Tracked(keys, (changes) => {
-      // An attempt to reconnect can go on for a moment after `close`.
+    const { reloads } = this.#requireSession('cmap_track_add')
+
+    const tracker = new KeyTracker(keys, (changes) => {
+      // An attempt to reconnect can continue briefly after `close`.
       if (!this.#closing.signal.aborted) handler(changes)
     })
-    const entries = await tracked.begin(reloads)
-    this.#tracked.add(tracked)
+    const entries = await tracker.start(reloads)
+    this.#trackers.add(tracker)
+
     return {
       entries,
       stop: () => {
-        this.#tracked.delete(tracked)
-        tracked.stop()
+        this.#trackers.delete(tracker)
+        tracker.stop()
       },
     }
   }
@@ -129,7 +134,7 @@ export class Cmap implements ConfigMap, WritableMap {
   }
 
   close(): Promise<void> {
-    this.#tracked.clear()
+    this.#trackers.clear()
     this.#closing.abort()
     return this.#reconnector.close()
   }
@@ -138,28 +143,32 @@ export class Cmap implements ConfigMap, WritableMap {
     return this.close()
   }
 
-  async #connect(map: CmapMap, ended: (error: Error) => void): Promise<CmapSession> {
-    const session = await CmapSession.connect(map, ended)
-    const reloaded = (): void => {
-      for (const tracked of this.#tracked) tracked.report('reload')
+  async #connect(map: CmapMap, onDown: (error: Error) => void): Promise<CmapSession> {
+    const session = await CmapSession.connect(map, onDown)
+    const onReloadEnd = (): void => {
+      for (const tracker of this.#trackers) tracker.report('reload')
     }
+
     try {
-      if (map === 'icmap') await session.reloads.follow(reloaded)
+      if (map === 'icmap') await session.reloads.follow(onReloadEnd)
     } catch (error) {
       await session.close()
       throw error
     }
+
     return session
   }
 
   async #resume({ reloads }: CmapSession): Promise<void> {
     // The copy excludes trackings that start meanwhile. They already use this connection.
-    for (const tracked of [...this.#tracked]) await tracked.resume(reloads)
+    for (const tracker of [...this.#trackers]) await tracker.resume(reloads)
   }
 
-  #session(call: string): CmapSession {
+  #requireSession(call: string): CmapSession {
     const { closed, current } = this.#reconnector
-    if (closed || current === undefined) throw endedError(call, closed ? 'close' : 'daemon')
+    if (closed) throw createDisconnectedError(call, 'close')
+    if (current === undefined) throw createDisconnectedError(call, 'daemon')
+
     return current
   }
 }

@@ -1,30 +1,31 @@
 // libcmap for TypeScript: cmap_overview(3), cmap_keys(7). docs/internals/corosync.md lists where libcmap
 // behaves unexpectedly.
 
-import { type Argument, CorosyncError, checkObject, checkType } from '@quorate/corosync-ffi'
+import { type Argument, checkObject, checkType } from '@quorate/corosync-ffi'
 import {
   type CmapChangeHandler,
   type CmapConnectionOptions,
   CmapHandle,
   type CmapTrackFlag,
+  isEndOfIteration,
   notifyCallback,
   openHandle,
   ValueMemory,
 } from './handle.ts'
 import {
+  addKeyHint,
   bareValue,
   type CmapInput,
   type CmapType,
   type CmapValue,
   type CmapValues,
   decodeKey,
+  decodeType,
   encodeKey,
+  encodeType,
   encodeValue,
-  explained,
+  ensureNonEmpty,
   keyMemoryBytes,
-  typeName,
-  typeNumber,
-  withAddress,
 } from './values.ts'
 
 export interface CmapConnectionHandlers {
@@ -36,6 +37,7 @@ export interface CmapConnectionHandlers {
 export interface CmapKey {
   readonly key: string
   readonly type: CmapType
+
   /** Size of the value in bytes, including the final NUL of a string. */
   readonly length: number
 }
@@ -80,8 +82,10 @@ export class CmapConnection extends CmapHandle {
   get<Type extends CmapType>(key: string, type: Type): CmapValues[Type]
   get(key: string, type?: CmapType): CmapValue | CmapValues[CmapType] {
     const memory = new ValueMemory()
-    this.#keyed('cmap_get', key, memory.bytes, memory.length, memory.type)
-    return type === undefined ? memory.decode() : bareValue(memory.decode(), type, key)
+    this.#callWithKey('cmap_get', key, memory.bytes, memory.length, memory.type)
+
+    const typedValue = memory.decode()
+    return type === undefined ? typedValue : bareValue(typedValue, type, key)
   }
 
   /**
@@ -95,22 +99,22 @@ export class CmapConnection extends CmapHandle {
   /** Sets a key: cmap_set(3). Throws the same errors as `Cmap.set`. */
   set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): void {
     const bytes = encodeValue(type, value)
-    this.#keyed('cmap_set', key, withAddress(bytes), bytes.length, typeNumber(type))
+    this.#callWithKey('cmap_set', key, ensureNonEmpty(bytes), bytes.length, encodeType(type))
   }
 
   /** Removes a key: cmap_delete(3). */
   delete(key: string): void {
-    this.#keyed('cmap_delete', key)
+    this.#callWithKey('cmap_delete', key)
   }
 
   /** Adds 1 to an integer: cmap_inc(3). */
   increment(key: string): void {
-    this.#keyed('cmap_inc', key)
+    this.#callWithKey('cmap_inc', key)
   }
 
   /** Subtracts 1 from an integer: cmap_dec(3). */
   decrement(key: string): void {
-    this.#keyed('cmap_dec', key)
+    this.#callWithKey('cmap_dec', key)
   }
 
   /**
@@ -118,23 +122,26 @@ export class CmapConnection extends CmapHandle {
    * _finalize(3).
    */
   keys(prefix = ''): CmapKey[] {
-    const iteration = new BigUint64Array(1)
-    this.#keyed('cmap_iter_init', prefix, iteration)
-    const name = Buffer.alloc(keyMemoryBytes)
-    const length = new BigUint64Array(1)
-    const number = new Int32Array(1)
+    const iteratorOut = new BigUint64Array(1)
+    this.#callWithKey('cmap_iter_init', prefix, iteratorOut)
+    const iterator = iteratorOut[0] as bigint
+
+    const keyOut = Buffer.alloc(keyMemoryBytes)
+    const lengthOut = new BigUint64Array(1)
+    const typeOut = new Int32Array(1)
     const keys: CmapKey[] = []
+
     try {
       for (;;) {
-        this.call('cmap_iter_next', iteration[0] as bigint, name, length, number)
-        const type = typeName(number[0] as number, 'cmap_iter_next')
-        keys.push({ key: decodeKey(name), type, length: Number(length[0]) })
+        this.call('cmap_iter_next', iterator, keyOut, lengthOut, typeOut)
+        const type = decodeType(typeOut[0] as number, 'cmap_iter_next')
+        keys.push({ key: decodeKey(keyOut), type, length: Number(lengthOut[0]) })
       }
     } catch (error) {
-      if (error instanceof CorosyncError && error.code === 'CS_ERR_NO_SECTIONS') return keys
+      if (isEndOfIteration(error)) return keys
       throw error
     } finally {
-      this.call('cmap_iter_finalize', iteration[0] as bigint)
+      this.call('cmap_iter_finalize', iterator)
     }
   }
 
@@ -155,24 +162,27 @@ export class CmapConnection extends CmapHandle {
    */
   track(key: string, flags: readonly CmapTrackFlag[], handler: CmapChangeHandler): CmapTracking {
     checkType('cmap_track_add', 'handler', handler, 'function')
-    const added = new BigUint64Array(1)
-    this.#keyed('cmap_track_add', key, this.encodeTracking(key, flags), notifyCallback(), null, added)
-    const handle = added[0] as bigint
+    const trackType = this.encodeTracking(key, flags)
+
+    const handleOut = new BigUint64Array(1)
+    this.#callWithKey('cmap_track_add', key, trackType, notifyCallback(), null, handleOut)
+    const handle = handleOut[0] as bigint
     this.receiver.set(handle, handler)
+
     return {
       delete: () => {
-        const isTracked = this.receiver.delete(handle)
-        if (isTracked && this.open) this.call('cmap_track_delete', handle)
+        const wasTracked = this.receiver.delete(handle)
+        if (wasTracked && this.open) this.call('cmap_track_delete', handle)
       },
     }
   }
 
-  #keyed(name: string, key: string, ...args: Argument[]): void {
+  #callWithKey(name: string, key: string, ...args: Argument[]): void {
     const encoded = encodeKey(key, name)
     try {
       this.call(name, encoded, ...args)
     } catch (error) {
-      throw explained(error, key)
+      throw addKeyHint(error, key)
     }
   }
 }

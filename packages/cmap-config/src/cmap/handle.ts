@@ -1,10 +1,11 @@
 // The libcmap plumbing that is shared by `CmapConnection` (connection.ts), which applications use directly,
-// and `CmapSession` (session.ts), which is behind the reconnecting `Cmap`. The first half of this file opens
-// a connection to CMAP, Corosync's key-value configuration map, and reads from it without blocking the event
-// loop. The second half receives change notifications: when a tracked key changes, libcmap calls `onNotify`,
-// which copies the key and its old and new values out of native memory and calls the handler that was
-// registered to track the key. For a `Cmap`, the change then goes to tracked.ts, which collects the changes
-// of a reload into one update.
+// and `CmapSession` (session.ts), which is behind the reconnecting `Cmap`.
+//
+// The first half of this file opens a connection to CMAP, Corosync's key-value configuration map, and reads
+// from it without blocking the event loop. The second half receives change notifications: when a tracked key
+// changes, libcmap calls `onNotify`, which copies the key and its old and new values out of native memory and
+// calls the handler that was registered to track the key. For a `Cmap`, the change then goes to
+// key-tracker.ts, which collects the changes of a reload into one update.
 
 import {
   type Argument,
@@ -23,13 +24,13 @@ import {
 } from '@quorate/corosync-ffi'
 import { checkPrefix } from './unsafe-prefixes.ts'
 import {
+  addKeyHint,
   type CmapValue,
   decodeKey,
+  decodeType,
   decodeValue,
   encodeKey,
-  explained,
   keyMemoryBytes,
-  typeName,
   valueBytesMax,
 } from './values.ts'
 
@@ -53,6 +54,7 @@ export async function openHandle(
   const call = 'cmap_initialize_map'
   checkHandleOptions(call, options)
   const { map = 'icmap' } = options
+
   return {
     library: libcmap,
     prefix: 'cmap',
@@ -65,6 +67,11 @@ export async function openHandle(
   }
 }
 
+/** cmap_iter_next(3) reports the normal end of an iteration as an error. */
+export function isEndOfIteration(error: unknown): boolean {
+  return error instanceof CorosyncError && error.code === 'CS_ERR_NO_SECTIONS'
+}
+
 /** Buffers for the output parameters of cmap_get(3). */
 export class ValueMemory {
   readonly bytes: Buffer = Buffer.alloc(valueBytesMax)
@@ -72,7 +79,7 @@ export class ValueMemory {
   readonly type: Int32Array = new Int32Array(1)
 
   decode(): CmapValue {
-    const type = typeName(this.type[0] as number, 'cmap_get')
+    const type = decodeType(this.type[0] as number, 'cmap_get')
     return decodeValue(type, this.bytes.subarray(0, Number(this.length[0])))
   }
 }
@@ -90,27 +97,29 @@ export abstract class CmapHandle extends Handle<Trackings> {
 
   /** Returns the names of the keys that start with `prefix`, without blocking the event loop. */
   async keysOnThread(prefix = ''): Promise<string[]> {
-    const iteration = new BigUint64Array(1)
-    await this.keyedOnThread('cmap_iter_init', prefix, iteration)
+    const iteratorOut = new BigUint64Array(1)
+    await this.callWithKeyOnThread('cmap_iter_init', prefix, iteratorOut)
+    const iterator = iteratorOut[0] as bigint
+
     const keys: string[] = []
-    const name = Buffer.alloc(keyMemoryBytes)
+    const keyOut = Buffer.alloc(keyMemoryBytes)
     try {
       for (;;) {
-        await this.callOnThread('cmap_iter_next', iteration[0] as bigint, name, null, null)
-        keys.push(decodeKey(name))
+        await this.callOnThread('cmap_iter_next', iterator, keyOut, null, null)
+        keys.push(decodeKey(keyOut))
       }
     } catch (error) {
-      // `CS_ERR_NO_SECTIONS` is the normal end of the iteration. After any other error, the iterator stays
-      // open until the connection closes.
-      if (!(error instanceof CorosyncError) || error.code !== 'CS_ERR_NO_SECTIONS') throw error
+      // After a real error, the iterator stays open until the connection closes.
+      if (!isEndOfIteration(error)) throw error
     }
-    await this.callOnThread('cmap_iter_finalize', iteration[0] as bigint)
+
+    await this.callOnThread('cmap_iter_finalize', iterator)
     return keys
   }
 
   protected async valueOnThread(key: string): Promise<CmapValue> {
     const memory = new ValueMemory()
-    await this.keyedOnThread('cmap_get', key, memory.bytes, memory.length, memory.type)
+    await this.callWithKeyOnThread('cmap_get', key, memory.bytes, memory.length, memory.type)
     return memory.decode()
   }
 
@@ -124,6 +133,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
     if (bits === trackFlags.PREFIX) {
       rejectArgument('cmap_track_add', 'flags must include ADD, DELETE or MODIFY', flags)
     }
+
     if (flags.includes('PREFIX') && !this.#isStats) checkPrefix(key)
     return bits
   }
@@ -131,12 +141,12 @@ export abstract class CmapHandle extends Handle<Trackings> {
   /**
    * Calls a libcmap function that takes a key after the handle. Known errors get a hint that names the key.
    */
-  protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
+  protected async callWithKeyOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
     const encoded = encodeKey(key, name)
     try {
       await this.callOnThread(name, encoded, ...args)
     } catch (error) {
-      throw explained(error, key)
+      throw addKeyHint(error, key)
     }
   }
 }
@@ -151,8 +161,10 @@ export type CmapTrackFlag = keyof typeof trackFlags
 export interface CmapChange {
   readonly event: 'ADD' | 'DELETE' | 'MODIFY'
   readonly key: string
+
   /** `undefined` for a `DELETE`. */
   readonly value: CmapValue | undefined
+
   /** `undefined` for an `ADD`, and for numbers that Corosync increments in place. */
   readonly oldValue: CmapValue | undefined
 }
@@ -175,7 +187,7 @@ export function notifyCallback(): bigint {
 }
 
 function onNotify(
-  to: Trackings,
+  trackings: Trackings,
   _handle: bigint,
   tracking: number | bigint,
   event: number,
@@ -183,8 +195,11 @@ function onNotify(
   value: NativeValue,
   oldValue: NativeValue,
 ): void {
-  to.get(BigInt(tracking))?.({
-    event: event === trackFlags.ADD ? 'ADD' : event === trackFlags.DELETE ? 'DELETE' : 'MODIFY',
+  const handler = trackings.get(BigInt(tracking))
+  if (handler === undefined) return
+
+  handler({
+    event: decodeEvent(event),
     // The key sits in a fixed-size field (mar_name_t), so it is safe to copy the maximum length.
     key: decodeKey(copyMemory(key, keyMemoryBytes)),
     value: copyValue(value),
@@ -192,8 +207,13 @@ function onNotify(
   })
 }
 
+function decodeEvent(event: number): CmapChange['event'] {
+  if (event === trackFlags.ADD) return 'ADD'
+  if (event === trackFlags.DELETE) return 'DELETE'
+  return 'MODIFY'
+}
+
 function copyValue({ type, len, data }: NativeValue): CmapValue | undefined {
-  return type === 0
-    ? undefined
-    : decodeValue(typeName(type, 'cmap_notify_fn_t'), copyMemory(data, Number(len)))
+  if (type === 0) return undefined
+  return decodeValue(decodeType(type, 'cmap_notify_fn_t'), copyMemory(data, Number(len)))
 }

@@ -1,33 +1,38 @@
-// Keeps trackings away from a bug of Corosync 3.1.7. When `pcs quorum unblock` sets `fatalKey`, votequorum
-// sets the key again from within its own notification. The daemon then notifies all trackings of a prefix
-// with freed memory, and crashes. Trackings of the exact key are notified earlier, and are safe.
+// Works around a crash in Corosync 3.1.7. When `pcs quorum unblock` sets `fatalKey`, votequorum sets the key
+// again from within its own notification. If any client tracks a prefix of that key, the daemon then uses
+// freed memory to notify it, and crashes. Tracking the exact key is safe, because such clients are notified
+// earlier.
 
 import { rejectArgument } from '@quorate/corosync-ffi'
 import type { CmapKeys } from '../config-map.ts'
 
 const fatalKey = 'quorum.cancel_wait_for_all'
 
-/** The settings of votequorum(5) and corosync-qdevice(8). */
+/** The settings of votequorum(5). */
+const votequorumSettings = [
+  'allow_downscale',
+  'auto_tie_breaker',
+  'auto_tie_breaker_node',
+  'expected_votes',
+  'expected_votes_tracking',
+  'last_man_standing',
+  'last_man_standing_window',
+  'provider',
+  'two_node',
+  'votes',
+  'wait_for_all',
+]
+
+/** A safe replacement for the prefix `quorum.`. It includes the settings of corosync-qdevice(8). */
 const quorumSection: readonly CmapKeys[] = [
-  ...[
-    'allow_downscale',
-    'auto_tie_breaker',
-    'auto_tie_breaker_node',
-    'expected_votes',
-    'expected_votes_tracking',
-    'last_man_standing',
-    'last_man_standing_window',
-    'provider',
-    'two_node',
-    'votes',
-    'wait_for_all',
-  ].map((name) => ({ key: `quorum.${name}` })),
+  ...votequorumSettings.map((name) => ({ key: `quorum.${name}` })),
   { prefix: 'quorum.device.' },
 ]
 
-/** Returns the trackings that stand for `keys`. Only the prefix `quorum.` needs several. */
-export const splitKeys = (keys: CmapKeys): readonly CmapKeys[] =>
-  keys.prefix === 'quorum.' ? quorumSection : [keys]
+/** Returns what to track in place of `keys`. Only the prefix `quorum.` has to be split up. */
+export function splitKeys(keys: CmapKeys): readonly CmapKeys[] {
+  return keys.prefix === 'quorum.' ? quorumSection : [keys]
+}
 
 /** @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: a tracking of this prefix can crash the daemon */
 export function checkPrefix(prefix: string): void {

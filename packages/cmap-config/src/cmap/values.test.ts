@@ -2,15 +2,15 @@ import { CorosyncError } from '@quorate/corosync-ffi'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
+  addKeyHint,
   type CmapType,
   decodeKey,
+  decodeType,
   decodeValue,
   encodeKey,
+  encodeType,
   encodeValue,
-  explained,
   keyMemoryBytes,
-  typeName,
-  typeNumber,
 } from './values.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: callers without types can pass anything.
@@ -78,13 +78,13 @@ test('numbers are decoded from memory that is not aligned', () => {
 
 test('the types have the numbers of corosync/cmap.h, and an unknown number is refused', () => {
   const types = [...bounds.map(([type]) => type), 'float', 'double', 'string', 'binary'] as CmapType[]
-  assert.equal(types.map(typeNumber), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+  assert.equal(types.map(encodeType), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
   assert.equal(
-    types.map((_, i) => typeName(i + 1, 'cmap_get')),
+    types.map((_, i) => decodeType(i + 1, 'cmap_get')),
     types,
   )
   assert.throws(
-    () => typeName(13, 'cmap_get'),
+    () => decodeType(13, 'cmap_get'),
     /cmap_get: CS_ERR_NOT_SUPPORTED\. The value type 13 is unknown/,
   )
 })
@@ -128,22 +128,22 @@ test('a key that contains a NUL is refused', () => {
   assert.throws(() => encodeKey('a\0b', 'cmap_get'), /the key "a\\u0000b" contains a NUL/)
 })
 
-test('`explained` adds the key to the message of an error, and keeps the code and call of the error', () => {
-  const error = explained(new CorosyncError('CS_ERR_NOT_EXIST', 'cmap_get'), 'a.b') as CorosyncError
+test('`addKeyHint` adds the key to the message of an error, and keeps the code and call of the error', () => {
+  const error = addKeyHint(new CorosyncError('CS_ERR_NOT_EXIST', 'cmap_get'), 'a.b') as CorosyncError
   assert.equal([error.code, error.call], ['CS_ERR_NOT_EXIST', 'cmap_get'])
   assert.match(error.message, /The map has no key "a\.b"/)
 })
 
 test('the error for a refused parameter says what the call accepts', () => {
   const message = (call: string): string =>
-    (explained(new CorosyncError('CS_ERR_INVALID_PARAM', call), 'a.b') as CorosyncError).message
+    (addKeyHint(new CorosyncError('CS_ERR_INVALID_PARAM', call), 'a.b') as CorosyncError).message
   assert.match(message('cmap_set'), /The value for "a\.b" is longer than 16,384 bytes\.$/)
   assert.match(message('cmap_inc'), /cmap_inc needs an integer, and "a\.b" has another type\.$/)
 })
 
 test('an error that does not concern a key is returned unchanged', () => {
   for (const error of [new CorosyncError('CS_ERR_LIBRARY', 'cmap_get'), new RangeError('x')]) {
-    assert.is(explained(error, 'a.b'), error)
+    assert.is(addKeyHint(error, 'a.b'), error)
   }
 })
 

@@ -14,11 +14,15 @@ export interface CmapValues {
   readonly uint32: number
   readonly int64: bigint
   readonly uint64: bigint
-  /** A number with 32 bits. */
+
+  /** A single-precision (32-bit) floating-point number. */
   readonly float: number
+
   readonly double: number
+
   /** Text in UTF-8. Invalid bytes become replacement characters. */
   readonly string: string
+
   readonly binary: Uint8Array
 }
 
@@ -36,6 +40,7 @@ export type CmapValue = {
   readonly [Type in CmapType]: {
     readonly type: Type
     readonly value: CmapValues[Type]
+
     /** Size in CMAP in bytes, including the final NUL of a string. */
     readonly length: number
   }
@@ -47,37 +52,46 @@ export const valueBytesMax: number = 16_384 + 1
 interface Codec {
   /** Returns `undefined` if the type cannot hold the value. */
   encode(value: never): Uint8Array | undefined
+
   decode(bytes: Uint8Array): unknown
 }
 
 /** Copies the bytes of a number to aligned memory, which typed arrays need. */
-const aligned = (bytes: Uint8Array): ArrayBuffer => Uint8Array.from(bytes).buffer
+const toAligned = (bytes: Uint8Array): ArrayBuffer => Uint8Array.from(bytes).buffer
 
 type SmallIntegers = typeof Int8Array | typeof Uint8Array | typeof Int16Array | typeof Uint16Array
 type Integers = SmallIntegers | typeof Int32Array | typeof Uint32Array
 type LongIntegers = typeof BigInt64Array | typeof BigUint64Array
 
-const integer = (Cells: Integers | LongIntegers, convert: typeof Number | typeof BigInt): Codec => ({
-  encode(value: number | bigint) {
-    if (typeof value !== 'bigint' && !Number.isSafeInteger(value)) return undefined
-    const cell = Cells.of(convert(value) as never)
-    return BigInt(cell[0] as number | bigint) === BigInt(value) ? new Uint8Array(cell.buffer) : undefined
-  },
-  decode: (bytes) => new Cells(aligned(bytes))[0],
-})
+function integerCodec(TypedArray: Integers | LongIntegers, convert: typeof Number | typeof BigInt): Codec {
+  return {
+    encode(value: number | bigint) {
+      if (typeof value !== 'bigint' && !Number.isSafeInteger(value)) return undefined
 
-const real = (Cells: typeof Float32Array | typeof Float64Array): Codec => ({
-  encode(value: number) {
-    if (typeof value !== 'number') return undefined
-    const cell = Cells.of(value)
-    const overflows = Number.isFinite(value) && !Number.isFinite(cell[0])
-    return overflows ? undefined : new Uint8Array(cell.buffer)
-  },
-  decode: (bytes) => new Cells(aligned(bytes))[0],
-})
+      // A typed array silently wraps a value that is out of range, so read the value back.
+      const array = TypedArray.of(convert(value) as never)
+      const fits = BigInt(array[0] as number | bigint) === BigInt(value)
+      return fits ? new Uint8Array(array.buffer) : undefined
+    },
+    decode: (bytes) => new TypedArray(toAligned(bytes))[0],
+  }
+}
+
+function floatCodec(TypedArray: typeof Float32Array | typeof Float64Array): Codec {
+  return {
+    encode(value: number) {
+      if (typeof value !== 'number') return undefined
+
+      const array = TypedArray.of(value)
+      const overflows = Number.isFinite(value) && !Number.isFinite(array[0])
+      return overflows ? undefined : new Uint8Array(array.buffer)
+    },
+    decode: (bytes) => new TypedArray(toAligned(bytes))[0],
+  }
+}
 
 /** Strings are encoded without the final NUL, as by cmap_set_string(3). The daemon adds it. */
-const text: Codec = {
+const stringCodec: Codec = {
   encode(value: string) {
     if (typeof value !== 'string') return undefined
     if (value.includes('\0')) {
@@ -92,36 +106,37 @@ const text: Codec = {
  * Encoding copies the bytes, since the caller may reuse its memory while the call waits. Decoding copies
  * them, so that a small value does not keep a large buffer in memory.
  */
-const binary: Codec = {
+const binaryCodec: Codec = {
   encode: (value: Uint8Array) => (isUint8Array(value) ? Uint8Array.from(value) : undefined),
   decode: (bytes) => Uint8Array.from(bytes),
 }
 
-/** The codecs are in the order of the numbers CMAP_VALUETYPE_*, which start with 1. */
+/** The order matters: it is that of the CMAP_VALUETYPE_* constants, which start at 1. */
 const codecs: Readonly<Record<CmapType, Codec>> = {
-  int8: integer(Int8Array, Number),
-  uint8: integer(Uint8Array, Number),
-  int16: integer(Int16Array, Number),
-  uint16: integer(Uint16Array, Number),
-  int32: integer(Int32Array, Number),
-  uint32: integer(Uint32Array, Number),
-  int64: integer(BigInt64Array, BigInt),
-  uint64: integer(BigUint64Array, BigInt),
-  float: real(Float32Array),
-  double: real(Float64Array),
-  string: text,
-  binary,
+  int8: integerCodec(Int8Array, Number),
+  uint8: integerCodec(Uint8Array, Number),
+  int16: integerCodec(Int16Array, Number),
+  uint16: integerCodec(Uint16Array, Number),
+  int32: integerCodec(Int32Array, Number),
+  uint32: integerCodec(Uint32Array, Number),
+  int64: integerCodec(BigInt64Array, BigInt),
+  uint64: integerCodec(BigUint64Array, BigInt),
+  float: floatCodec(Float32Array),
+  double: floatCodec(Float64Array),
+  string: stringCodec,
+  binary: binaryCodec,
 }
 
 const types = Object.keys(codecs) as CmapType[]
 
-export function typeNumber(type: CmapType): number {
+export function encodeType(type: CmapType): number {
   return types.indexOf(type) + 1
 }
 
-export function typeName(number: number, call: string): CmapType {
+export function decodeType(number: number, call: string): CmapType {
   const type = types[number - 1]
   if (type !== undefined) return type
+
   const hint = `The value type ${number} is unknown. A later version of this package may support it.`
   throw new CorosyncError('CS_ERR_NOT_SUPPORTED', call, hint)
 }
@@ -129,6 +144,7 @@ export function typeName(number: number, call: string): CmapType {
 export function encodeValue<Type extends CmapType>(type: Type, value: CmapInput<Type>): Uint8Array {
   const bytes = lookUp('cmap_set', 'type', type, codecs).encode(value as never)
   if (bytes !== undefined) return bytes
+
   throw new RangeError(`CMAP's ${type} cannot hold ${inspect(value)}. Choose another type or value.`)
 }
 
@@ -136,7 +152,7 @@ export function encodeValue<Type extends CmapType>(type: Type, value: CmapInput<
  * Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap
  * rejects.
  */
-export function withAddress(bytes: Uint8Array): Uint8Array {
+export function ensureNonEmpty(bytes: Uint8Array): Uint8Array {
   return bytes.length > 0 ? bytes : new Uint8Array(1)
 }
 
@@ -150,7 +166,9 @@ export function makeValue<Type extends CmapType>(type: Type, value: CmapInput<Ty
   if (bytes.length >= valueBytesMax) {
     throw new RangeError(`The value has ${bytes.length} bytes. CMAP accepts at most ${valueBytesMax - 1}.`)
   }
-  return decodeValue(type, type === 'string' ? Buffer.concat([bytes, Buffer.alloc(1)]) : bytes)
+
+  const storedBytes = type === 'string' ? Buffer.concat([bytes, Buffer.of(0)]) : bytes
+  return decodeValue(type, storedBytes)
 }
 
 /** The bytes of a string must end with a NUL. */
@@ -161,16 +179,19 @@ export function decodeValue(type: CmapType, bytes: Uint8Array): CmapValue {
 /**
  * Returns the value of `key` without its type and length.
  *
- * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: it has another type than `type`
+ * @throws {CorosyncError} `CS_ERR_INVALID_PARAM`: the value has a different type
  */
 export function bareValue<Type extends CmapType>(
-  found: CmapValue,
+  typedValue: CmapValue,
   type: Type,
   key: string,
 ): CmapValues[Type] {
-  if (found.type === type) return found.value as CmapValues[Type]
+  if (typedValue.type === type) return typedValue.value as CmapValues[Type]
+
+  // This throws a more helpful error if `type` is not a CMAP type at all.
   lookUp('cmap_get', 'type', type, codecs)
-  const hint = `"${key}" has the type ${found.type}, not ${type}.`
+
+  const hint = `"${key}" has the type ${typedValue.type}, not ${type}.`
   throw new CorosyncError('CS_ERR_INVALID_PARAM', 'cmap_get', hint)
 }
 
@@ -186,8 +207,9 @@ export const keyMemoryBytes: number = 255 + 1
 export function encodeKey(key: string, call: string): Uint8Array {
   checkType(call, 'A key or prefix', key, 'string')
   if (key.includes('\0')) throw new RangeError(`${call}: the key ${JSON.stringify(key)} contains a NUL.`)
+
   const bytes = Buffer.from(`${key}\0`)
-  if (bytes.length > keyMemoryBytes) throw explained(new CorosyncError('CS_ERR_NAME_TOO_LONG', call), key)
+  if (bytes.length > keyMemoryBytes) throw addKeyHint(new CorosyncError('CS_ERR_NAME_TOO_LONG', call), key)
   return bytes
 }
 
@@ -202,7 +224,7 @@ export function decodeKey(memory: Buffer): string {
   return memory.toString('latin1', 0, memory.indexOf(0))
 }
 
-const explanations: Readonly<Record<string, (key: string, call: string) => string>> = {
+const keyHints: Readonly<Record<string, (key: string, call: string) => string>> = {
   CS_ERR_NOT_EXIST: (key) => `The map has no key "${key}". corosync-cmapctl lists the existing keys.`,
   CS_ERR_ACCESS: (key) =>
     `"${key}" is read-only. If it is set in corosync.conf, change it there on every node, then run corosync-cfgtool -R.`,
@@ -214,9 +236,10 @@ const explanations: Readonly<Record<string, (key: string, call: string) => strin
   CS_ERR_NOT_SUPPORTED: (key, call) => `The map does not support ${call} with "${key}".`,
 }
 
-/** Adds the key to an error of libcmap. Returns other errors unchanged. */
-export function explained(error: unknown, key: string): unknown {
+/** Returns a libcmap error with a hint that names the key. Other errors are returned unchanged. */
+export function addKeyHint(error: unknown, key: string): unknown {
   if (!(error instanceof CorosyncError)) return error
-  const explain = explanations[error.code]
+
+  const explain = keyHints[error.code]
   return explain === undefined ? error : new CorosyncError(error.code, error.call, explain(key, error.call))
 }

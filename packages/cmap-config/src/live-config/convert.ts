@@ -1,5 +1,9 @@
 // Converts a value from a map, the store or the shell to the type that its schema declares. This is the only
 // converter, for both `liveConfig` and settings.
+//
+// A raw value can have several readings: '1' may mean the number 1, the boolean true, or the string itself.
+// We list the readings in order of preference, and choose the first one that the schema's shape (shape.ts)
+// allows.
 
 import { isUtf8 } from 'node:buffer'
 import { durationForm, parseDuration, parseSize } from '@quorate/util'
@@ -11,24 +15,24 @@ export type Conversion =
   | { readonly value?: undefined; readonly reason: string }
 
 /**
- * Returns the first reading of `given` that has one of the shape's types. The schema gets nothing else, so
+ * Returns the first reading of `raw` that has one of the shape's types. The schema gets nothing else, so
  * that a lenient one such as `z.coerce.boolean()` cannot misread a string.
  *
  * @param name the last part of the key. It says whether a number is a duration, as `ttlMs` does, or a size,
  * as `bytesMax` does
  */
-export function convertValue(name: string, shape: Shape, given: unknown, depth = 0): Conversion {
-  if (shape.isPreprocessed || given === null) return { value: given }
+export function convertValue(name: string, shape: Shape, raw: unknown, depth = 0): Conversion {
+  if (shape.isPreprocessed || raw === null) return { value: raw }
 
-  const value = chooseReading(name, shape, given, depth)
+  const value = chooseReading(name, shape, raw, depth)
   if (value === undefined) {
-    const needsQuotes = typeof given === 'number' && depth > 0 && shape.allows(`${given}`)
+    const needsQuotes = typeof raw === 'number' && depth > 0 && shape.allows(`${raw}`)
     const hint = needsQuotes ? ', so put the number in quotes' : suggestUnits(name, shape)
     return { reason: `expected ${shape.describe()}${hint}` }
   }
   if (typeof value !== 'object' || value instanceof Uint8Array) return { value }
 
-  if (hasOversizedNumber(toText(given) ?? '')) {
+  if (hasOversizedNumber(toText(raw) ?? '')) {
     return {
       reason: 'its JSON has a number that would lose digits. If it is a string or a bigint, put it in quotes',
     }
@@ -36,13 +40,13 @@ export function convertValue(name: string, shape: Shape, given: unknown, depth =
   return convertFields(shape, value as object, depth)
 }
 
-function chooseReading(name: string, shape: Shape, given: unknown, depth: number): unknown {
+function chooseReading(name: string, shape: Shape, raw: unknown, depth: number): unknown {
   // In a union of a number and a URL, '10' is the number, although the URL is a string, too.
-  const isFinal = shape.allows(given) && !(typeof given === 'string' && shape.hasFormat)
-  if (isFinal) return given
+  const mayViolateFormat = typeof raw === 'string' && shape.hasFormat
+  if (shape.allows(raw) && !mayViolateFormat) return raw
 
-  return listReadings(name, given).find(
-    (reading) => shape.allows(reading) && !guessesDigits(given, reading, depth),
+  return listReadings(name, raw).find(
+    (reading) => shape.allows(reading) && !guessesDigits(raw, reading, depth),
   )
 }
 
@@ -50,9 +54,9 @@ function chooseReading(name: string, shape: Shape, given: unknown, depth: number
  * Whether a reading depends on how a number was written, which is no longer known. 1.1 may have been `1.10`,
  * and inside JSON, even 1000 may have been `1e3`.
  */
-function guessesDigits(given: unknown, reading: unknown, depth: number): boolean {
-  if (typeof given !== 'number') return false
-  return !Number.isSafeInteger(given) || (depth > 0 && typeof reading === 'string')
+function guessesDigits(raw: unknown, reading: unknown, depth: number): boolean {
+  if (typeof raw !== 'number') return false
+  return !Number.isSafeInteger(raw) || (depth > 0 && typeof reading === 'string')
 }
 
 /**
@@ -70,37 +74,46 @@ const depthMax = 32
 /** Converts the fields or items of parsed JSON, so that they mean the same as separate keys. */
 function convertFields(shape: Shape, container: object, depth: number): Conversion {
   if (depth === depthMax) return { reason: `its JSON has more than ${depthMax} levels` }
+
   const fields = new Map(Object.entries(container))
-  const fits = (name: string, below: Shape): boolean =>
-    fields.get(name) === null || chooseReading(name, below, fields.get(name), depth + 1) !== undefined
-  const own = shape.narrow([...fields.keys()], fits)
+  const fits = (name: string, fieldShape: Shape): boolean =>
+    fields.get(name) === null || chooseReading(name, fieldShape, fields.get(name), depth + 1) !== undefined
+  const variant = shape.narrow([...fields.keys()], fits)
+
   for (const name of fields.keys()) {
-    const { value, reason } = convertValue(name, own.at(name), fields.get(name), depth + 1)
-    if (reason !== undefined) return { reason: own.names.includes(name) ? `${name}: ${reason}` : reason }
+    const { value, reason } = convertValue(name, variant.at(name), fields.get(name), depth + 1)
+    if (reason !== undefined) {
+      // An undeclared name is part of the value, so the reason must not contain it.
+      return { reason: variant.names.includes(name) ? `${name}: ${reason}` : reason }
+    }
+
     fields.set(name, value)
   }
+
   return { value: Array.isArray(container) ? [...fields.values()] : Object.fromEntries(fields) }
 }
 
-function listReadings(name: string, given: unknown): unknown[] {
-  const text = toText(given)
+function listReadings(name: string, raw: unknown): unknown[] {
+  const text = toText(raw)
   if (text === undefined) return []
-  // `echo` leaves a newline behind. A free string keeps it, because it is allowed before it is trimmed.
-  const word = text.trim()
+
+  // `echo` leaves a newline behind. An unrestricted string keeps it, because `text` comes before `trimmed`
+  // below.
+  const trimmed = text.trim()
   const readings = [
-    toNumber(word) ?? parseUnit(name, word),
-    toBigint(word),
-    booleans.get(word.toLowerCase()),
-    parseContainer(word),
+    toNumber(trimmed) ?? parseUnit(name, trimmed),
+    toBigint(trimmed),
+    booleans.get(trimmed.toLowerCase()),
+    parseContainer(trimmed),
     text,
-    word,
+    trimmed,
   ]
   return readings.filter((reading) => reading !== undefined)
 }
 
-function toText(given: unknown): string | undefined {
-  if (given instanceof Uint8Array) return isUtf8(given) ? Buffer.from(given).toString() : undefined
-  return typeof given === 'object' ? undefined : `${given}`
+function toText(raw: unknown): string | undefined {
+  if (raw instanceof Uint8Array) return isUtf8(raw) ? Buffer.from(raw).toString() : undefined
+  return typeof raw === 'object' ? undefined : `${raw}`
 }
 
 const booleans: ReadonlyMap<string, boolean> = new Map([
@@ -108,23 +121,32 @@ const booleans: ReadonlyMap<string, boolean> = new Map([
   ...['no', 'false', 'off', '0'].map((text) => [text, false] as const),
 ])
 
-const wholeNumber = /^[+-]?\d+$/
+const integerPattern = /^[+-]?\d+$/
+const numberPattern = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
 
-/** Returns `undefined` if the string is not a number, or is a whole number that would lose digits. */
+/** Returns `undefined` if the string is not a number, or is an integer that would lose digits. */
 function toNumber(text: string): number | undefined {
-  if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) return undefined
-  const isExact = wholeNumber.test(text.replace(/\.0*$/, '')) ? Number.isSafeInteger : Number.isFinite
-  return isExact(Number(text)) ? Number(text) : undefined
+  if (!numberPattern.test(text)) return undefined
+
+  const number = Number(text)
+  const isInteger = integerPattern.test(text.replace(/\.0*$/, ''))
+  const isRepresentable = isInteger ? Number.isSafeInteger(number) : Number.isFinite(number)
+  return isRepresentable ? number : undefined
 }
 
-const toBigint = (text: string): bigint | undefined => (wholeNumber.test(text) ? BigInt(text) : undefined)
+function toBigint(text: string): bigint | undefined {
+  return integerPattern.test(text) ? BigInt(text) : undefined
+}
 
 /** Returns the number for a string such as `5m` or `2GiB`; `undefined` if the name has no such unit. */
 function parseUnit(name: string, text: string): number | undefined {
   // A bare number already has the unit of the name.
   if (!/[a-z]/i.test(text)) return undefined
+
   if (isDuration(name)) return durationForm.test(text) ? parseDuration(text) : undefined
-  const bytes = isSize(name) ? parseSize(text) : Number.NaN
+  if (!isSize(name)) return undefined
+
+  const bytes = parseSize(text)
   return Number.isNaN(bytes) ? undefined : bytes
 }
 
@@ -142,6 +164,7 @@ function suggestUnits(name: string, shape: Shape): string {
 /** Returns the array or object that a string holds as JSON, if any. */
 function parseContainer(text: string): unknown {
   if (!/^[[{]/.test(text)) return undefined
+
   try {
     return JSON.parse(text)
   } catch {

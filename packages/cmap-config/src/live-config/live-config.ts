@@ -4,22 +4,25 @@ import { checkSignalOption } from '@quorate/util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
 import { ConfigError, type ConfigProblem, describeProblems, reportNew } from './problems.ts'
-import { type Accepted, accept, firstReading, type Readings } from './schema.ts'
+import { type Accepted, accept, type Readings, toRawValue } from './schema.ts'
 import { Shape } from './shape.ts'
 
 export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
   /** A `Cmap`, a `MemoryMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
   readonly map: ConfigSource
+
   /**
    * Section of the map, with or without the final dot: `service` stands for all keys that start with
    * `service.`. In the store, `''` stands for all keys.
    */
   readonly prefix: string
+
   /**
    * Schema of any library that implements Standard Schema and Standard JSON Schema. Its defaults apply to
    * missing keys.
    */
   readonly schema: Schema
+
   /** Called with new problems. Default: emits a process warning with the code `QUORATE_CONFIG_INVALID`. */
   invalid?(problems: readonly ConfigProblem[]): void
 }
@@ -40,7 +43,8 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  * - A key cannot be both a value and a section. If there are `a` and `a.b`, one of them is a problem.
  *
  * ```ts
- * const config = await liveConfig({ map, prefix: 'service', schema: z.object({ batchMax: z.number().default(100) }) })
+ * const schema = z.object({ batchMax: z.number().default(100) })
+ * const config = await liveConfig({ map, prefix: 'service', schema })
  * config.value.batchMax // 100
  * config.on('change', ({ value, differences }) => console.log(value.batchMax, differences))
  * ```
@@ -52,21 +56,13 @@ export async function liveConfig<Schema extends StandardSchemaV1>(
   options: LiveConfigOptions<Schema>,
 ): Promise<LiveConfig<StandardSchemaV1.InferOutput<Schema>>> {
   type Value = StandardSchemaV1.InferOutput<Schema>
-  const { map, schema, invalid = warn } = options
-  if (typeof schema?.['~standard']?.validate !== 'function') {
-    throw new TypeError(
-      'liveConfig: the schema does not implement Standard Schema: it has no "~standard". Use zod 4.2 or later, for example.',
-    )
-  }
-  const { problem } = Shape.of(schema)
-  if (problem !== null) {
-    throw new TypeError(
-      `liveConfig needs the schema's JSON Schema to convert values, but ${problem}. Use zod 4.2 or later, or wrap the schema, as with valibot's toStandardJsonSchema.`,
-    )
-  }
+  const { map, schema, invalid = emitProcessWarning } = options
+  checkSchema(schema)
+
   const { separator = '.' } = map
-  const prefix =
-    options.prefix === '' || options.prefix.endsWith(separator) ? options.prefix : options.prefix + separator
+  const needsSeparator = options.prefix !== '' && !options.prefix.endsWith(separator)
+  const prefix = needsSeparator ? options.prefix + separator : options.prefix
+
   return LiveConfig.open({
     map,
     prefix,
@@ -76,10 +72,25 @@ export async function liveConfig<Schema extends StandardSchemaV1>(
   })
 }
 
-function warn(problems: readonly ConfigProblem[]): void {
-  const what =
+function checkSchema(schema: StandardSchemaV1): void {
+  if (typeof schema?.['~standard']?.validate !== 'function') {
+    throw new TypeError(
+      'liveConfig: the schema does not implement Standard Schema: it has no "~standard". Use zod 4.2 or later, for example.',
+    )
+  }
+
+  const { problem } = Shape.of(schema)
+  if (problem !== null) {
+    throw new TypeError(
+      `liveConfig needs the schema's JSON Schema to convert values, but ${problem}. Use zod 4.2 or later, or wrap the schema, as with valibot's toStandardJsonSchema.`,
+    )
+  }
+}
+
+function emitProcessWarning(problems: readonly ConfigProblem[]): void {
+  const summary =
     'The last valid values or the defaults are used, because parts of the configuration are invalid'
-  const message = `${what}: ${describeProblems(problems)}`
+  const message = `${summary}: ${describeProblems(problems)}`
   process.emitWarning(message, { code: 'QUORATE_CONFIG_INVALID' })
 }
 
@@ -90,8 +101,10 @@ function warn(problems: readonly ConfigProblem[]): void {
 export interface ConfigDifference {
   /** Full name of the key in the map. */
   readonly key: string
+
   /** Value as the schema has read it; `undefined` if the key was deleted and the schema's default applies. */
   readonly value: unknown
+
   /** `undefined` if the key is new. */
   readonly oldValue: unknown
 }
@@ -99,10 +112,13 @@ export interface ConfigDifference {
 /** Changes that are reported together, such as those of a reload. */
 export interface ConfigChange<T> {
   readonly cause: SourceChanges['cause']
+
   /** The whole configuration after the change. */
   readonly value: T
+
   /** The whole configuration before the change. */
   readonly oldValue: T
+
   readonly differences: readonly ConfigDifference[]
 }
 
@@ -112,32 +128,43 @@ type Settings<T> = Required<LiveConfigOptions<StandardSchemaV1<unknown, T>>> & {
 export class LiveConfig<T> implements AsyncDisposable {
   /** Prefix of the keys, with its final dot or slash. */
   readonly prefix: string
+
   readonly #separator: string
   readonly #schema: StandardSchemaV1<unknown, T>
-  readonly #invalid: (problems: readonly ConfigProblem[]) => void
+  readonly #onInvalid: (problems: readonly ConfigProblem[]) => void
+
   /** Emits `change`, with `undefined` when the configuration is closed. */
   readonly #changes = new EventEmitter().setMaxListeners(0)
+
   /** Values in the map by their path below the prefix. */
-  readonly #found = new Map<string, unknown>()
+  readonly #rawValues = new Map<string, unknown>()
+
   /**
    * Changes that were not evaluated yet. They are evaluated one after the other, so a slow schema never
    * replaces a newer value by an older one.
    */
   readonly #pending: SourceChanges[] = []
+
   #tracking: Pick<Tracking, 'stop'> | undefined
+
   /** `null` until the first evaluation has ended. */
   #current: Accepted<T> | null = null
+
   #problems: readonly ConfigProblem[] = []
+
   /** Has one problem if the map can report no further changes. */
-  #failure: readonly ConfigProblem[] = []
-  #evaluating = true
-  #closed = false
+  #trackingProblems: readonly ConfigProblem[] = []
+
+  /** Starts as true, so that changes wait for the first evaluation. */
+  #isEvaluating = true
+
+  #isClosed = false
 
   private constructor({ prefix, separator, schema, invalid }: Settings<T>) {
     this.#separator = separator
     this.prefix = prefix
     this.#schema = schema
-    this.#invalid = invalid
+    this.#onInvalid = invalid
   }
 
   /** Internal: applications call `liveConfig`. */
@@ -146,20 +173,23 @@ export class LiveConfig<T> implements AsyncDisposable {
     const { map, prefix } = settings
     const tracking = await map.track(
       { prefix },
-      (changes) => config.#take(changes),
-      (error) => config.#fail(error),
+      (changes) => config.#enqueue(changes),
+      (error) => config.#onTrackingFailed(error),
     )
     config.#tracking = tracking
+
     try {
       config.#record(tracking.entries.map((entry) => ({ key: entry.key, value: entry })))
       const { accepted, problems } = await config.#evaluate()
       if (accepted === null) throw new ConfigError(prefix, problems)
+
       config.#current = accepted
       config.#setProblems(problems)
     } catch (error) {
       tracking.stop()
       throw error
     }
+
     void config.#evaluatePending()
     return config
   }
@@ -171,7 +201,7 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   /** Keys whose values are not used now, with the reasons. */
   get problems(): readonly ConfigProblem[] {
-    return [...this.#problems, ...this.#failure]
+    return [...this.#problems, ...this.#trackingProblems]
   }
 
   /**
@@ -179,13 +209,14 @@ export class LiveConfig<T> implements AsyncDisposable {
    * listener. An error that the listener throws becomes an uncaught exception and affects no other listener.
    */
   on(_: 'change', listener: (change: ConfigChange<T>) => void): () => void {
-    const call = (change: ConfigChange<T> | undefined): void =>
+    const notify = (change: ConfigChange<T> | undefined): void =>
       queueMicrotask(() => {
         // The listener may have been removed meanwhile.
-        if (change !== undefined && this.#changes.listeners('change').includes(call)) listener(change)
+        if (change !== undefined && this.#changes.listeners('change').includes(notify)) listener(change)
       })
-    this.#changes.on('change', call)
-    return () => this.#changes.off('change', call)
+
+    this.#changes.on('change', notify)
+    return () => this.#changes.off('change', notify)
   }
 
   /**
@@ -196,17 +227,23 @@ export class LiveConfig<T> implements AsyncDisposable {
   async next(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<ConfigChange<T>> {
     checkSignalOption(options)
     const { signal } = options
-    const abort = (): never => {
+
+    // `once` rejects with an `AbortError`, but callers expect the signal's own reason.
+    const throwAbortReason = (): never => {
       throw signal?.reason
     }
-    const [change] = this.#closed ? [] : await once(this.#changes, 'change', { signal }).catch(abort)
-    if (change !== undefined) return change
+
+    if (!this.#isClosed) {
+      const [change] = await once(this.#changes, 'change', { signal }).catch(throwAbortReason)
+      if (change !== undefined) return change
+    }
+
     throw new Error(`The live configuration of '${this.prefix}' is closed, so it does not change any more.`)
   }
 
-  /** Stops following the map. `value` stays. */
+  /** Stops following the map. `value` keeps the last configuration. */
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     this.#tracking?.stop()
     this.#changes.emit('change', undefined)
     this.#changes.removeAllListeners()
@@ -216,75 +253,91 @@ export class LiveConfig<T> implements AsyncDisposable {
     return this.close()
   }
 
-  #take(changes: SourceChanges): void {
-    this.#pending.push(changes)
-    if (!this.#evaluating) void this.#evaluatePending()
+  /** The prefix without its final separator. Problems with the whole configuration use it as their key. */
+  get #sectionKey(): string {
+    return this.prefix.slice(0, -1)
   }
 
-  #fail({ message }: Error): void {
-    this.#failure = [{ key: this.prefix.slice(0, -1), reason: `it is no longer followed: ${message}` }]
-    reportNew([], this.#failure, this.#invalid)
+  #enqueue(changes: SourceChanges): void {
+    this.#pending.push(changes)
+    if (!this.#isEvaluating) void this.#evaluatePending()
+  }
+
+  #onTrackingFailed({ message }: Error): void {
+    this.#trackingProblems = [{ key: this.#sectionKey, reason: `it is no longer followed: ${message}` }]
+    reportNew([], this.#trackingProblems, this.#onInvalid)
   }
 
   async #evaluatePending(): Promise<void> {
-    this.#evaluating = true
-    for (let changes = this.#pending.shift(); changes !== undefined; changes = this.#pending.shift()) {
+    this.#isEvaluating = true
+
+    while (this.#pending.length > 0) {
+      const changes = this.#pending.shift() as SourceChanges
       this.#record(changes.differences)
+
       const { accepted, problems } = await this.#evaluate()
-      if (this.#closed) return
+      if (this.#isClosed) return
+
       this.#setProblems(problems)
       if (accepted !== null) this.#adopt(changes.cause, accepted)
     }
-    this.#evaluating = false
+
+    this.#isEvaluating = false
   }
 
   #record(differences: SourceChanges['differences']): void {
     for (const { key, value } of differences) {
       const path = key.slice(this.prefix.length)
-      if (value === undefined) this.#found.delete(path)
-      else this.#found.set(path, firstReading(value))
+      if (value === undefined) this.#rawValues.delete(path)
+      else this.#rawValues.set(path, toRawValue(value))
     }
   }
 
   async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
-    const found = new Map(this.#found)
-    const hasNamelessKey = found.delete('')
+    const rawValues = new Map(this.#rawValues)
+    const hasNamelessKey = rawValues.has('')
+    rawValues.delete('')
+
     const { accepted, rejections } = await accept(
       this.#schema,
-      found,
+      rawValues,
       this.#current?.readings ?? null,
       this.#separator,
     )
     if (accepted !== null) deepFreeze(accepted.value)
+
     const problems = [...rejections].map(([path, reason]) => ({
-      key: path === '' ? this.prefix.slice(0, -1) : this.prefix + path,
+      key: path === '' ? this.#sectionKey : this.prefix + path,
       reason,
     }))
     if (hasNamelessKey) problems.push({ key: this.prefix, reason: 'the key needs a name after the prefix' })
+
     return { accepted, problems }
   }
 
   #adopt(cause: SourceChanges['cause'], accepted: Accepted<T>): void {
     const before = this.#current as Accepted<T>
     if (isDeepStrictEqual(accepted.value, before.value)) {
+      // Keep the old object, so that its identity changes only with its content.
       this.#current = { ...accepted, value: before.value }
       return
     }
+
     this.#current = accepted
-    const differences = differencesOf(this.prefix, before.readings, accepted.readings)
+    const differences = listDifferences(this.prefix, before.readings, accepted.readings)
     this.#changes.emit('change', { cause, value: accepted.value, oldValue: before.value, differences })
   }
 
   #setProblems(problems: readonly ConfigProblem[]): void {
-    reportNew(this.#problems, problems, this.#invalid)
+    reportNew(this.#problems, problems, this.#onInvalid)
     this.#problems = problems
   }
 }
 
-function differencesOf(prefix: string, before: Readings, now: Readings): ConfigDifference[] {
-  const paths = [...new Set([...before.keys(), ...now.keys()])]
+function listDifferences(prefix: string, before: Readings, after: Readings): ConfigDifference[] {
+  const paths = [...new Set([...before.keys(), ...after.keys()])]
   return paths
-    .map((path) => ({ key: prefix + path, value: now.get(path), oldValue: before.get(path) }))
+    .map((path) => ({ key: prefix + path, value: after.get(path), oldValue: before.get(path) }))
     .filter(({ value, oldValue }) => !isDeepStrictEqual(value, oldValue))
 }
 
@@ -295,13 +348,16 @@ function differencesOf(prefix: string, before: Readings, now: Readings): ConfigD
  */
 function deepFreeze(value: unknown, seen: Set<unknown> = new Set()): void {
   if (!isPlain(value) || seen.has(value)) return
-  seen.add(Object.freeze(value))
-  for (const each of Object.values(value)) deepFreeze(each, seen)
+
+  seen.add(value)
+  Object.freeze(value)
+  for (const child of Object.values(value)) deepFreeze(child, seen)
 }
 
-/** Returns whether `value` is an array or a plain object, also one of another realm. */
+/** Returns whether `value` is an array or a plain object, including one from another realm. */
 function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false
+
   const prototype = Object.getPrototypeOf(value)
   return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null
 }

@@ -1,9 +1,18 @@
-// Turns flat keys into the nested input of a schema, and converts their values.
+// Turns flat keys into the nested input of a schema, and converts their values. For example, the keys
+// `limits.max` and `hosts.0` become `{ limits: { max: 5 }, hosts: ['a'] }`.
+//
+// The keys are first sorted into a tree of sections, one for each level of their paths. The tree is then
+// walked together with the schema's shape (shape.ts), which says whether a section is an object or an array,
+// and which type each value has.
 
 import { convertValue } from './convert.ts'
-import { isIndex, Shape } from './shape.ts'
+import { isIndex } from './json-schema.ts'
+import { Shape } from './shape.ts'
 
-/** The values and further sections below one path, by name. */
+/** The names of a key's levels, such as `['limits', 'max']`. */
+type Path = readonly string[]
+
+/** The values and subsections below one path, by name. */
 class Section extends Map<string, unknown> {
   /** The name of each item, if the section has become an array. */
   items: readonly string[] | null = null
@@ -11,17 +20,21 @@ class Section extends Map<string, unknown> {
 
 export interface Nested {
   readonly value: unknown
+
   /** The converted values, by path. */
   readonly readings: ReadonlyMap<string, unknown>
-  /** The reasons why other values cannot be converted, by path. */
+
+  /** Why each of the other values could not be converted, by path. */
   readonly unreadable: ReadonlyMap<string, string>
+
   /** Returns the path of the key or section from which a part of `value` comes. */
-  locate(part: readonly string[]): string
+  locate(valuePath: Path): string
 }
 
 export interface NestOptions {
   readonly shape?: Shape
   readonly separator?: string
+
   /** Paths that stay missing if they have no keys, instead of becoming empty sections. */
   readonly missing?: readonly string[]
 }
@@ -31,108 +44,170 @@ export function nest(
   readings: ReadonlyMap<string, unknown>,
   { shape = Shape.unknown, separator = '.', missing = [] }: NestOptions = {},
 ): Nested {
+  const root = buildTree(readings, separator)
+  const builder = new InputBuilder(readings, separator, missing)
+
+  // Without any keys, leave the whole input out, so that the schema's own default applies.
+  const usesDefault = root.size === 0 && shape.hasDefault
+  const value = usesDefault ? undefined : builder.build(root, shape, [], [])
+
+  return {
+    value,
+    readings: builder.converted,
+    unreadable: builder.unreadable,
+    locate: (valuePath) => toKeyPath(root, valuePath).join(separator),
+  }
+}
+
+function buildTree(readings: ReadonlyMap<string, unknown>, separator: string): Section {
   const root = new Section()
-  const converted = new Map<string, unknown>()
-  const unreadable = new Map<string, string>()
+
   // Sorted, so that the order of properties does not depend on the order of the changes.
   for (const path of [...readings.keys()].sort()) {
     const names = path.split(separator)
-    const last = names.pop() as string
-    names.reduce(sectionBelow, root).set(last, readings.get(path))
+    const leafName = names.pop() as string
+
+    let section = root
+    for (const name of names) section = ensureSubsection(section, name)
+    section.set(leafName, readings.get(path))
+  }
+
+  return root
+}
+
+function ensureSubsection(section: Section, name: string): Section {
+  const existing = section.get(name)
+  if (existing instanceof Section) return existing
+
+  const subsection = new Section()
+  section.set(name, subsection)
+  return subsection
+}
+
+/** Turns sections into objects and arrays, and records the result of each value's conversion. */
+class InputBuilder {
+  readonly converted = new Map<string, unknown>()
+  readonly unreadable = new Map<string, string>()
+
+  readonly #readings: ReadonlyMap<string, unknown>
+  readonly #separator: string
+  readonly #missingPaths: readonly Path[]
+
+  constructor(readings: ReadonlyMap<string, unknown>, separator: string, missing: readonly string[]) {
+    this.#readings = readings
+    this.#separator = separator
+    this.#missingPaths = missing.map((path) => path.split(separator))
   }
 
   /**
-   * A list whose items were all rejected must not look empty. But a rejected field of an object can take its
-   * default.
+   * @param outerReferences the `$ref`s of the empty sections that enclose this one. Without them, a recursive
+   * schema would add empty sections forever
    */
-  function staysMissing(path: readonly string[], own: Shape): boolean {
-    return missing
-      .map((each) => each.split(separator))
-      .filter((names) => path.every((name, place) => names[place] === name))
-      .some((names) => mustBeNull(own) || !own.names.includes(names[path.length] ?? ''))
-  }
+  build(section: Section, declaredShape: Shape, path: Path, outerReferences: readonly string[]): unknown {
+    const shape = chooseVariant(declaredShape, section)
+    const references = section.size === 0 ? [...outerReferences, ...shape.references] : []
+    this.#addPlaceholders(section, shape, path, references)
 
-  /** @param entered the references of the empty sections around this one. They end a recursive schema */
-  function build(
-    section: Section,
-    declared: Shape,
-    path: readonly string[],
-    entered: readonly string[],
-  ): unknown {
-    const own = declared.narrow([...section.keys()], (name, below) => {
-      const value = section.get(name)
-      return value instanceof Section
-        ? !below.isScalar
-        : convertValue(name, below, value).reason === undefined
-    })
-    const references = section.size === 0 ? [...entered, ...own.references] : []
-    for (const name of own.required) {
-      const below = own.at(name)
-      if (section.has(name) || staysMissing([...path, name], below)) continue
-      if (mustBeNull(below)) section.set(name, null)
-      else if (mayBeEmpty(below, references)) section.set(name, new Section())
+    const buildChild = (name: string): unknown => {
+      const child = section.get(name)
+      if (child instanceof Section) return this.build(child, shape.at(name), [...path, name], references)
+      return this.#convert(child, shape.at(name), [...path, name])
     }
-    const valueAt = (name: string): unknown => {
-      const value = section.get(name)
-      if (value instanceof Section) return build(value, own.at(name), [...path, name], references)
-      const key = [...path, name].join(separator)
-      if (!readings.has(key)) return value
-      const conversion = convertValue(name, own.at(name), value)
-      if (conversion.reason === undefined) converted.set(key, conversion.value)
-      else unreadable.set(key, conversion.reason)
-      return conversion.value
-    }
+
     const names = [...section.keys()]
-    const container = own.container ?? (section === root ? 'object' : guessContainer(section))
-    // `fromEntries` defines properties, so a key named `__proto__` is an ordinary one.
-    if (container === 'object' || !names.every(isIndex)) {
-      return Object.fromEntries(names.map((name) => [name, valueAt(name)]))
+    if (isList(section, shape, path)) {
+      section.items = orderItems(names, shape.positions)
+      return section.items.map(buildChild)
     }
-    section.items = orderItems(names, own.positions)
-    return section.items.map(valueAt)
+
+    // `fromEntries` defines properties, so a key named `__proto__` is an ordinary one.
+    return Object.fromEntries(names.map((name) => [name, buildChild(name)]))
   }
 
-  return {
-    value: root.size === 0 && shape.hasDefault ? undefined : build(root, shape, [], []),
-    readings: converted,
-    unreadable,
-    locate: (part) => locate(root, part).join(separator),
+  /** Keys cannot express `null` or an empty section, so this adds them where the schema requires them. */
+  #addPlaceholders(section: Section, shape: Shape, path: Path, references: readonly string[]): void {
+    for (const name of shape.required) {
+      const childShape = shape.at(name)
+      if (section.has(name) || this.#staysMissing([...path, name], childShape)) continue
+
+      if (mustBeNull(childShape)) section.set(name, null)
+      else if (mayBeEmpty(childShape, references)) section.set(name, new Section())
+    }
+  }
+
+  /**
+   * A list whose items were all rejected must not look empty, whereas a rejected field of an object can take
+   * its default.
+   */
+  #staysMissing(path: Path, shape: Shape): boolean {
+    const missingBelow = this.#missingPaths.filter((missing) =>
+      path.every((name, index) => missing[index] === name),
+    )
+
+    return missingBelow.some((missing) => {
+      const isDeclaredField = shape.names.includes(missing[path.length] ?? '')
+      return mustBeNull(shape) || !isDeclaredField
+    })
+  }
+
+  #convert(raw: unknown, shape: Shape, path: Path): unknown {
+    const key = path.join(this.#separator)
+    const isPlaceholder = !this.#readings.has(key)
+    if (isPlaceholder) return raw
+
+    const { value, reason } = convertValue(path.at(-1) as string, shape, raw)
+    if (reason === undefined) this.converted.set(key, value)
+    else this.unreadable.set(key, reason)
+
+    return value
   }
 }
 
-function sectionBelow(section: Section, name: string): Section {
-  const below = section.get(name)
-  if (below instanceof Section) return below
-  const added = new Section()
-  section.set(name, added)
-  return added
+/** If the shape is a union, chooses the variant that the section's values fit. */
+function chooseVariant(shape: Shape, section: Section): Shape {
+  return shape.narrow([...section.keys()], (name, childShape) => {
+    const child = section.get(name)
+    if (child instanceof Section) return !childShape.isScalar
+    return convertValue(name, childShape, child).reason === undefined
+  })
 }
 
 /** Whether `null` is the only value that the schema accepts without keys. */
-const mustBeNull = (shape: Shape): boolean => shape.isNullable && !shape.hasDefault && needsKeys(shape)
-
-const needsKeys = (shape: Shape): boolean =>
-  shape.container === null || shape.required.some((name) => shape.at(name).container === null)
-
-const mayBeEmpty = ({ container, hasDefault, references }: Shape, entered: readonly string[]): boolean =>
-  container !== null && !hasDefault && !references.some((each) => entered.includes(each))
-
-/** A section whose names are 0, 1, … without a gap is probably an array. */
-const guessContainer = (section: Section): 'array' | 'object' =>
-  [...section].every((_, place) => section.has(`${place}`)) ? 'array' : 'object'
-
-/** Sorts the names of items. This closes their gaps, except among the fixed `positions` of a tuple. */
-function orderItems(names: readonly string[], positions: number): string[] {
-  const fixed = Array.from({ length: positions }, (_, place) => `${place}`)
-  const used = fixed.filter((place) => names.some((name) => Number(name) > Number(place)))
-  return [...new Set([...used, ...names])].sort((a, b) => Number(a) - Number(b))
+function mustBeNull(shape: Shape): boolean {
+  if (!shape.isNullable || shape.hasDefault) return false
+  return shape.container === null || shape.required.some((name) => shape.at(name).container === null)
 }
 
-function locate(value: unknown, part: readonly string[]): readonly string[] {
-  const [first, ...deeper] = part
-  if (value === undefined || first === undefined) return part
-  // The part lies inside the JSON of one key.
-  if (!(value instanceof Section)) return []
-  const name = value.items?.[Number(first)] ?? first
-  return [name, ...locate(value.get(name), deeper)]
+function mayBeEmpty(shape: Shape, outerReferences: readonly string[]): boolean {
+  const isRecursive = shape.references.some((reference) => outerReferences.includes(reference))
+  return shape.container !== null && !shape.hasDefault && !isRecursive
+}
+
+function isList(section: Section, shape: Shape, path: Path): boolean {
+  const names = [...section.keys()]
+  if (!names.every(isIndex)) return false
+  if (shape.container !== null) return shape.container === 'array'
+
+  // If the schema does not say, a subsection whose names are 0, 1, … without a gap is probably a list.
+  return path.length > 0 && names.every((_, index) => section.has(`${index}`))
+}
+
+/** Sorts the names of a list's items. This closes their gaps, except among the fixed positions of a tuple. */
+function orderItems(names: readonly string[], tupleLength: number): string[] {
+  const positions = Array.from({ length: tupleLength }, (_, index) => `${index}`)
+  const beforeLastItem = positions.filter((position) => names.some((name) => Number(name) > Number(position)))
+
+  return [...new Set([...beforeLastItem, ...names])].sort((a, b) => Number(a) - Number(b))
+}
+
+/** Translates a path in the nested input into a key's path. They differ where a list's gaps were closed. */
+function toKeyPath(node: unknown, valuePath: Path): Path {
+  const [first, ...rest] = valuePath
+  if (node === undefined || first === undefined) return valuePath
+
+  // The rest of the path lies inside the JSON of one key.
+  if (!(node instanceof Section)) return []
+
+  const name = node.items?.[Number(first)] ?? first
+  return [name, ...toKeyPath(node.get(name), rest)]
 }

@@ -9,6 +9,7 @@ import leven, { closestMatch } from 'leven'
 export interface ConfigProblem {
   /** Full name of the key in the map; `''` stands for the whole map. */
   readonly key: string
+
   /** Reason why the value is not used, such as the schema's error. */
   readonly reason: string
 }
@@ -18,45 +19,54 @@ export function describeProblems(problems: readonly ConfigProblem[]): string {
   return problems.map(({ key, reason }) => (key === '' ? reason : `${key}: ${reason}`)).join('; ')
 }
 
-/** Shorter strings are no secrets, and would match parts of ordinary words. */
+/** Shorter strings are not treated as secrets, because they would match parts of ordinary words. */
 const secretLengthMin = 4
 
 /** Removes the strings in `input` from a message, because some schemas quote their input. */
 export function hideValues(message: string, input: unknown): string {
   if (typeof input === 'object' && input !== null) return Object.values(input).reduce(hideValues, message)
+
   const text = typeof input === 'string' ? input.trim() : ''
   if (text.length < secretLengthMin) return message
-  return message.replaceAll(text, '…').replaceAll(JSON.stringify(text).slice(1, -1), '…')
+
+  const escapedText = JSON.stringify(text).slice(1, -1)
+  return message.replaceAll(text, '…').replaceAll(escapedText, '…')
 }
 
-/** Calls `report` with the problems in `now` that are not in `before`, if there are any. */
+/** Schedules a call of `report` with the problems in `now` that are not in `before`, if there are any. */
 export function reportNew(
   before: readonly ConfigProblem[],
   now: readonly ConfigProblem[],
   report: (problems: readonly ConfigProblem[]) => void,
 ): void {
-  const fresh = now.filter((problem) => !before.some((other) => isDeepStrictEqual(other, problem)))
-  if (fresh.length > 0) queueMicrotask(() => report(fresh))
+  const added = now.filter((problem) => !before.some((other) => isDeepStrictEqual(other, problem)))
+  if (added.length > 0) queueMicrotask(() => report(added))
 }
 
-/** Error of `liveConfig`: the schema rejects the whole configuration, or a key that has no valid default. */
+/**
+ * Thrown by `liveConfig` if the schema rejects the whole configuration, or a key that has no valid default.
+ */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
   readonly problems: readonly ConfigProblem[]
 
   constructor(prefix: string, problems: readonly ConfigProblem[]) {
-    const where = prefix === '' ? 'The configuration' : `The configuration below "${prefix}"`
-    super(`${where} is not valid. Correct it: ${describeProblems(problems)}`)
+    const subject = prefix === '' ? 'The configuration' : `The configuration below "${prefix}"`
+    super(`${subject} is not valid. Correct it: ${describeProblems(problems)}`)
     this.problems = problems
   }
 }
 
 recognizeCopies(ConfigError, 'ConfigError')
 
-/**
- * Returns the known name that an unknown one resembles, if any. At most a third of its letters may differ.
- */
-export function suggestName(name: string, known: readonly string[]): string | undefined {
-  const near = closestMatch(name, known)
-  return near !== undefined && leven(name, near) * 3 <= near.length ? near : undefined
+/** A name counts as misspelt if at most one in this many letters is wrong. */
+const lettersPerTypo = 3
+
+/** Returns the known name that an unknown one resembles, if any. */
+export function suggestName(name: string, knownNames: readonly string[]): string | undefined {
+  const closest = closestMatch(name, knownNames)
+  if (closest === undefined) return undefined
+
+  const typos = leven(name, closest)
+  return typos * lettersPerTypo <= closest.length ? closest : undefined
 }

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { equal } from 'uvu/assert'
 import { z } from 'zod'
 import { nest } from './nest.ts'
-import { accept, firstReading, levelsOf, type Readings } from './schema.ts'
+import { accept, listLevels, type Readings, toRawValue } from './schema.ts'
 
 const readings = (entries: Record<string, unknown>): Readings => new Map(Object.entries(entries))
 
@@ -282,14 +282,14 @@ test('each variant of a union converts its own values', async () => {
 })
 
 test('a bigint becomes a number if it is a safe integer', () => {
-  const reading = (value: bigint) => firstReading({ type: 'uint64', value, length: 8 })
+  const reading = (value: bigint) => toRawValue({ type: 'uint64', value, length: 8 })
   assert.is(reading(5n), 5)
   assert.is(reading(2n ** 53n - 1n), 2 ** 53 - 1)
   assert.is(reading(2n ** 53n), 2n ** 53n)
   assert.is(reading(-(2n ** 53n)), -(2n ** 53n))
 })
 
-test('text stays text', () => assert.is(firstReading({ type: 'string', value: '5', length: 2 }), '5'))
+test('text stays text', () => assert.is(toRawValue({ type: 'string', value: '5', length: 2 }), '5'))
 
 const nested = (entries: Record<string, unknown>) => nest(readings(entries)).value as object
 
@@ -322,9 +322,9 @@ test('names such as __proto__ are ordinary names', () => {
   assert.equal(Object.keys(object), ['__proto__', 'constructor'])
 })
 
-test('levelsOf maps each level to a path below it', () => {
+test('listLevels maps each level to a path below it', () => {
   assert.equal(
-    [...levelsOf(['a.b.c', 'd'])],
+    [...listLevels(['a.b.c', 'd'])],
     [
       ['a', 'a.b.c'],
       ['a.b', 'a.b.c'],

@@ -1,4 +1,6 @@
-// Turns entries of the map into a value of the schema. The comment of `liveConfig` has the rules.
+// Validates a map's entries against a schema, so that one bad value does not spoil the others. Each value
+// that the schema rejects is replaced by the last accepted one, and the validation repeats until it succeeds
+// or nothing is left to replace. The documentation of `liveConfig` states the rules from the user's side.
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
@@ -14,6 +16,7 @@ export type Rejections = ReadonlyMap<string, string>
 
 export interface Accepted<T> {
   readonly value: T
+
   /** The entries as the schema has read them. */
   readonly readings: Readings
 }
@@ -21,6 +24,7 @@ export interface Accepted<T> {
 export interface Evaluation<T> {
   /** `null` if the configuration cannot be used. */
   readonly accepted: Accepted<T> | null
+
   readonly rejections: Rejections
 }
 
@@ -28,33 +32,37 @@ export interface Evaluation<T> {
  * Converts the entries, and reads them with the schema. A value that fails either step is replaced by the
  * last accepted one.
  *
- * @param last entries that were accepted before; `null` the first time
+ * @param lastAccepted entries that were accepted before; `null` the first time
  */
 export async function accept<T>(
   schema: StandardSchemaV1<unknown, T>,
-  found: Readings,
-  last: Readings | null,
+  rawValues: Readings,
+  lastAccepted: Readings | null,
   separator = '.',
 ): Promise<Evaluation<T>> {
   const shape = Shape.of(schema)
-  const readings = new Map(found)
+  const readings = new Map(rawValues)
   const rejections = removeMisplaced(readings, shape, separator)
+
   for (;;) {
     // Only a default or an earlier value may replace an invalid one. An empty section is neither.
-    const missing = last === null ? [...rejections.keys()] : []
+    const missing = lastAccepted === null ? [...rejections.keys()] : []
     const nested = nest(readings, { shape, separator, missing })
     const result = await validate(schema, nested)
-    const finish = (accepted: Accepted<T> | null): Evaluation<T> => ({
-      accepted,
-      rejections: sortByPath(new Map([...findUnknownKeys(nested, shape, found, separator), ...rejections])),
-    })
+
+    const finish = (accepted: Accepted<T> | null): Evaluation<T> => {
+      const unknownKeys = findUnknownKeys(nested, shape, rawValues, separator)
+      return { accepted, rejections: sortByPath(new Map([...unknownKeys, ...rejections])) }
+    }
     if (result.issues === undefined) return finish({ value: result.value, readings: nested.readings })
+
     // If a path was rejected before, the schema does not accept its last value either.
     const newlyRejected = [...result.issues].filter(([path]) => !rejections.has(path))
     for (const [path, reason] of newlyRejected) {
       rejections.set(path, reason)
-      fallBack(readings, path, last, separator)
+      fallBack(readings, path, lastAccepted, separator)
     }
+
     if (newlyRejected.length === 0 || rejections.has('')) return finish(null)
   }
 }
@@ -66,15 +74,22 @@ function removeMisplaced(
   separator: string,
 ): Map<string, string> {
   const rejections = new Map<string, string>()
+
   for (const path of [...readings.keys()]) {
     const reason = shape.explainStray(path.split(separator))
-    if (reason !== undefined && readings.delete(path)) rejections.set(path, reason)
+    if (reason === undefined) continue
+
+    readings.delete(path)
+    rejections.set(path, reason)
   }
-  for (const [path, below] of levelsOf(readings.keys(), separator)) {
-    if (readings.delete(path)) {
-      rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
-    }
+
+  for (const [path, descendant] of listLevels(readings.keys(), separator)) {
+    if (!readings.has(path)) continue
+
+    readings.delete(path)
+    rejections.set(path, `it cannot have a value, because it is the section that contains ${descendant}`)
   }
+
   return rejections
 }
 
@@ -87,6 +102,7 @@ async function validate<T>(
   { value, locate, unreadable }: Nested,
 ): Promise<{ readonly value: T; readonly issues?: undefined } | { readonly issues: Rejections }> {
   if (unreadable.size > 0) return { issues: unreadable }
+
   let result: StandardSchemaV1.Result<T>
   try {
     result = await schema['~standard'].validate(value)
@@ -95,12 +111,16 @@ async function validate<T>(
     result = { issues: [{ message: `the schema threw ${error instanceof Error ? error.name : 'a value'}` }] }
   }
   if (result.issues === undefined) return { value: result.value }
+
   const issues = new Map<string, string>()
   for (const { path = [], message } of result.issues) {
-    const part = path.map((segment) => String(typeof segment === 'object' ? segment.key : segment))
-    const input = part.reduce((parent, name) => Object(parent)[name], value)
-    if (!issues.has(locate(part))) issues.set(locate(part), hideValues(message, input))
+    const valuePath = path.map((segment) => String(typeof segment === 'object' ? segment.key : segment))
+    const input = valuePath.reduce((parent, name) => Object(parent)[name], value)
+
+    const keyPath = locate(valuePath)
+    if (!issues.has(keyPath)) issues.set(keyPath, hideValues(message, input))
   }
+
   return { issues }
 }
 
@@ -111,22 +131,26 @@ async function validate<T>(
 function findUnknownKeys(
   { value, locate, readings }: Nested,
   shape: Shape,
-  found: Readings,
+  rawValues: Readings,
   separator: string,
-) {
+): Rejections {
   const reasons = new Map<string, string>()
+
   for (const { parent, name, known } of shape.findUnknown(value)) {
-    const meant = suggestName(name, known)
-    const hint = meant === undefined ? '' : `. Did you mean ${meant}?`
+    const suggestion = suggestName(name, known)
+    const hint = suggestion === undefined ? '' : `. Did you mean ${suggestion}?`
     const section = locate([...parent, name])
-    if (parent.length > 0 && readings.has(locate(parent))) {
+
+    const isInsideJson = parent.length > 0 && readings.has(locate(parent))
+    if (isInsideJson) {
       reasons.set(section, `its JSON has the unknown field ${name}${hint}`)
     } else {
-      for (const path of found.keys()) {
+      for (const path of rawValues.keys()) {
         if (isWithin(path, section, separator)) reasons.set(path, `there is no such key${hint}`)
       }
     }
   }
+
   return reasons
 }
 
@@ -140,27 +164,32 @@ const isWithin = (path: string, section: string, separator: string): boolean =>
 function fallBack(
   readings: Map<string, unknown>,
   path: string,
-  last: Readings | null,
+  lastAccepted: Readings | null,
   separator: string,
 ): void {
-  for (const other of [...readings.keys()]) if (isWithin(other, path, separator)) readings.delete(other)
-  for (const [other, reading] of last ?? []) {
-    if (isWithin(other, path, separator)) readings.set(other, reading)
+  for (const keyPath of [...readings.keys()]) {
+    if (isWithin(keyPath, path, separator)) readings.delete(keyPath)
+  }
+
+  for (const [keyPath, reading] of lastAccepted ?? []) {
+    if (isWithin(keyPath, path, separator)) readings.set(keyPath, reading)
   }
 }
 
-/** Returns the value. A bigint becomes a number if it is a safe integer. */
-export function firstReading<Entry extends SourceValue>({ value }: Entry): unknown {
+/** Returns an entry's raw value. A bigint becomes a number if it is a safe integer. */
+export function toRawValue<Entry extends SourceValue>({ value }: Entry): unknown {
   return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value
 }
 
 /** Returns a map from each level to a path below it. The path `a.b.c` has the levels `a` and `a.b`. */
-export function levelsOf(paths: Iterable<string>, separator = '.'): Map<string, string> {
+export function listLevels(paths: Iterable<string>, separator = '.'): Map<string, string> {
   const levels = new Map<string, string>()
+
   for (const path of paths) {
-    for (let dot = path.indexOf(separator); dot !== -1; dot = path.indexOf(separator, dot + 1)) {
-      levels.set(path.slice(0, dot), path)
+    for (let end = path.indexOf(separator); end !== -1; end = path.indexOf(separator, end + 1)) {
+      levels.set(path.slice(0, end), path)
     }
   }
+
   return levels
 }

@@ -1,10 +1,13 @@
 // Building blocks of the ready-made schemas. They replace a schema library, which would be larger than the
 // rest of this package.
+//
+// A reader validates one value and returns it in its typed form. Readers compose: the reader of a section,
+// which is an object made from the keys below a prefix, calls a reader for each of its keys.
 
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
 
-/** Path of a value, and the issues found so far. */
-interface Place {
+/** The path of the value that is being read, and the issues found so far. */
+interface ReadContext {
   readonly path: readonly string[]
   readonly issues: StandardSchemaV1.Issue[]
 }
@@ -12,18 +15,25 @@ interface Place {
 export interface Reader<T> {
   /** JSON Schema of the input. `liveConfig` converts each value to this type before `read` gets it. */
   readonly input: Record<string, unknown>
+
   /** Reads a value, or records an issue. If there is an issue, the result is not used. */
-  read(value: unknown, place: Place): T
+  read(value: unknown, context: ReadContext): T
 }
 
 /** The fields of a section. Each has a key in CMAP and the reader of its value. */
 export type Fields<T> = { readonly [Name in keyof T]: readonly [key: string, reader: Reader<T[Name]>] }
 
+/** Reads the value of one key in a section. */
+type ReadKey = <T>(key: string, reader: Reader<T>) => T
+
 function scalar<T>(type: string, expected: string, isValid: (value: unknown) => boolean): Reader<T> {
-  return { input: { type }, read: (value, place) => (isValid(value) ? (value as T) : fail(place, expected)) }
+  return {
+    input: { type },
+    read: (value, context) => (isValid(value) ? (value as T) : recordIssue(context, expected)),
+  }
 }
 
-export const whole: Reader<number> = scalar(
+export const wholeNumber: Reader<number> = scalar(
   'integer',
   'a whole number',
   (value) => Number.isSafeInteger(value) && (value as number) >= 0,
@@ -34,20 +44,22 @@ export const text: Reader<string> = scalar('string', 'a string', (value) => type
 export const yesOrNo: Reader<boolean> = scalar('boolean', 'yes or no', (value) => typeof value === 'boolean')
 
 export function optional<T>({ input, read }: Reader<T>): Reader<T | undefined> {
-  return { input, read: (value, place) => (value === undefined ? undefined : read(value, place)) }
+  return { input, read: (value, context) => (value === undefined ? undefined : read(value, context)) }
 }
 
-/** Changes the result of a reader, unless it has recorded an issue. `change` also gets the input. */
+/** Maps a reader's result, unless the reader recorded an issue. */
 export function transform<T, U>(
   { input, read }: Reader<T>,
-  change: (result: T, given: unknown) => U,
+  map: (result: T, rawValue: unknown) => U,
 ): Reader<U> {
   return {
     input,
-    read(value, place) {
-      const issueCount = place.issues.length
-      const result = read(value, place)
-      return place.issues.length === issueCount ? change(result, value) : (undefined as never)
+    read(value, context) {
+      const issueCount = context.issues.length
+      const result = read(value, context)
+
+      const isValid = context.issues.length === issueCount
+      return isValid ? map(result, value) : (undefined as never)
     },
   }
 }
@@ -57,26 +69,28 @@ export function transform<T, U>(
  * whole service.
  */
 export function section<T>(fields: Fields<T>): Reader<T> {
-  const all = Object.entries<readonly [string, Reader<unknown>]>(fields)
-  const properties = Object.fromEntries(all.map(([, [key, { input }]]) => [key, input]))
-  return level(
-    { properties, additionalProperties: {} },
-    (inner) => Object.fromEntries(all.map(([name, [key, reader]]) => [name, inner(key, reader)])) as T,
-  )
+  const entries = Object.entries<readonly [string, Reader<unknown>]>(fields)
+  const fieldList = entries.map(([name, [key, reader]]) => ({ name, key, reader }))
+  const properties = Object.fromEntries(fieldList.map(({ key, reader }) => [key, reader.input]))
+
+  return sectionReader({ properties, additionalProperties: {} }, (readKey) => {
+    const values = fieldList.map(({ name, key, reader }) => [name, readKey(key, reader)])
+    return Object.fromEntries(values) as T
+  })
 }
 
 /** Reads a section that can have any keys. `reader` reads the value of each key. */
 export function named<T>(reader: Reader<T>): Reader<Readonly<Record<string, T>>> {
-  return level({ additionalProperties: reader.input }, (inner, keys) =>
-    Object.fromEntries(keys.map((key) => [key, inner(key, reader)])),
+  return sectionReader({ additionalProperties: reader.input }, (readKey, keys) =>
+    Object.fromEntries(keys.map((key) => [key, readKey(key, reader)])),
   )
 }
 
 /** Reads a section whose names are numbers, in ascending order. The numbers may have gaps. */
 export function numbered<T>(reader: Reader<T>): Reader<readonly (readonly [number: number, value: T])[]> {
   // JavaScript objects keep numeric names in ascending order.
-  return level({ additionalProperties: reader.input }, (inner, keys) =>
-    keys.filter((key) => /^\d+$/.test(key)).map((key) => [Number(key), inner(key, reader)] as const),
+  return sectionReader({ additionalProperties: reader.input }, (readKey, keys) =>
+    keys.filter((key) => /^\d+$/.test(key)).map((key) => [Number(key), readKey(key, reader)] as const),
   )
 }
 
@@ -84,35 +98,40 @@ export function numbered<T>(reader: Reader<T>): Reader<readonly (readonly [numbe
  * Reads a section. `readAll` gets its keys, and a function that reads the value of one key. A missing section
  * counts as an empty one.
  */
-function level<T>(
+function sectionReader<T>(
   input: object,
-  readAll: (inner: <U>(key: string, reader: Reader<U>) => U, keys: readonly string[]) => T,
+  readAll: (readKey: ReadKey, keys: readonly string[]) => T,
 ): Reader<T> {
   return {
     input: { type: 'object', ...input },
-    read(value = {}, place) {
-      if (typeof value !== 'object' || value === null) return fail(place, 'a section')
-      const { path, issues } = place
+    read(value = {}, context) {
+      if (typeof value !== 'object' || value === null) return recordIssue(context, 'a section')
+
+      const { path, issues } = context
       const values: Readonly<Record<string, unknown>> = { ...value }
-      return readAll(
-        (key, { read }) => read(values[key], { path: [...path, key], issues }),
-        Object.keys(values),
-      )
+      const readKey: ReadKey = (key, reader) => reader.read(values[key], { path: [...path, key], issues })
+
+      return readAll(readKey, Object.keys(values))
     },
   }
 }
 
-function fail({ path, issues }: Place, expected: string): never {
+/**
+ * The result is typed `never` so that any reader can return it. It is discarded, because there is an issue.
+ */
+function recordIssue({ path, issues }: ReadContext, expected: string): never {
   issues.push({ message: `expected ${expected}`, path })
   return undefined as never
 }
 
-export function schemaOf<T>({ input, read }: Reader<T>): StandardSchemaV1<unknown, T> {
+/** Wraps a reader so that it implements Standard Schema and Standard JSON Schema. */
+export function toSchema<T>({ input, read }: Reader<T>): StandardSchemaV1<unknown, T> {
   const validate = (value: unknown): StandardSchemaV1.Result<T> => {
-    const place: Place = { path: [], issues: [] }
-    const result = read(value, place)
-    return place.issues.length > 0 ? { issues: place.issues } : { value: result }
+    const context: ReadContext = { path: [], issues: [] }
+    const result = read(value, context)
+    return context.issues.length > 0 ? { issues: context.issues } : { value: result }
   }
+
   const jsonSchema: StandardJSONSchemaV1.Converter = { input: () => input, output: () => ({}) }
   const standard = { version: 1 as const, vendor: 'quorate', validate, jsonSchema }
   return { '~standard': standard }
@@ -132,5 +151,5 @@ export interface ConfigSection<T> {
 }
 
 export function configSection<T>(prefix: string, reader: Reader<T>): ConfigSection<T> {
-  return { prefix, schema: schemaOf(reader) }
+  return { prefix, schema: toSchema(reader) }
 }

@@ -12,6 +12,7 @@ import { Shape } from '../live-config/shape.ts'
 export interface Change {
   /** Name of the setting within its section. */
   readonly property: string
+
   readonly value: SettingValue | undefined
 }
 

@@ -6,7 +6,7 @@ import { equal } from 'uvu/assert'
 import { covers } from '../changes.ts'
 import type { CmapChanges, CmapEntry, CmapKeys } from '../config-map.ts'
 import type { CmapChange, CmapChangeHandler } from './handle.ts'
-import { Reloads, Tracked } from './tracked.ts'
+import { KeyTracker, Reloads } from './key-tracker.ts'
 import { type CmapValue, makeValue } from './values.ts'
 
 const reloadKey = 'config.reload_in_progress'
@@ -54,7 +54,7 @@ class OldestFirst extends Daemon {
 }
 
 /** Follows the reloads of a daemon. `tracked` reports at the end of each reload. */
-async function follow(daemon: Daemon, tracked: () => Tracked): Promise<Reloads> {
+async function follow(daemon: Daemon, tracked: () => KeyTracker): Promise<Reloads> {
   const reloads = new Reloads(daemon)
   await reloads.follow(() => tracked().report('reload'))
   return reloads
@@ -63,8 +63,8 @@ async function follow(daemon: Daemon, tracked: () => Tracked): Promise<Reloads> 
 /** Starts a tracking that records its reports. */
 async function begin(daemon: Daemon, keys: CmapKeys = { prefix: '' }) {
   const reported: string[] = []
-  const tracked = new Tracked(keys, (changes) => reported.push(line(changes)))
-  const entries = await tracked.begin(await follow(daemon, () => tracked))
+  const tracked = new KeyTracker(keys, (changes) => reported.push(line(changes)))
+  const entries = await tracked.start(await follow(daemon, () => tracked))
   return { tracked, reported, entries }
 }
 
@@ -120,8 +120,8 @@ test('a change that happens while the entries are read is either in the entries 
   const reported: string[] = []
   const daemon = new Daemon({ a: 1 })
   const reloads = await follow(daemon, () => tracked)
-  const tracked = new Tracked({ key: 'a' }, (changes) => reported.push(line(changes)))
-  const begun = tracked.begin(reloads)
+  const tracked = new KeyTracker({ key: 'a' }, (changes) => reported.push(line(changes)))
+  const begun = tracked.start(reloads)
   daemon.set('a', 2)
   const [entry] = await begun
   daemon.set('a', 3)
@@ -175,7 +175,7 @@ test('a tracking whose entries cannot be read is stopped', async () => {
     },
     entries: () => Promise.reject(new Error('unreadable')),
   }
-  const begun = new Tracked({ key: 'a' }, () => undefined).begin(new Reloads(session))
+  const begun = new KeyTracker({ key: 'a' }, () => undefined).start(new Reloads(session))
   equal(await begun.catch(({ message }) => message), 'unreadable')
   equal(ended, true)
 })

@@ -1,9 +1,9 @@
 // Turns libcmap's per-key notifications (handle.ts) into the updates that `Cmap.track` reports. Ordinarily
 // each change is reported as soon as it arrives. A reload of corosync.conf, however, changes many keys one by
-// one, so `Reloads` detects when a reload is running, and `Tracked` holds back the reload's changes and
-// reports them as a single update at the end. Likewise, after the daemon restarts, `Tracked` reads the keys
-// again and reports all differences together. The comparison of old and new values is in ../changes.ts, and
-// cmap.ts handles the reconnecting.
+// one, so `Reloads` detects when a reload is running, and `KeyTracker` holds back the reload's changes and
+// reports them as a single update at the end. Likewise, after the daemon restarts, `KeyTracker` reads the
+// keys again and reports all differences together. The comparison of old and new values is in ../changes.ts,
+// and cmap.ts handles the reconnecting.
 
 import { callHandler } from '@quorate/corosync-ffi'
 import { covers, KnownEntries } from '../changes.ts'
@@ -16,28 +16,34 @@ import { splitKeys } from './unsafe-prefixes.ts'
  * Tracks a set of keys across restarts of the daemon. In each session, which is one connection to the daemon,
  * it starts tracking before it reads the entries, so that no change can slip through in between.
  */
-export class Tracked {
-  readonly #parts: readonly CmapKeys[]
+export class KeyTracker {
+  /** The tracked keys, split into selections that are safe to track (unsafe-prefixes.ts). */
+  readonly #selections: readonly CmapKeys[]
+
   readonly #handler: (changes: CmapChanges) => void
   readonly #known = new KnownEntries()
-  #untrack: (() => void)[] = []
+  #untrackers: (() => void)[] = []
+
   /** True if the next report will include the changes that were made while we were disconnected. */
-  #reconnected = false
-  #stopped = false
+  #hasReconnected = false
+
+  #isStopped = false
 
   constructor(keys: CmapKeys, handler: (changes: CmapChanges) => void) {
-    this.#parts = splitKeys(keys)
+    this.#selections = splitKeys(keys)
     this.#handler = handler
   }
 
   /** Starts tracking in the first session, and returns the existing entries. */
-  async begin(reloads: Reloads): Promise<CmapEntry[]> {
+  async start(reloads: Reloads): Promise<CmapEntry[]> {
     try {
       await this.#track(reloads)
     } catch (error) {
       this.stop()
       throw error
     }
+
+    // The initial entries are returned instead of being reported as changes.
     this.#known.flush()
     return this.#known.entries
   }
@@ -49,37 +55,42 @@ export class Tracked {
   async resume(reloads: Reloads): Promise<void> {
     this.#known.interrupt()
     await this.#track(reloads)
-    this.#reconnected = true
+
+    this.#hasReconnected = true
     if (!reloads.inProgress) this.report('reconnect')
   }
 
+  /** Passes the changes since the last report to the handler, if there are any. */
   report(cause: CmapChanges['cause']): void {
     const differences = this.#known.flush()
-    const actualCause = this.#reconnected ? 'reconnect' : cause
-    this.#reconnected = false
-    if (differences.length > 0 && !this.#stopped) {
+    const actualCause = this.#hasReconnected ? 'reconnect' : cause
+    this.#hasReconnected = false
+
+    if (differences.length > 0 && !this.#isStopped) {
       callHandler(this.#handler, { cause: actualCause, differences })
     }
   }
 
   stop(): void {
-    this.#stopped = true
-    for (const untrack of this.#untrack.splice(0)) untrack()
+    this.#isStopped = true
+    for (const untrack of this.#untrackers.splice(0)) untrack()
   }
 
   async #track(reloads: Reloads): Promise<void> {
-    const take = (change: CmapChange): void => {
-      this.#known.take(change)
+    const onChange = (change: CmapChange): void => {
+      this.#known.record(change)
       if (!reloads.inProgress) this.report('set')
     }
-    this.#untrack = []
-    for (const keys of this.#parts) {
-      const untrack = await reloads.track(keys, take)
-      if (this.#stopped) untrack()
-      else this.#untrack.push(untrack)
+
+    this.#untrackers = []
+    for (const keys of this.#selections) {
+      const untrack = await reloads.track(keys, onChange)
+      if (this.#isStopped) untrack()
+      else this.#untrackers.push(untrack)
     }
-    const entries = await Promise.all(this.#parts.map((keys) => reloads.entries(keys)))
-    this.#known.settle(entries.flat())
+
+    const entries = await Promise.all(this.#selections.map((keys) => reloads.entries(keys)))
+    this.#known.setEntries(entries.flat())
   }
 }
 
@@ -95,8 +106,10 @@ const reloadKey = 'config.reload_in_progress'
  */
 export class Reloads {
   readonly #session: Pick<CmapSession, 'track' | 'entries'>
+
   /** Handlers of the trackings that include `reloadKey`. */
   readonly #reloadHandlers = new Set<CmapChangeHandler>()
+
   /** `undefined` until the value of `reloadKey` is known. */
   #inProgress: boolean | undefined
 
@@ -110,8 +123,9 @@ export class Reloads {
 
   /** Starts watching for reloads, including one that is already in progress, and calls `onEnd` after each. */
   async follow(onEnd: () => void): Promise<void> {
-    await this.#session.track({ key: reloadKey }, (change) => this.#take(change, onEnd))
+    await this.#session.track({ key: reloadKey }, (change) => this.#onReloadKeyChange(change, onEnd))
     const [entry] = await this.#session.entries({ key: reloadKey })
+
     // A notification that arrived during the read takes precedence. If `entry` is in fact newer, another
     // notification will follow.
     this.#inProgress ??= entry?.value === 1
@@ -126,21 +140,25 @@ export class Reloads {
       if (change.key !== reloadKey) handler(change)
     })
     if (covers(keys, reloadKey)) this.#reloadHandlers.add(handler)
+
     return () => {
       this.#reloadHandlers.delete(handler)
       stop()
     }
   }
 
-  #take(change: CmapChange, onEnd: () => void): void {
-    const begins = change.value?.value === 1
-    const ends = this.inProgress && !begins
+  #onReloadKeyChange(change: CmapChange, onEnd: () => void): void {
+    const isStart = change.value?.value === 1
+    const isEnd = this.inProgress && !isStart
+
     // Keep `inProgress` true while the handlers receive the change that ends a reload, so that they report
     // nothing before `onEnd`.
-    this.#inProgress = begins || ends
+    this.#inProgress = isStart || isEnd
     for (const handler of this.#reloadHandlers) handler(change)
-    if (!ends) return
-    this.#inProgress = false
-    onEnd()
+
+    if (isEnd) {
+      this.#inProgress = false
+      onEnd()
+    }
   }
 }
