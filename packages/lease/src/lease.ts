@@ -4,8 +4,8 @@
 //   granted or renewed      `signal` fires      `expiresAtNs`: others may take over
 //   |--- work --------------|--- graceMs -------|
 //
-// A timer is not enough to end a lease. After a pause of the process, the holder may continue before the
-// timer fires. So a lease reads the clock whenever somebody asks.
+// A timer is not enough to expire a lease, because after a pause of the process, the holder's code may resume
+// before the timer fires. A lease therefore checks the clock whenever somebody reads its signal.
 
 import { allowManyListeners, checkSignalOption } from '@quorate/util'
 
@@ -16,6 +16,7 @@ export interface HeldLease {
    * true even before any timer has run.
    */
   readonly signal: AbortSignal
+
   /**
    * Returns the time by which all work must have stopped, on the clock of `process.hrtime.bigint()`. 0 if
    * that time has passed. Each renewal postpones this time.
@@ -27,8 +28,10 @@ export interface HeldLease {
 export interface Expiry {
   /** Returns the time until others may take over, in milliseconds; 0 or less if they already may. */
   leftMs(): number
+
   /** The signal fires this long before the lease expires, so that the holder has time to stop. */
   readonly graceMs: number
+
   /**
    * Returns the reason with which the signal fires if the lease runs out.
    *
@@ -41,15 +44,23 @@ export interface Expiry {
 interface Clock {
   /** Milliseconds since an arbitrary moment. */
   monotonicMs(): number
+
   /** Calls `fire` once after `delayMs`, or earlier. Returns a function that cancels this. */
   setTimer(delayMs: number, fire: () => void): () => void
 }
 
+/** `setTimeout` fires immediately if its delay is longer than this, which is almost 25 days. */
+const timerMsMax = 2 ** 31 - 1
+
+/** The remaining time of a lease that does not expire: about 35 years. */
+const endlessMs = 2 ** 40
+
+const nsPerMs = 1e6
+
 const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   setTimer(delayMs, fire) {
-    // A timer fires immediately if it is set to more than 24 days.
-    const timer = setTimeout(fire, Math.min(Math.ceil(delayMs), 2 ** 31 - 1))
+    const timer = setTimeout(fire, Math.min(Math.ceil(delayMs), timerMsMax))
     return () => clearTimeout(timer)
   },
 }
@@ -58,12 +69,16 @@ const systemClock: Clock = {
 export interface LeaseOptions {
   /** Default: the lease does not expire automatically. */
   readonly expiry?: Expiry
+
   /** Other leases. This one ends with the first of them, and with the same reason. */
   readonly within?: readonly HeldLease[]
+
   /** Ends the lease when it fires, with its reason. */
   readonly signal?: AbortSignal | undefined
+
   /** Longest time from the signal to `expiresAtNs`, in milliseconds. Default: no limit. */
   readonly stopMsMax?: number
+
   /** Default: the system's clock. */
   readonly clock?: Clock
 }
@@ -82,38 +97,52 @@ export class Lease implements HeldLease, Disposable {
   readonly #controller = new AbortController()
   readonly #options: LeaseOptions
   readonly #clock: Clock
+
   /** Signals of the leases in `within`, and the option `signal`. */
-  readonly #outer: readonly AbortSignal[]
+  readonly #outerSignals: readonly AbortSignal[]
+
   /** False once the lease has ended, or was disposed of. */
-  #isFollowed = true
+  #isActive = true
+
   /** Time by which the holder must have stopped; infinite until the signal fires. */
   #stopByMs = Number.POSITIVE_INFINITY
+
   #cancelTimer = (): void => {}
 
   constructor(options: LeaseOptions) {
     checkSignalOption(options)
+
     this.#options = options
     this.#clock = options.clock ?? systemClock
-    this.signal = checkedSignal(this.#controller.signal, this.#check)
-    this.#outer = [...(options.within ?? []), options].flatMap(({ signal }) => signal ?? [])
+    this.signal = checkBeforeReads(this.#controller.signal, this.#endIfLost)
+
+    const { within = [] } = options
+    this.#outerSignals = [...within, options].flatMap(({ signal }) => signal ?? [])
     if (options.signal !== undefined) allowManyListeners(options.signal)
-    for (const signal of this.#outer) signal.addEventListener('abort', this.#check)
-    this.#checkAndWait()
+    for (const signal of this.#outerSignals) signal.addEventListener('abort', this.#endIfLost)
+
+    this.#watchExpiry()
   }
 
   expiresAtNs(): bigint {
-    // Reads the time first, so that a pause of the process in the next lines does not extend the lease.
+    // Read the time first, so that a pause of the process in the next lines does not extend the lease.
     const nowNs = process.hrtime.bigint()
     const { expiry, within = [] } = this.#options
     const leftMs = Math.min(expiry?.leftMs() ?? endlessMs, this.#stopByMs - this.#clock.monotonicMs())
-    const ownNs = leftMs <= 0 ? 0n : nowNs + BigInt(Math.floor(leftMs * 1e6))
-    const times = [ownNs, ...within.map((outer) => outer.expiresAtNs())]
-    return times.sort((a, b) => Number(a - b))[0] as bigint
+
+    let earliestNs = leftMs <= 0 ? 0n : nowNs + BigInt(Math.floor(leftMs * nsPerMs))
+    for (const outer of within) {
+      const outerNs = outer.expiresAtNs()
+      if (outerNs < earliestNs) earliestNs = outerNs
+    }
+
+    return earliestNs
   }
 
   /** Fires the signal, unless it has fired or the lease was disposed of. */
   end(reason?: Error): void {
-    if (!this.#isFollowed) return
+    if (!this.#isActive) return
+
     this.dispose()
     this.#stopByMs = this.#clock.monotonicMs() + (this.#options.stopMsMax ?? Number.POSITIVE_INFINITY)
     this.#controller.abort(reason)
@@ -128,29 +157,35 @@ export class Lease implements HeldLease, Disposable {
    * jsdom.
    */
   dispose(): void {
-    this.#isFollowed = false
+    this.#isActive = false
     this.#cancelTimer()
-    for (const signal of this.#outer) signal.removeEventListener('abort', this.#check)
+    for (const signal of this.#outerSignals) signal.removeEventListener('abort', this.#endIfLost)
   }
 
-  readonly #check = (): void => {
-    if (!this.#isFollowed) return
-    const { expiry } = this.#options
-    const fired = this.#outer.find(({ aborted }) => aborted)
-    if (fired !== undefined) this.end(fired.reason)
-    else if (expiry !== undefined) {
-      const lateMs = expiry.graceMs - expiry.leftMs()
-      if (lateMs >= 0) this.end(expiry.reason(lateMs))
+  readonly #endIfLost = (): void => {
+    if (!this.#isActive) return
+
+    const abortedSignal = this.#outerSignals.find(({ aborted }) => aborted)
+    if (abortedSignal !== undefined) {
+      this.end(abortedSignal.reason)
+      return
     }
+
+    const { expiry } = this.#options
+    if (expiry === undefined) return
+
+    const lateMs = expiry.graceMs - expiry.leftMs()
+    if (lateMs >= 0) this.end(expiry.reason(lateMs))
   }
 
   /** A renewal does not change the timer. If the timer fires too early, it is set again. */
-  #checkAndWait(): void {
+  #watchExpiry(): void {
     const { expiry } = this.#options
-    this.#check()
-    if (!this.#isFollowed || expiry === undefined) return
+    this.#endIfLost()
+    if (!this.#isActive || expiry === undefined) return
+
     const waitMs = Math.max(0, expiry.leftMs() - expiry.graceMs)
-    this.#cancelTimer = this.#clock.setTimer(waitMs, () => this.#checkAndWait())
+    this.#cancelTimer = this.#clock.setTimer(waitMs, () => this.#watchExpiry())
   }
 }
 
@@ -160,6 +195,7 @@ export class Lease implements HeldLease, Disposable {
  * first.
  */
 export class RenewableLease extends Lease {
+  /** A separate object, because the base class reads it before `this` is initialized. */
   readonly #term: { expiresAtMs: number }
 
   /** @param expiresAtMs on the clock of `performance.now()` */
@@ -183,13 +219,11 @@ export class RenewableLease extends Lease {
   }
 }
 
-/** Stands for the time of a lease that does not expire: about 35 years. */
-const endlessMs = 2 ** 40
-
 /** Makes a signal call `check` before it says whether it has fired, or why. */
-function checkedSignal(signal: AbortSignal, check: () => void): AbortSignal {
+function checkBeforeReads(signal: AbortSignal, check: () => void): AbortSignal {
   allowManyListeners(signal)
-  const checked = (name: keyof AbortSignal): PropertyDescriptor => ({
+
+  const createGetter = (name: keyof AbortSignal): PropertyDescriptor => ({
     get() {
       check()
       return Reflect.get(AbortSignal.prototype, name, signal)
@@ -198,9 +232,10 @@ function checkedSignal(signal: AbortSignal, check: () => void): AbortSignal {
   const throwIfAborted = (): void => {
     if (signal.aborted) throw signal.reason
   }
+
   return Object.defineProperties(signal, {
-    aborted: checked('aborted'),
-    reason: checked('reason'),
+    aborted: createGetter('aborted'),
+    reason: createGetter('reason'),
     throwIfAborted: { value: throwIfAborted },
   })
 }

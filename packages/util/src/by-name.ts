@@ -1,4 +1,5 @@
-type Holder = Record<string | symbol, unknown>
+/** The proxy's target, which holds the functions that were created so far. */
+type Cache = Record<string | symbol, unknown>
 
 /**
  * Returns an object that creates each of its functions when it is first looked up, such as `submit`. The
@@ -7,18 +8,22 @@ type Holder = Record<string | symbol, unknown>
  * @param create may throw if the name is wrong
  */
 export function createByName(create: (name: string) => unknown): object {
-  const get = (holder: Holder, name: string | symbol): unknown => {
+  const getOrCreate = (cache: Cache, name: string | symbol): unknown => {
     // `await` and `JSON.stringify` look up these names on any object.
-    if (typeof name === 'symbol' || name === 'then' || name === 'toJSON') return holder[name]
-    if (name in holder) return holder[name]
+    if (typeof name === 'symbol' || name === 'then' || name === 'toJSON') return cache[name]
+    if (name in cache) return cache[name]
+
     const created = create(name)
     // Unlike an assignment, this does not throw if the application has frozen the object.
-    Reflect.set(holder, name, created)
+    Reflect.set(cache, name, created)
     return created
   }
-  const getOwnPropertyDescriptor = (holder: Holder, name: string | symbol) => {
-    get(holder, name)
-    return Reflect.getOwnPropertyDescriptor(holder, name)
+
+  // Spy libraries read a function's descriptor before they replace it.
+  const getOwnPropertyDescriptor = (cache: Cache, name: string | symbol) => {
+    getOrCreate(cache, name)
+    return Reflect.getOwnPropertyDescriptor(cache, name)
   }
-  return new Proxy<Holder>(Object.create(null), { get, getOwnPropertyDescriptor })
+
+  return new Proxy<Cache>(Object.create(null), { get: getOrCreate, getOwnPropertyDescriptor })
 }

@@ -1,16 +1,20 @@
 // Durations as people write them: in the specs of jobs, in the shell and on the page.
 
-const unitMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 }
+const unitMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 
 /**
- * Matches a duration such as `90s`, `1.5h` or `1h 30m`, or a bare number of seconds. It is always whole
- * milliseconds.
+ * Matches a duration such as `90s`, `1.5h` or `1h 30m`, or a bare number of seconds. At most three decimals
+ * are allowed, so that the result is a whole number of milliseconds.
  */
 export const durationForm: RegExp = /^\s*(\d+(\.\d{1,3})?\s*|(\d+\s*ms\s*|\d+(\.\d{1,3})?\s*[smhd]\s*)+)$/
 
-/** Returns the milliseconds of a string that matches `durationForm`. */
-export const parseDuration = (text: string): number =>
-  [...text.matchAll(/([\d.]+)\s*([a-z]+)?/g)].reduce(
-    (sum, [, count, symbol = 's']) => sum + Math.round(Number(count) * (unitMs[symbol] ?? 1)),
-    0,
-  )
+/** Converts a string that matches `durationForm` to milliseconds. */
+export function parseDuration(text: string): number {
+  let totalMs = 0
+
+  for (const [, count, unit = 's'] of text.matchAll(/([\d.]+)\s*([a-z]+)?/g)) {
+    totalMs += Math.round(Number(count) * (unitMs[unit] ?? 1))
+  }
+
+  return totalMs
+}

@@ -1,4 +1,4 @@
-/** Missing in browsers. An import would make bundlers look for a replacement. */
+/** `undefined` in browsers. We avoid an import, which would make bundlers look for a polyfill. */
 const events = globalThis.process?.getBuiltinModule?.('node:events')
 
 /** Stops Node.js from warning about a signal that many requests or child processes share. */

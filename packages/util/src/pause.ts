@@ -9,14 +9,18 @@ export function pause(
   checkSignalOption(options)
   const { signal } = options
   if (signal?.aborted) return Promise.resolve()
+
   return new Promise((resolve) => {
-    const end = (): void => {
+    const finish = (): void => {
       clearTimeout(timer)
-      signal?.removeEventListener('abort', end)
+      signal?.removeEventListener('abort', finish)
       resolve()
     }
-    const timer = setTimeout(end, Math.max(0, ms))
-    if (signal !== undefined) allowManyListeners(signal)
-    signal?.addEventListener('abort', end)
+    const timer = setTimeout(finish, Math.max(0, ms))
+
+    if (signal !== undefined) {
+      allowManyListeners(signal)
+      signal.addEventListener('abort', finish)
+    }
   })
 }

@@ -1,5 +1,5 @@
-// Checks the option `signal` for all packages. A call that got a bare signal as its options would never be
-// aborted.
+// Validates the `{ signal }` option for all packages. Passing a bare signal in place of the options is an
+// easy mistake, and without this check, the call would silently ignore it.
 
 /** Also accepts a signal of another realm, such as that of jsdom. */
 const isSignal = (value: unknown): boolean =>
@@ -17,12 +17,15 @@ export function signalOptionProblem(options: unknown): string | null {
   if (Symbol.iterator in options) {
     return 'The options must be an object, such as { signal } (got a collection)'
   }
+
   if (isSignal(options)) return 'The options are a bare AbortSignal. Pass it as { signal }'
   if (options instanceof AbortController) {
     return 'The options are an AbortController. Pass its signal as { signal }'
   }
+
   const { signal } = options as { readonly signal?: unknown }
   if (signal === undefined || isSignal(signal)) return null
+
   return `signal must be an AbortSignal (got ${describeType(signal)}). If you have an AbortController, pass its .signal`
 }
 

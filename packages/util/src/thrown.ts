@@ -2,19 +2,25 @@
 // `fetch` has it in `cause`, and a connection to a host with several addresses fails with an empty
 // `AggregateError`.
 
-const unreadable = 'The thrown value cannot be read. Throw an Error'
+const unreadableMessage = 'The thrown value cannot be read. Throw an Error'
 
 /** Maximum number of errors in one description. */
 const errorsMax = 20
 
 /** Returns a thrown value with its causes and aggregated errors, the outermost first. */
 function unwrap(thrown: unknown): unknown[] {
-  const found = new Set([thrown])
-  for (const each of found) {
-    const { cause, errors } = Object(each)
-    for (const inner of [errors, cause].flat()) if (inner && found.size < errorsMax) found.add(inner)
+  const collected = new Set([thrown])
+
+  // The loop also visits the errors that it adds, and the set protects it from cycles.
+  for (const error of collected) {
+    const { cause, errors } = Object(error)
+
+    for (const inner of [errors, cause].flat()) {
+      if (inner && collected.size < errorsMax) collected.add(inner)
+    }
   }
-  return [...found]
+
+  return [...collected]
 }
 
 function ownMessage(thrown: unknown): string {
@@ -25,17 +31,24 @@ function ownMessage(thrown: unknown): string {
 /** Returns the message of a thrown value, and those of its causes that it does not quote. Never throws. */
 export function reasonOf(thrown: unknown): string {
   try {
-    const [own = '', ...inner] = unwrap(thrown).map(ownMessage)
-    const causes = inner.filter((each, place) => ![own, ...inner.slice(0, place)].join().includes(each))
-    return [own, causes.join(', ')].filter((part) => part !== '').join(': ') || String(thrown)
+    const [message = '', ...innerMessages] = unwrap(thrown).map(ownMessage)
+
+    const causes = innerMessages.filter((cause, index) => {
+      const earlierMessages = [message, ...innerMessages.slice(0, index)].join()
+      return !earlierMessages.includes(cause)
+    })
+
+    const parts = [message, causes.join(', ')].filter((part) => part !== '')
+    return parts.length > 0 ? parts.join(': ') : String(thrown)
   } catch {
-    return unreadable
+    return unreadableMessage
   }
 }
 
 function ownStack(thrown: unknown): string {
   const message = ownMessage(thrown)
   const { stack = message } = Object(thrown)
+
   // In Firefox and Safari, a stack lacks the message.
   return `${stack}`.includes(message) ? stack : `${message}\n${stack}`
 }
@@ -48,6 +61,6 @@ export function stackOf(thrown: unknown): string {
   try {
     return unwrap(thrown).map(ownStack).join('\nCaused by: ')
   } catch {
-    return unreadable
+    return unreadableMessage
   }
 }

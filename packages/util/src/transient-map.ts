@@ -1,13 +1,18 @@
+/** Keeps a nearly empty map from being copied at almost every `set`. */
+const setsBetweenCopiesMin = 64
+
 /**
  * A `Map` for entries that come and go all the time, such as open requests.
  *
- * Once a `Map` is old, V8 keeps its outgrown hash tables until the next full collection. The deleted entries
- * in them, and all that they refer to, survive the cheap collections of young objects. So this map moves its
- * entries into a new `Map` from time to time. Do not call `set` while iterating.
+ * Once a `Map` has been promoted to V8's old generation, its outgrown hash tables are freed only by a full
+ * garbage collection. Until then, they keep the deleted entries alive, along with everything that these refer
+ * to. To avoid that, this class periodically copies its entries into a new `Map`.
+ *
+ * Do not call `set` while iterating.
  */
 export class TransientMap<Key, Value> {
   #map = new Map<Key, Value>()
-  #setsLeft = 0
+  #setsUntilCopy = 0
 
   get size(): number {
     return this.#map.size
@@ -18,11 +23,14 @@ export class TransientMap<Key, Value> {
   }
 
   set(key: Key, value: Value): void {
-    if (--this.#setsLeft < 0) {
+    this.#setsUntilCopy -= 1
+
+    if (this.#setsUntilCopy < 0) {
       this.#map = new Map(this.#map)
-      // So each call copies at most half of an entry.
-      this.#setsLeft = 64 + 2 * this.#map.size
+      // The interval grows with the size, which keeps the amortized cost of `set` constant.
+      this.#setsUntilCopy = setsBetweenCopiesMin + 2 * this.#map.size
     }
+
     this.#map.set(key, value)
   }
 

@@ -11,7 +11,7 @@ export interface SystemCalls {
   readonly prctl: number
 }
 
-const numbers: Readonly<Partial<Record<NodeJS.Architecture, SystemCalls>>> = {
+const systemCallsByArchitecture: Readonly<Partial<Record<NodeJS.Architecture, SystemCalls>>> = {
   arm: { clockGettime: 263, pipe2: 359, prctl: 172 },
   arm64: { clockGettime: 113, pipe2: 59, prctl: 167 },
   ia32: { clockGettime: 265, pipe2: 331, prctl: 172 },
@@ -24,7 +24,7 @@ const numbers: Readonly<Partial<Record<NodeJS.Architecture, SystemCalls>>> = {
 
 /** `undefined` if the platform is not supported. */
 export const systemCalls: SystemCalls | undefined =
-  process.platform === 'linux' ? numbers[process.arch] : undefined
+  process.platform === 'linux' ? systemCallsByArchitecture[process.arch] : undefined
 
 /**
  * Defines the Perl function `read_variable(PID, NAME)`. It returns the value of an environment variable of a
@@ -49,17 +49,21 @@ sub read_variable {
  * others.
  */
 export function startPerl(program: string): ChildProcess {
-  const started = spawn('perl', ['-e', program], {
+  const child = spawn('perl', ['-e', program], {
     // In its own session, it does not receive signals to the process group of its parent, such as Ctrl-C.
     detached: true,
     cwd: '/',
     env: { PATH: process.env['PATH'] },
     stdio: ['pipe', 'pipe', 'ignore'],
   })
-  // Writing fails if the program has just ended.
-  started.stdin?.on('error', () => {})
+
+  // Writing fails if the program has just exited.
+  child.stdin?.on('error', () => {})
+
   // If too many files are open, there are no pipes, and `error` follows.
-  const pipes = [started.stdin, started.stdout] as (Socket | undefined)[]
-  for (const each of [started, ...pipes]) each?.unref()
-  return started
+  const pipes = [child.stdin, child.stdout] as (Socket | undefined)[]
+  child.unref()
+  for (const pipe of pipes) pipe?.unref()
+
+  return child
 }

@@ -1,3 +1,9 @@
+// Runs a child process that never outlives its lease. Normally this process stops the child when the lease is
+// lost. In case this process hangs or dies, a separate guard process (guard.ts) also knows the deadline.
+//
+// The child's descendants may leave its process group, so they are recognized by a mark: a random value in
+// the environment, which they inherit.
+
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -10,11 +16,13 @@ import { type Guarded, guard } from './guard.ts'
 export interface Lease {
   /** Fires when the lease is lost, or will expire soon. */
   readonly signal: AbortSignal
+
   /**
    * Time at which others may get the lease, on the clock of `process.hrtime.bigint()`. The lease may be
    * extended until `signal` fires.
    */
   expiresAtNs(): bigint
+
   /**
    * Receives a promise that is fulfilled when the child has exited. The lease must not be given up before
    * that.
@@ -24,11 +32,13 @@ export interface Lease {
 
 export interface LeasedOptions extends SpawnOptions {
   readonly lease: Lease
+
   /**
    * Milliseconds between SIGTERM and SIGKILL. At the latest, SIGKILL is sent shortly before the lease
    * expires.
    */
   readonly killAfterMs?: number
+
   /** `false` lets the child share the terminal of this process, and receive Ctrl-C. Default: true. */
   readonly detached?: boolean
 }
@@ -55,9 +65,13 @@ recognizeCopies(LeasedProcessError, 'LeasedProcessError')
  * SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends
  * instantly.
  */
-const leadNs = 100_000_000n
+const killMarginNs = 100_000_000n
+
 /** The longest time that `setTimeout` accepts. */
 const timeoutMsMax = 2 ** 31 - 1
+
+const pollIntervalMs = 50
+const nsPerMs = 1_000_000
 
 /**
  * Starts a command like `spawn` of `node:child_process`. The command, and everything that it has started, is
@@ -73,11 +87,18 @@ const timeoutMsMax = 2 ** 31 - 1
  */
 export function spawnLeased(command: string, args: readonly string[], options: LeasedOptions): ChildProcess {
   checkSignalOption(options)
-  const { lease, killAfterMs, detached = true, env = process.env, ...rest } = options
-  const leased = begin(command, lease, killAfterMs)
+  const { lease, killAfterMs = Infinity, detached = true, env = process.env, ...spawnOptions } = options
+  checkMayStart(command, lease, killAfterMs)
+  startGuard(command)
+
+  // The guard needs the lease before the child starts. If this process is paused before it can send the
+  // child's process id, the guard finds the child by its mark.
+  const leased = new LeasedProcess(lease, killAfterMs)
+  guard.add(leased)
+
   let child: ChildProcess | undefined
   try {
-    child = spawn(command, args, { ...rest, detached, env: { ...env, QUORATE_LEASE: leased.mark } })
+    child = spawn(command, args, { ...spawnOptions, detached, env: { ...env, QUORATE_LEASE: leased.mark } })
     if (child.pid !== undefined) {
       const ended = leased.follow(child, detached ? -child.pid : child.pid)
       lease.waitUntil?.(ended)
@@ -89,33 +110,36 @@ export function spawnLeased(command: string, args: readonly string[], options: L
   }
 }
 
-/** Checks that a command may start, and gives its lease to the guard. */
-function begin(command: string, lease: Lease, killAfterMs = Infinity): Leased {
+function checkMayStart(command: string, lease: Lease, killAfterMs: number): void {
   if (!(killAfterMs >= 0)) throw new RangeError(`killAfterMs must be at least 0 (got ${killAfterMs})`)
+
   lease.signal.throwIfAborted()
-  if (lease.expiresAtNs() - leadNs <= process.hrtime.bigint()) {
+  if (lease.expiresAtNs() - killMarginNs <= process.hrtime.bigint()) {
     throw new LeasedProcessError('lease-expired', `The lease expires too soon to start ${command}`)
   }
-  if (!guard.start()) {
+}
+
+function startGuard(command: string): void {
+  const hasStarted = guard.start()
+  if (!hasStarted) {
     throw new LeasedProcessError(
       'no-guard',
       `Cannot start the guard, which kills ${command} if this process hangs. The guard needs Linux and perl`,
     )
   }
-  const leased = new Leased(lease, killAfterMs)
-  // The guard needs the lease before the child starts. If this process is paused before it can send the
-  // child's process id, the guard finds the child by its mark.
-  guard.add(leased)
-  return leased
 }
 
-class Leased implements Guarded {
+class LeasedProcess implements Guarded {
   readonly mark: string = randomUUID()
   target = 0
+
   readonly #lease: Lease
   readonly #killAfterMs: number
-  #endingSinceNs: bigint | undefined
-  #timer: NodeJS.Timeout | undefined
+
+  /** When the lease was lost, or a signal killed the child; `undefined` until then. */
+  #stoppingSinceNs: bigint | undefined
+
+  #killTimer: NodeJS.Timeout | undefined
 
   constructor(lease: Lease, killAfterMs: number) {
     this.#lease = lease
@@ -128,18 +152,24 @@ class Leased implements Guarded {
    */
   follow(child: ChildProcess, target: number): Promise<void> {
     const { signal } = this.#lease
-    const lose = (): void => this.#lose(child)
+    const onLeaseLost = (): void => this.#terminate(child)
+
     this.target = target
     guard.update(this)
-    signal.addEventListener('abort', lose)
-    if (signal.aborted) lose()
+
+    signal.addEventListener('abort', onLeaseLost)
+    if (signal.aborted) onLeaseLost()
+
     child.kill = (name = 'SIGTERM') => isRunning(child) && this.#kill(child, name)
+
     return new Promise<void>((resolve) => {
-      child.on('exit', async (_, by) => {
-        if (by !== null && isGroup(target)) this.#endingSinceNs ??= process.hrtime.bigint()
-        if (this.#endingSinceNs !== undefined) await this.#endOthers(child)
-        signal.removeEventListener('abort', lose)
-        clearTimeout(this.#timer)
+      child.on('exit', async (_, exitSignal) => {
+        const hasLeftOrphans = exitSignal !== null && isLiveGroup(target)
+        if (hasLeftOrphans) this.#stoppingSinceNs ??= process.hrtime.bigint()
+        if (this.#stoppingSinceNs !== undefined) await this.#killDescendants(child)
+
+        signal.removeEventListener('abort', onLeaseLost)
+        clearTimeout(this.#killTimer)
         guard.delete(this)
         resolve()
       })
@@ -147,27 +177,29 @@ class Leased implements Guarded {
   }
 
   /**
-   * Waits while an ended child's process group still runs, until `killAtNs` at the latest. Then kills all
+   * Waits while an exited child's process group still runs, until `killAtNs` at the latest. Then kills all
    * remaining descendants.
    */
-  async #endOthers(child: ChildProcess): Promise<void> {
-    while (isGroup(this.target) && process.hrtime.bigint() < this.killAtNs) await sleep(50)
+  async #killDescendants(child: ChildProcess): Promise<void> {
+    while (isLiveGroup(this.target) && process.hrtime.bigint() < this.killAtNs) await sleep(pollIntervalMs)
     this.#kill(child, 'SIGKILL')
   }
 
   get killAtNs(): bigint {
-    const lastNs = this.#lease.expiresAtNs() - leadNs
-    if (this.#endingSinceNs === undefined || this.#killAfterMs === Infinity) return lastNs
-    const killAtNs = this.#endingSinceNs + BigInt(Math.round(this.#killAfterMs * 1e6))
-    return killAtNs < lastNs ? killAtNs : lastNs
+    const latestNs = this.#lease.expiresAtNs() - killMarginNs
+    if (this.#stoppingSinceNs === undefined || this.#killAfterMs === Infinity) return latestNs
+
+    const killAtNs = this.#stoppingSinceNs + BigInt(Math.round(this.#killAfterMs * nsPerMs))
+    return killAtNs < latestNs ? killAtNs : latestNs
   }
 
-  #lose(child: ChildProcess): void {
-    this.#endingSinceNs = process.hrtime.bigint()
+  #terminate(child: ChildProcess): void {
+    this.#stoppingSinceNs = process.hrtime.bigint()
     guard.update(this)
     this.#kill(child, 'SIGTERM')
-    const leftMs = Number(this.killAtNs - this.#endingSinceNs) / 1e6
-    this.#timer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timeoutMsMax)).unref()
+
+    const leftMs = Number(this.killAtNs - this.#stoppingSinceNs) / nsPerMs
+    this.#killTimer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timeoutMsMax)).unref()
   }
 
   /**
@@ -176,11 +208,16 @@ class Leased implements Guarded {
    */
   #kill(child: ChildProcess, signal: NodeJS.Signals | number): boolean {
     const { target } = this
+
     // 0, 1 and -1 would reach the process group of this process, init, or every process of the host.
     if (!Number.isInteger(target) || Math.abs(target) < 2) throw new Error(`Invalid target ${target}`)
+
     try {
-      // The number of an ended process may be reused, but not that of a group that still has members.
-      return (target < 0 || isRunning(child)) && process.kill(target, signal)
+      // The id of an exited process may be reused, but not that of a group that still has members.
+      const isProcessGroup = target < 0
+      if (!isProcessGroup && !isRunning(child)) return false
+
+      return process.kill(target, signal)
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       if (code === 'EPERM') child.emit('error', error)
@@ -195,25 +232,29 @@ class Leased implements Guarded {
 }
 
 /** Whether `target` is a process group that still has running members, and that this process may signal. */
-function isGroup(target: number): boolean {
+function isLiveGroup(target: number): boolean {
+  if (target >= 0) return false
+
   try {
-    if (target >= 0 || !process.kill(target, 0)) return false
+    // Signal 0 only checks that the group exists, and that we may signal it.
+    process.kill(target, 0)
   } catch {
     return false
   }
+
   // kill(2) also succeeds for zombies. Their new parent may take long to read their exit codes, or never do
   // it.
   return readdirSync('/proc').some((pid) => /^\d+$/.test(pid) && runsInGroup(pid, -target))
 }
 
 /** Reads state and process group from /proc/PID/stat, after the name in parentheses. See proc(5). */
-function runsInGroup(pid: string, wanted: number): boolean {
+function runsInGroup(pid: string, groupId: number): boolean {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
     const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    return Number(group) === wanted && state !== 'Z'
+    return Number(group) === groupId && state !== 'Z'
   } catch {
-    return false // The process has ended.
+    return false // The process has exited.
   }
 }
 
