@@ -15,7 +15,7 @@ const map = 'packages/cmap-config/src/settings/local-map.ts'
 const faults: Readonly<Record<string, SourceEdit>> = {
   'rule 1: a migration is not counted': {
     file: 'packages/core/src/machine/state/migration.ts',
-    text: 'findSettings(state)?.[name] !== before[name]',
+    text: 'newValues?.[name] !== oldValues[name]',
     becomes: 'false',
   },
   'rule 2: the group ignores the expected count': {

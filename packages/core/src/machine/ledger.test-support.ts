@@ -4,8 +4,8 @@
 import { Rejection } from '../errors.ts'
 import { defineMachine } from './define/define-machine.ts'
 import type { StateOf } from './define/machine.ts'
+import type { Context } from './define/reducer-context.ts'
 import { incarnation, process, type Submitted, view } from './machine.test-support.ts'
-import type { Context } from './run/context.ts'
 import type { Applied } from './state/replicated-state.ts'
 import { TestGroup } from './test-group.test-support.ts'
 

@@ -1,8 +1,9 @@
-// Combines several machines into one, so that one group replicates the state of several services.
+// Combines several machines, called parts, into one, so that a single group can replicate the state of
+// several services.
 //
-// The combined state has one property for each part. The names of the parts' commands, timers and effects get
-// the name of the part as a prefix, as in `locks/acquire`. So do the keys of timers and effects. The
-// functions of a part do not see this prefix.
+// The combined state has one property for each part. To keep the parts apart, the names of their commands,
+// timers and effects are prefixed with the part's name, as in `locks/acquire`, and so are the keys of timers
+// and effects. A part's own functions never see the prefix.
 
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
@@ -12,6 +13,7 @@ import type { MachineFunctions, ReducerFunction } from '../run/machine-functions
 import type { MachineLimits } from './limits.ts'
 import type { EffectsOf, EventOf, Machine, StateOf } from './machine.ts'
 import type { RejectionCodeOf } from './rejections.ts'
+import type { ResetSetting } from './settings/schema.ts'
 import { checkVersions, isMachine } from './versions.ts'
 
 /** The parts of a combined machine, by name. */
@@ -21,13 +23,13 @@ export type Parts = { readonly [Name in string]: Machine }
 export interface Combination<All extends Parts, Previous = undefined> {
   /** Identifies the combined machine, and must never change. */
   readonly name: string
-  /** A positive integer. Raise it by one if there is a new part, or if parts have their next versions. */
+
+  /** A positive integer. Increment it when you add a part, or move parts to their next version. */
   readonly version: number
-  /**
-   * The combined machine with the version before this one. The group runs it until all voters have this
-   * version.
-   */
+
+  /** The previous version of the combination, which the group runs until all voters support this one. */
   readonly previous?: Previous
+
   readonly parts: All
 }
 
@@ -75,43 +77,43 @@ type FullNames<All> = {
  * In this example, the group started with `locks` alone. Once all its replicas run this build, the group
  * adopts version 2, and `jobs` starts with its initial state.
  *
- * @throws {QuorateError} `BadOption`: the parts do not fit `previous`; the message says what to change
+ * @throws {QuorateError} `BadOption` if a part is invalid, or is incompatible with `previous`
  */
 export function combine<const All extends Parts, Previous extends Machine | undefined = undefined>(
   combination: Combination<All, Previous>,
 ): CombinedMachine<All, NoInfer<Previous>> {
   checkCombination(combination)
   const { name, version, previous, parts } = combination
-  // Sort the parts: builds may list them in different orders, but states, revisions and random numbers depend
-  // on the order.
-  const all = Object.keys(parts)
+
+  // Builds may list the parts in different orders. Sort them, because the state, revisions and random numbers
+  // all depend on the order.
+  const sortedParts = Object.keys(parts)
     .toSorted()
-    .map((part) => new Part(part, parts[part] as Machine))
+    .map((partName) => new Part(partName, parts[partName] as Machine))
+
   const machine: Machine & { readonly parts: All } = {
     name,
     version,
     previous,
     parts,
-    limits: limitsOf(all.map((part) => part.machine.limits)),
-    parseInput(command, input) {
-      const [first = ''] = command.split('/', 1)
-      const part = all.find((each) => each.name === first)
-      return part === undefined ? input : part.machine.parseInput(command.slice(first.length + 1), input)
-    },
-    inputs: new Map(all.flatMap((part) => part.prefixed(part.machine.inputs))),
-    effects: new Map(all.flatMap((part) => part.prefixed(part.machine.effects))),
-    rejections: rejectionsOf(all),
+    limits: combineLimits(sortedParts.map((part) => part.machine.limits)),
+    parseInput: (command, input) => parsePartInput(sortedParts, command, input),
+    inputs: new Map(sortedParts.flatMap((part) => part.prefixKeys(part.machine.inputs))),
+    effects: new Map(sortedParts.flatMap((part) => part.prefixKeys(part.machine.effects))),
+    rejections: combineRejections(sortedParts),
     settings: null,
-    functions: combineFunctions(all, partsOf(previous)),
+    functions: combineFunctions(sortedParts, partsOf(previous)),
     open: () => new ApplicationState(machine),
   }
   return machine as CombinedMachine<All, Previous>
 }
 
-/** Returns the parts of a combined machine, and none for other machines. */
-export const partsOf = (machine: Machine | undefined): Parts =>
-  (machine as Partial<CombinedMachine> | undefined)?.parts ?? {}
+/** Returns the parts of a combined machine, or an empty object for any other machine. */
+export function partsOf(machine: Machine | undefined): Parts {
+  return (machine as Partial<CombinedMachine> | undefined)?.parts ?? {}
+}
 
+/** Adapts one machine's names and functions to the combined machine. */
 class Part {
   readonly name: string
   readonly machine: Machine
@@ -123,121 +125,70 @@ class Part {
     this.functions = machine.functions
   }
 
-  prefixed<T>(own: ReadonlyMap<string, T>): [string, T][] {
-    return [...own].map(([name, value]) => [partPrefix(this.name) + name, value])
+  prefixKeys<T>(map: ReadonlyMap<string, T>): [string, T][] {
+    return [...map].map(([name, value]) => [partPrefix(this.name) + name, value])
   }
 
-  /** Returns a function that gets the combined state, and calls `run` with the state of this part. */
+  /** Returns a function that receives the combined state and calls `run` with this part's state. */
   wrap<Input, Result>(run: (state: unknown, input: Input, context: EntryContext) => Result) {
     return (state: unknown, input: Input, context: EntryContext): Result => {
       context.enterPart(this.name)
-      return run(this.stateIn(state), input, context)
+      return run(this.#selectState(state), input, context)
     }
   }
 
-  wrapped(own: MachineFunctions['reducers']): [string, ReducerFunction][] {
-    return this.prefixed(own).map(([name, run]) => [name, this.wrap(run)])
-  }
-
-  stateIn(state: unknown): unknown {
-    return (state as Readonly<Record<string, unknown>>)[this.name]
+  wrapAll(reducers: MachineFunctions['reducers']): [string, ReducerFunction][] {
+    return this.prefixKeys(reducers).map(([name, reducer]) => [name, this.wrap(reducer)])
   }
 
   /**
-   * @param before this part in the previous version of the combined machine; `undefined` if the part is new
+   * Returns this part's state after the combined machine has switched versions.
+   *
+   * @param previous this part in the previous combination, or `undefined` if the part is new
    */
-  migrate(old: unknown, before: Machine | undefined, context: EntryContext): unknown {
+  migrate(oldState: unknown, previous: Machine | undefined, context: EntryContext): unknown {
     const { initial, migrate } = this.functions
     context.enterPart(this.name)
-    if (before === undefined) return initial()
-    const isRaised = before.version < this.machine.version
-    return isRaised && migrate !== undefined ? migrate(this.stateIn(old), context) : this.stateIn(old)
+    if (previous === undefined) return initial()
+
+    const partState = this.#selectState(oldState)
+    const isUpgraded = previous.version < this.machine.version
+    return isUpgraded && migrate !== undefined ? migrate(partState, context) : partState
+  }
+
+  carrySettings(oldState: unknown, newState: unknown, onReset: (reset: ResetSetting) => void): unknown {
+    const onPartReset = (reset: ResetSetting) => onReset({ ...reset, name: `${this.name}.${reset.name}` })
+    return this.functions.carrySettings(this.#selectState(oldState), this.#selectState(newState), onPartReset)
+  }
+
+  #selectState(combinedState: unknown): unknown {
+    return (combinedState as Readonly<Record<string, unknown>>)[this.name]
   }
 }
 
-/** Returns the codes of all parts; `null` if a part allows any code. */
-function rejectionsOf(parts: readonly Part[]): Machine['rejections'] {
-  const lists = parts.map((part) => part.machine.rejections)
-  return lists.every((codes) => codes !== null) ? Object.freeze([...new Set(lists.flat())]) : null
+/** Parses an input with the schema of the part to which the command belongs. */
+function parsePartInput(parts: readonly Part[], command: string, input: unknown): unknown {
+  const [partName = ''] = command.split('/', 1)
+  const part = parts.find(({ name }) => name === partName)
+  if (part === undefined) return input
+
+  return part.machine.parseInput(command.slice(partName.length + 1), input)
 }
 
-function combineFunctions(parts: readonly Part[], before: Parts): MachineFunctions {
-  const combineStates = (make: (part: Part) => unknown): object =>
-    Object.fromEntries(
-      parts.map((part) => {
-        const state = make(part)
-        checkIsState(state)
-        return [part.name, state]
-      }),
-    )
-  return {
-    hasParts: true,
-    reducers: new Map(parts.flatMap((part) => part.wrapped(part.functions.reducers))),
-    timers: new Map(parts.flatMap((part) => part.wrapped(part.functions.timers))),
-    effects: new Map(parts.flatMap((part) => part.wrapped(part.functions.effects))),
-    placements: new Map(parts.flatMap((part) => part.prefixed(part.functions.placements))),
-    initial: () => combineStates((part) => part.functions.initial()),
-    onMembership: parts.flatMap((part) => part.functions.onMembership.map((run) => part.wrap(run))),
-    migrate(old, context) {
-      const state = combineStates((part) => part.migrate(old, before[part.name], context))
-      context.enterPart(null)
-      return state
-    },
-    carrySettings: (old, state, report) => ({
-      ...(state as object),
-      ...combineStates((part) =>
-        part.functions.carrySettings(part.stateIn(old), part.stateIn(state), (reset) =>
-          report({ ...reset, name: `${part.name}.${reset.name}` }),
-        ),
-      ),
-    }),
-  }
+/** Returns the rejection codes of all parts, or `null` if one of them allows any code. */
+function combineRejections(parts: readonly Part[]): Machine['rejections'] {
+  const codeLists = parts.map((part) => part.machine.rejections)
+  if (!codeLists.every((codes) => codes !== null)) return null
+
+  return Object.freeze([...new Set(codeLists.flat())])
 }
 
-function fail(problem: string): never {
-  badOption(`combine: ${problem}`)
-}
-
-const optionNames = namesOf<Combination<Parts>>({ name: true, version: true, previous: true, parts: true })
-
-function checkCombination(combination: Combination<Parts, Machine | undefined>): void {
-  const { name, version, previous, parts } = combination
-  failOnProblem('combine: ', unknownName(Object.keys(combination), optionNames, 'option '))
-  checkVersions(name, version, previous)
-  const names = Object.keys(parts ?? {})
-  if (names.length === 0) fail('parts must have at least one machine, as in { locks, jobs }')
-  for (const part of names) checkPart(part, parts[part])
-  if (previous === undefined) return
-  if (!('parts' in previous)) fail('previous must be a machine made by combine')
-  for (const [part, before] of Object.entries(partsOf(previous))) checkSuccessor(part, before, parts[part])
-}
-
-function checkSuccessor(part: string, before: Machine, now: Machine | undefined): void {
-  if (now === undefined) fail(`the part '${part}' of previous is missing. A part can never be removed`)
-  const isBefore = (each?: Machine): boolean => each?.name === before.name && each.version === before.version
-  if (!isBefore(now) && !isBefore(now.previous)) {
-    fail(
-      `the part '${part}' must be version ${before.version} of machine '${before.name}', as in previous, or have ` +
-        `that version as its own previous (got version ${now.version} of '${now.name}')`,
-    )
-  }
-}
-
-function checkPart(name: string, machine: unknown): void {
-  // Each part is a property of the state. So a part cannot have a name that already has a meaning on every
-  // object: `await` looks up `then`, and objects inherit names such as `constructor`.
-  if (!/^[a-z][\w-]*$/i.test(name) || name === 'then' || name in {}) {
-    fail(`a part cannot have the name '${name}'. Use letters, digits, - and _, with a letter in front`)
-  }
-  if (!isMachine(machine)) fail(`the part '${name}' must be a machine made by defineMachine`)
-  if ('parts' in machine) fail(`the part '${name}' is a combined machine. Name its parts here instead`)
-}
-
-/** Returns the highest value of each limit, but the lowest `timersPerEntryMax`, which keeps entries short. */
-function limitsOf(all: readonly MachineLimits[]): MachineLimits {
-  const highest = (name: keyof MachineLimits): number => Math.max(...all.map((limits) => limits[name] ?? 0))
-  const perEntry = all.flatMap(({ timersPerEntryMax }) => timersPerEntryMax ?? [])
-  return {
+/**
+ * Uses the highest value of each limit, except for `timersPerEntryMax`, whose job is to keep entries short.
+ */
+function combineLimits(partLimits: readonly MachineLimits[]): MachineLimits {
+  const highest = (name: keyof MachineLimits) => Math.max(...partLimits.map((limits) => limits[name] ?? 0))
+  const combined = {
     sessionTimeoutMs: highest('sessionTimeoutMs'),
     sessionsMax: highest('sessionsMax'),
     openCommandsMax: highest('openCommandsMax'),
@@ -245,6 +196,90 @@ function limitsOf(all: readonly MachineLimits[]): MachineLimits {
     effectsMax: highest('effectsMax'),
     idempotencyKeyMs: highest('idempotencyKeyMs'),
     idempotencyBytesMax: highest('idempotencyBytesMax'),
-    ...(perEntry.length > 0 && { timersPerEntryMax: Math.min(...perEntry) }),
   }
+
+  const perEntryLimits = partLimits.flatMap(({ timersPerEntryMax }) => timersPerEntryMax ?? [])
+  if (perEntryLimits.length === 0) return combined
+  return { ...combined, timersPerEntryMax: Math.min(...perEntryLimits) }
+}
+
+function combineFunctions(parts: readonly Part[], previousParts: Parts): MachineFunctions {
+  return {
+    hasParts: true,
+    reducers: new Map(parts.flatMap((part) => part.wrapAll(part.functions.reducers))),
+    timers: new Map(parts.flatMap((part) => part.wrapAll(part.functions.timers))),
+    effects: new Map(parts.flatMap((part) => part.wrapAll(part.functions.effects))),
+    placements: new Map(parts.flatMap((part) => part.prefixKeys(part.functions.placements))),
+    initial: () => combineStates(parts, (part) => part.functions.initial()),
+    onMembership: parts.flatMap((part) => part.functions.onMembership.map((hook) => part.wrap(hook))),
+
+    migrate(oldState, context) {
+      const state = combineStates(parts, (part) => part.migrate(oldState, previousParts[part.name], context))
+      context.enterPart(null)
+      return state
+    },
+
+    carrySettings(oldState, newState, onReset) {
+      const partStates = combineStates(parts, (part) => part.carrySettings(oldState, newState, onReset))
+      return { ...(newState as object), ...partStates }
+    },
+  }
+}
+
+function combineStates(parts: readonly Part[], createState: (part: Part) => unknown): object {
+  const entries = parts.map((part) => {
+    const state = createState(part)
+    checkIsState(state)
+    return [part.name, state]
+  })
+  return Object.fromEntries(entries)
+}
+
+const optionNames = namesOf<Combination<Parts>>({ name: true, version: true, previous: true, parts: true })
+const partNamePattern = /^[a-z][\w-]*$/i
+
+function checkCombination(combination: Combination<Parts, Machine | undefined>): void {
+  const { name, version, previous, parts } = combination
+  failOnProblem('combine: ', unknownName(Object.keys(combination), optionNames, 'option '))
+  checkVersions(name, version, previous)
+
+  const partNames = Object.keys(parts ?? {})
+  if (partNames.length === 0) fail('parts must have at least one machine, as in { locks, jobs }')
+  for (const partName of partNames) checkPart(partName, parts[partName])
+
+  if (previous === undefined) return
+  if (!('parts' in previous)) fail('previous must be a machine made by combine')
+  for (const [partName, oldPart] of Object.entries(partsOf(previous))) {
+    checkSuccessor(partName, oldPart, parts[partName])
+  }
+}
+
+function checkPart(name: string, machine: unknown): void {
+  // Each part becomes a property of the state, so its name must not already mean something on every object:
+  // `await` looks up `then`, and objects inherit names such as `constructor`.
+  const isSpecialProperty = name === 'then' || name in Object.prototype
+  if (!partNamePattern.test(name) || isSpecialProperty) {
+    fail(`a part cannot have the name '${name}'. Use letters, digits, - and _, with a letter in front`)
+  }
+
+  if (!isMachine(machine)) fail(`the part '${name}' must be a machine made by defineMachine`)
+  if ('parts' in machine) fail(`the part '${name}' is a combined machine. Name its parts here instead`)
+}
+
+/** Checks that a part of the previous combination is still present, at the same version or the next one. */
+function checkSuccessor(name: string, oldPart: Machine, newPart: Machine | undefined): void {
+  if (newPart === undefined) fail(`the part '${name}' of previous is missing. A part can never be removed`)
+
+  const isOldPart = (machine?: Machine) =>
+    machine?.name === oldPart.name && machine.version === oldPart.version
+  if (!isOldPart(newPart) && !isOldPart(newPart.previous)) {
+    fail(
+      `the part '${name}' must be version ${oldPart.version} of machine '${oldPart.name}', as in previous, or have ` +
+        `that version as its own previous (got version ${newPart.version} of '${newPart.name}')`,
+    )
+  }
+}
+
+function fail(problem: string): never {
+  badOption(`combine: ${problem}`)
 }

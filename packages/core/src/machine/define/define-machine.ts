@@ -1,33 +1,22 @@
-import { inspect } from 'node:util'
+// `defineMachine` turns an application's definition into a `Machine` that replicas can run. Most of this file
+// consists of the types that let the compiler infer a machine's state, commands, timers and effects from that
+// one object. The machine's functions are validated in build-functions.ts.
+
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import { forbidReturnedState } from '../determinism/returned-state.ts'
-import {
-  type EffectDefinition,
-  type EffectWork,
-  effectFunctions,
-  effectRules,
-} from '../effects/definitions.ts'
-import { isReserved } from '../effects/effects.ts'
+import { type EffectDefinition, type EffectWork, resolveEffectRules } from '../effects/definitions.ts'
 import { ApplicationState } from '../run/application-state.ts'
-import type { AnyEffects, AnyTimers, Context } from '../run/context.ts'
-import type { MachineFunctions, ReducerFunction } from '../run/machine-functions.ts'
 import type { MembershipChange } from '../state/sessions.ts'
+import { buildFunctions } from './build-functions.ts'
 import { checkEvents, type EventDeclaration } from './declare-events.ts'
-import { inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
-import { completeLimits, type MachineLimits } from './limits.ts'
+import { createInputParser, type ParsedInput, type Schema } from './input-schemas.ts'
+import { type MachineLimits, resolveLimits } from './limits.ts'
 import type { DraftState, Machine, ReadonlyState, ReducerCommands, StateOf } from './machine.ts'
 import type { Immutable } from './mutability.ts'
-import { checkRejections, forbidUndeclaredCodes, type ReservedRejectionCode } from './rejections.ts'
+import type { AnyEffects, AnyTimers, Context } from './reducer-context.ts'
+import { type ReservedRejectionCode, resolveRejectionCodes } from './rejections.ts'
 import { SettingsSchema } from './settings/schema.ts'
-import {
-  addSettings,
-  findSettings,
-  type SettingsOf,
-  type WithSettings,
-  type WithSettingsCommand,
-  withoutSettings,
-} from './settings/settings.ts'
+import type { SettingsOf, WithSettings, WithSettingsCommand } from './settings/settings.ts'
 import type { CheckedVersion, MigratedState, MigrateRule, Reusable } from './successor.ts'
 import { checkVersions } from './versions.ts'
 
@@ -53,7 +42,7 @@ import { checkVersions } from './versions.ts'
  *
  * Give each input a type, as with `by: number`. All other types are inferred.
  *
- * @throws {QuorateError} `BadOption`: the definition is wrong; the message says where
+ * @throws {QuorateError} `BadOption` if the definition is invalid
  */
 export function defineMachine<
   State,
@@ -105,33 +94,37 @@ export function defineMachine<
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   }
   failOnProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
-  const { version: given, previous, migrate, ...reusable } = definition
-  const version = given as number
+
+  const { version: declaredVersion, previous, migrate, ...reusable } = definition
+  const version = declaredVersion as number
   const { name, limits = {}, inputs = {}, timers = {}, effects = {} } = reusable
   checkVersions(name, version, previous)
   checkEvents(definition.events)
-  const rejections = checkRejections(definition.rejections)
+
+  const rejections = resolveRejectionCodes(definition.rejections)
   const settings = definition.settings === undefined ? null : new SettingsSchema(definition.settings)
-  const functions = checkFunctions(definition, rejections, settings)
+  const functions = buildFunctions(definition, rejections, settings)
   if (migrate !== undefined && previous === undefined) {
     badOption(
       `machine '${name}' has migrate, but no previous. Name the version whose state it migrates, or remove it`,
     )
   }
+
   const machine: Machine & { readonly definition: object } = {
     name,
     version,
     previous,
     definition: { ...reusable, inputs, timers, effects },
-    limits: completeLimits(limits),
+    limits: resolveLimits(limits),
     inputs: new Map(Object.entries(inputs)),
-    parseInput: inputParser(definition.inputs ?? {}, functions.reducers),
-    effects: effectRules(definition.effects ?? {}),
+    parseInput: createInputParser(definition.inputs ?? {}, functions.reducers),
+    effects: resolveEffectRules(definition.effects ?? {}),
     rejections,
     settings,
     functions,
     open: () => new ApplicationState(machine),
   }
+
   return machine as DefinedMachine<
     State,
     All,
@@ -168,6 +161,7 @@ export interface DefinedMachine<
     Code | ReservedRejectionCode
   > {
   readonly previous: Previous
+
   /**
    * The definition without `version`, `previous` and `migrate`. The next version can reuse what stays the
    * same:
@@ -191,6 +185,7 @@ export interface DefinedMachine<
     }
 }
 
+/** An omitted option is inferred as `unknown`, but `definition` holds an empty object for it. */
 type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
 
 /**
@@ -209,11 +204,11 @@ type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
  * If it throws, all its changes are undone. Throw a `Rejection` to reject a command; any other error counts
  * as a bug.
  *
- * Every replica runs the reducer and must get the same result. So a reducer
+ * Every replica runs the reducer and must get the same result, which means that a reducer
  * - is synchronous, and uses nothing but its arguments: no clock, no randomness, no I/O, no module variable
  *   that changes;
- * - replaces a Date or Uint8Array of the state instead of writing into it;
- * - copies an object of its module before it puts the object into the state: `state.form = { ...emptyForm }`;
+ * - replaces a Date or Uint8Array in the state instead of modifying it;
+ * - copies a module-level object before putting it into the state: `state.form = { ...emptyForm }`;
  * - avoids or rounds what may differ between versions of Node.js: `Math.sin`, `Math.pow`, locales, time
  *   zones.
  */
@@ -231,7 +226,13 @@ export type Reducer<
   context: Context<Timers, Effects, Event, Code>,
 ) => unknown
 
-/** The argument of `defineMachine`. */
+/**
+ * The argument of `defineMachine`.
+ *
+ * All type parameters are inferred. `All` is the type of `reducers`, `Code` is the union of the `rejections`,
+ * and most others are named after their option. `Names`, `TimerNames` and `EffectNames` are the keys of
+ * `reducers`, `timers` and `effects`, through which each function gets the types of its parameters.
+ */
 export interface MachineDefinition<
   State,
   All,
@@ -250,10 +251,11 @@ export interface MachineDefinition<
 > {
   /** Identifies the machine for replicas and stored data. It must never change. */
   readonly name: string
+
   /**
-   * A positive integer. Raise it by one if a change makes the same commands lead to another state or other
-   * results. If this version does not fit `previous`, or the functions that it inherits, the compiler says so
-   * here.
+   * A positive integer. Increment it whenever a change makes the same commands produce a different state or
+   * different results. The compiler reports an error on this property if the definition is incompatible with
+   * `previous`, or with the functions that it reuses.
    */
   readonly version: NoInfer<
     CheckedVersion<
@@ -268,12 +270,14 @@ export interface MachineDefinition<
       OnSettings
     >
   >
+
   /**
-   * The machine with the version before this one, unchanged. The group runs it until all voters have this
-   * version. Timers and effects that are pending then continue with this version's functions of the same
-   * names.
+   * The previous version of the machine, unchanged. The group keeps running it until all voters support this
+   * version. Timers and effects that are pending at the switch continue with this version's functions of the
+   * same names.
    */
   readonly previous?: Previous
+
   /**
    * Values that operators can change while the group runs. They appear in the state as the read-only field
    * `settings`. Declare them with a Standard Schema of an object. Each is a number, a boolean or a string,
@@ -286,28 +290,32 @@ export interface MachineDefinition<
    *
    * The built-in command `$settings` changes them. `shareSettings` of `@quorate/cmap-config` submits it for
    * each change in Corosync's map. Every replica runs the schema, so the rules for reducers apply to it, and
-   * a change of it needs a new version. The values survive the switch without code in `migrate`. See
+   * changing it requires a new version. The values survive the switch without code in `migrate`. See
    * docs/guides/configuration.md.
    */
   readonly settings?: Settings & Schema
+
   /** Returns the state in which a group starts. It must be the same on every node. */
   initial(): State
+
   /**
    * The type of the events that `ctx.emit` accepts and `replica.events()` yields: a Standard Schema, or
    * `declareEvents<Type>()`. Only the compiler checks events. Default: any value.
    */
   readonly events?: EventDeclaration<Event>
+
   /**
    * The codes with which reducers reject commands, such as `['not-found', 'pool-full']`. `ctx.rejection`
    * accepts only these. If a reducer throws a `Rejection` with another code, the command fails with
    * `CommandFailed`. Default: any code.
    */
   readonly rejections?: readonly Code[]
+
   /**
    * The functions that timers run (see `context.schedule`). If one throws, its changes are undone, and each
    * replica emits the warning `machine-failed`.
    *
-   * Write `timers` above `reducers`. Otherwise the compiler does not know the timers' inputs in reducers.
+   * Define `timers` above `reducers`, so that the compiler can check the reducers' calls to `schedule`.
    */
   readonly timers?: Timers & {
     readonly [Name in TimerNames]: Reducer<
@@ -320,11 +328,13 @@ export interface MachineDefinition<
       NoInfer<Settings>
     >
   }
+
   /**
-   * Work outside of the log, such as running a command or calling another service. `context.start` starts an
-   * effect, and one of the replicas that call `replica.perform` performs it.
+   * Work that happens outside the log, such as running a shell command or calling another service. A reducer
+   * starts an effect with `context.start`, and one of the replicas that called `replica.perform` carries it
+   * out.
    *
-   * Write `effects` above `reducers`. Otherwise the compiler does not know the effects' inputs in reducers.
+   * Define `effects` above `reducers`, so that the compiler can check the reducers' calls to `start`.
    */
   readonly effects?: Effects & {
     readonly [Name in EffectNames]: EffectDefinition<
@@ -332,9 +342,10 @@ export interface MachineDefinition<
       Context<NoInfer<Timers>, Record<EffectNames, AnyEffects>, NoInfer<Immutable<Event>>>
     >
   }
+
   /**
    * Schemas of the commands' inputs, from any library that implements [Standard
-   * Schema](https://standardschema.dev), such as zod. If an input does not fit its schema, `submit` fails
+   * Schema](https://standardschema.dev), such as zod. If an input does not match its schema, `submit` fails
    * with `InvalidInput`, and nothing reaches the log. The reducer gets the parsed input.
    *
    * ```ts
@@ -347,6 +358,7 @@ export interface MachineDefinition<
    * ```
    */
   readonly inputs?: Inputs & { readonly [Name in keyof Inputs]: Schema }
+
   /** One function for each command: `replica.submit.add(5)` runs `add`. */
   readonly reducers: All & {
     readonly [Name in Names]: Reducer<
@@ -359,6 +371,7 @@ export interface MachineDefinition<
       NoInfer<Settings>
     >
   }
+
   /** Called when processes join or leave the group, at the same log entry on every replica. */
   readonly onMembership?: Membership &
     ((
@@ -366,10 +379,11 @@ export interface MachineDefinition<
       change: MembershipChange,
       context: OwnContext<Timers, Effects, Event>,
     ) => void)
+
   /**
-   * Called within the command that has changed `state.settings`, for example to schedule a timer again. If it
-   * throws, the settings stay as they were. It is not called for the defaults of a new group, nor at a switch
-   * of versions.
+   * Called as part of the command that changed `state.settings`, for example to reschedule a timer. If it
+   * throws, the settings stay as they were. It is not called for a new group's defaults, or when the group
+   * switches versions.
    */
   readonly onSettings?: OnSettings &
     ((
@@ -377,35 +391,39 @@ export interface MachineDefinition<
       before: SettingsOf<NoInfer<Settings>>,
       context: OwnContext<Timers, Effects, Event>,
     ) => void)
+
   /**
-   * Returns the state with which this version continues that of `previous`. It is required unless the old
-   * state is a valid new one. It can pass a table on, or make a new one. All tables get the indexes that
-   * `initial` defines.
+   * Converts the state of `previous` into a state of this version. It is required unless the old state is
+   * already valid for this version. It may keep a table or build a new one, and either way the table gets the
+   * indexes that `initial` defines.
    *
    * ```ts
    * migrate: (old) => ({ ...old, notes: new Table([...old.notes].map(([key, text]) => [key, { text }])) }),
    * ```
    *
-   * The group first tries it. If it throws, the group keeps its version, and the replicas emit
-   * `machine-failed`. `context.now` is the time at which this trial started.
+   * The group runs it as a trial before switching. If it throws, the group stays on its current version and
+   * the replicas emit `machine-failed`. `context.now` is the time at which the trial started.
    */
   readonly migrate?: (
     old: NoInfer<StateOf<Previous>>,
     context: OwnContext<Timers, Effects, Event>,
   ) => NoInfer<MigratedState<State>>
+
   /** Omitted limits have their defaults (see `defaultMachineLimits`). */
   readonly limits?: Partial<MachineLimits>
 }
 
+/** The state that the machine's hooks receive. `NoInfer` keeps a hook from influencing the inferred types. */
 type OwnState<State, Settings> = WithSettings<DraftState<NoInfer<State>>, NoInfer<Settings>>
 
+/** The context that the machine's hooks receive. */
 type OwnContext<Timers, Effects, Event> = Context<
   NoInfer<Timers>,
   NoInfer<Effects>,
   NoInfer<Immutable<Event>>
 >
 
-const definitionNames = namesOf<AnyDefinition>({
+const definitionNames = namesOf<MachineDefinition<unknown, unknown>>({
   name: true,
   version: true,
   previous: true,
@@ -422,93 +440,3 @@ const definitionNames = namesOf<AnyDefinition>({
   migrate: true,
   limits: true,
 })
-
-type AnyDefinition = MachineDefinition<unknown, unknown>
-type UncheckedDefinition = { readonly [Option in keyof AnyDefinition]: unknown }
-
-function checkFunctions(
-  definition: UncheckedDefinition,
-  rejections: Machine['rejections'],
-  settings: Machine['settings'],
-): MachineFunctions {
-  const { name, initial, reducers, onMembership, migrate } = definition
-  const timers = definition.timers ?? {}
-  const effects = definition.effects ?? {}
-  if (typeof initial !== 'function') {
-    badOption(`machine '${name}' needs initial(), which returns the first state`)
-  }
-  if (typeof reducers !== 'object' || reducers === null) {
-    badOption(`machine '${name}' needs reducers: an object with a function for each command. It may be empty`)
-  }
-  for (const [option, value] of Object.entries({ onMembership, migrate })) {
-    if (value !== undefined && typeof value !== 'function') {
-      badOption(`${option} must be a function if it is set (got ${inspect(value)})`)
-    }
-  }
-  if (typeof timers !== 'object') {
-    badOption(`timers must be an object with a function for each timer (got ${inspect(timers)})`)
-  }
-  for (const [command, reducer] of Object.entries(reducers)) {
-    checkReducer(`reducer '${command}'`, reducer)
-    if (isReserved(command)) {
-      badOption(`the reducer '${command}' needs another name: names that start with $ belong to Quorate`)
-    }
-  }
-  for (const [timer, reducer] of Object.entries(timers)) checkReducer(`timer '${timer}'`, reducer)
-  for (const name of ['then', 'toJSON'].filter((each) => Object.hasOwn(reducers, each))) {
-    badOption(
-      `no command can be named '${name}', because \`await\` and \`JSON.stringify\` look up such names on any object`,
-    )
-  }
-  // The cast is needed because the compiler cannot check commands that come from the log.
-  const functions = {
-    hasParts: false,
-    reducers: reducerMap(reducers, rejections),
-    timers: reducerMap(timers),
-    ...effectFunctions(effects),
-    initial,
-    onMembership: onMembership === undefined ? [] : [onMembership],
-    migrate,
-  } as unknown as MachineFunctions
-  return completeFunctions(functions, settings, definition)
-}
-
-function completeFunctions(
-  functions: MachineFunctions,
-  settings: Machine['settings'],
-  { name, previous, onSettings }: UncheckedDefinition,
-): MachineFunctions {
-  if (onSettings !== undefined) checkReducer('hook onSettings', onSettings)
-  const older = previous as Machine | undefined
-  if (settings === null) {
-    if (onSettings !== undefined) {
-      badOption(`machine '${name}' has onSettings, but no settings. Declare them, or remove it`)
-    }
-    return withoutSettings(functions, Boolean(older?.settings))
-  }
-  const hasOwnField = older?.settings === null && findSettings(older.functions.initial()) !== undefined
-  if (hasOwnField && functions.migrate === undefined) {
-    badOption(
-      `the settings of machine '${name}' would replace the field 'settings' of its previous state. Add a migrate that moves this data`,
-    )
-  }
-  return addSettings(functions, settings, onSettings as ReducerFunction | undefined)
-}
-
-const reducerMap = (
-  reducers: object,
-  rejections: Machine['rejections'] = null,
-): ReadonlyMap<string, ReducerFunction> =>
-  new Map(
-    Object.entries(reducers).map(([name, reducer]) => [
-      name,
-      forbidUndeclaredCodes(name, forbidReturnedState(name, reducer), rejections),
-    ]),
-  )
-
-function checkReducer(what: string, reducer: unknown): void {
-  if (typeof reducer !== 'function') badOption(`the ${what} must be a function (got ${inspect(reducer)})`)
-  if (reducer.constructor.name !== 'Function') {
-    badOption(`the ${what} must be a plain, synchronous function. Do asynchronous work before submit`)
-  }
-}

@@ -1,33 +1,37 @@
-// The option `limits` of a machine, with its defaults and its check.
+// The `limits` option of a machine, which bounds the sessions, timers, effects and idempotency keys that the
+// group keeps on the machine's behalf.
 
 import { inspect } from 'node:util'
 import { failOnProblem, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
 
-/** Limits of a machine. They are part of the replicated state, so all replicas have the same ones. */
+/** A machine's limits. They are part of the replicated state, so all replicas enforce the same values. */
 export interface MachineLimits {
-  /** A process that is absent for longer than this loses its session. Milliseconds of cluster time. */
+  /** How long a process may be absent before it loses its session, in milliseconds of cluster time. */
   readonly sessionTimeoutMs: number
-  /**
-   * Maximum number of sessions. If there are more, the processes that have been absent longest lose theirs.
-   */
+
+  /** Maximum number of sessions. Beyond it, the processes that have been absent longest lose theirs. */
   readonly sessionsMax: number
+
   /** Maximum number of commands that one process can have in flight. */
   readonly openCommandsMax: number
+
   /** Maximum number of timers. A command that schedules one more is rejected with `too-many-timers`. */
   readonly timersMax: number
+
   /** Maximum number of open effects. A command that starts one more is rejected with `too-many-effects`. */
   readonly effectsMax: number
+
   /** How long the group remembers an idempotency key without a deadline, in milliseconds of cluster time. */
   readonly idempotencyKeyMs: number
+
   /**
-   * Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are
-   * rejected.
+   * Maximum memory for one client's idempotency keys and their outcomes. Once a client has reached it, its
+   * new keys are rejected.
    */
   readonly idempotencyBytesMax: number
-  /**
-   * Maximum number of timers that fire in one entry. The others fire in the next entries. Default: no limit.
-   */
+
+  /** Maximum number of timers that fire in one entry; the rest fire in later entries. Default: no limit. */
   readonly timersPerEntryMax?: number
 }
 
@@ -46,16 +50,22 @@ export const defaultMachineLimits: MachineLimits = {
 // older builds, which have no limit.
 const limitNames = [...Object.keys(defaultMachineLimits), 'timersPerEntryMax']
 
-export function completeLimits(limits: Partial<MachineLimits>): MachineLimits {
+/**
+ * Validates a machine's limits and fills in the defaults.
+ *
+ * @throws {QuorateError} `BadOption` if a limit is unknown or is not a positive integer
+ */
+export function resolveLimits(limits: Partial<MachineLimits>): MachineLimits {
   if (typeof limits !== 'object' || limits === null) {
     badOption(`limits must be an object such as { timersMax: 1000 } (got ${inspect(limits)})`)
   }
   failOnProblem('', unknownName(Object.keys(limits), limitNames, 'limits.'))
-  const complete = { ...defaultMachineLimits, ...limits }
-  for (const [name, value] of Object.entries(complete)) {
+
+  const resolved = { ...defaultMachineLimits, ...limits }
+  for (const [name, value] of Object.entries(resolved)) {
     if (!Number.isSafeInteger(value) || value < 1) {
       badOption(`limits.${name} must be a positive integer (got ${inspect(value)})`)
     }
   }
-  return complete
+  return resolved
 }

@@ -1,13 +1,14 @@
-// The type of a machine, and the types of its state, commands, effects and events.
+// The `Machine` interface, and the utility types that derive a machine's state, commands, effects and events
+// from it. The state has two views: reducers modify a `DraftState`, and everyone else sees a `ReadonlyState`.
 
 import type { EffectRules } from '../effects/definitions.ts'
 import type { ApplicationState } from '../run/application-state.ts'
-import type { InputOf } from '../run/context.ts'
 import type { MachineFunctions } from '../run/machine-functions.ts'
 import type { ReadonlyTable, Table } from '../tables/table.ts'
 import type { GivenInput, Schema } from './input-schemas.ts'
 import type { MachineLimits } from './limits.ts'
 import type { Draft, Immutable } from './mutability.ts'
+import type { InputOf } from './reducer-context.ts'
 import type { SettingsSchema } from './settings/schema.ts'
 
 /** A replicated state machine, made by `defineMachine` and run by `openReplica`. */
@@ -20,29 +21,39 @@ export interface Machine<
 > {
   readonly name: string
   readonly version: number
+
   /** The version before this one; `undefined` if the build cannot run it. */
   readonly previous: Machine | undefined
+
   readonly limits: MachineLimits
+
   /** The schemas of the commands that have one. */
   readonly inputs: ReadonlyMap<string, Schema>
-  /** Returns the input as the command's schema parses it. Throws `InvalidInput` if it does not fit. */
+
+  /** Parses an input with the command's schema, if it has one. Throws `InvalidInput` on a mismatch. */
   parseInput(command: string, input: unknown): unknown
+
+  /** The timeout and retry rules of each effect. */
   readonly effects: ReadonlyMap<string, EffectRules>
-  /**
-   * The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any
-   * code.
-   */
+
+  /** The declared and reserved rejection codes, or `null` if the machine allows any code. */
   readonly rejections: readonly Code[] | null
-  /** `null` if the machine declares no settings. In a combined machine, only the parts have settings. */
+
+  /** The settings schema, or `null` if there is none. In a combined machine, only the parts have one. */
   readonly settings: SettingsSchema | null
-  /** Only Quorate calls these. */
+
+  /** The machine's reducers and hooks. For internal use by Quorate. */
   readonly functions: MachineFunctions
+
   /**
-   * Returns a new state, which is empty until `begin` or `restore` fills it. It comes from the same copy of
-   * this package as the machine's tables, even if a tool with another copy has loaded the machine.
+   * Creates a state, which is empty until `begin` or `restore` fills it. This is a method so that the state
+   * comes from the same copy of this package as the machine's tables, even if the machine was loaded by a
+   * tool that has its own copy.
    */
   open(): ApplicationState
-  // These fields only carry types. A user's declarations could not name symbols as their keys.
+
+  // Phantom fields, which exist only for type inference. Their keys are strings because an application's
+  // declaration files could not refer to our symbols.
   readonly '~state'?: State
   readonly '~commands'?: CommandTypes
   readonly '~effects'?: EffectTypes
@@ -80,7 +91,7 @@ export type ReducerCommands<All, Inputs = unknown> = {
 }
 
 /**
- * The type of a state in reducers, and so in their helpers: `Draft`, except that tables keep their type.
+ * The state as reducers and their helper functions see it: like `Draft`, but tables keep their type.
  *
  * ```ts
  * const initial = () => ({ seats: new Table<Seat>() })
@@ -91,8 +102,8 @@ export type DraftState<State> =
   TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
 
 /**
- * The type of a state for readers: `Immutable`, with a `ReadonlyTable` for each table. Reducers can pass
- * theirs.
+ * The state as readers see it: like `Immutable`, but with a `ReadonlyTable` for each table. A `DraftState` is
+ * assignable to it, so reducers and readers can share helper functions.
  */
 export type ReadonlyState<State> =
   TableNames<State> extends never
@@ -104,6 +115,7 @@ type DraftPart<Part> = Part extends AnyTable ? Part : Draft<Part>
 type ReadonlyPart<Part> =
   Part extends Table<infer Value, infer Keys> ? ReadonlyTable<Value, Keys> : Immutable<Part>
 
+/** The names of the state's fields that can hold a table. */
 type TableNames<State> = {
   [Name in keyof State]-?: Extract<State[Name], AnyTable> extends never ? never : Name
 }[keyof State]

@@ -1,6 +1,7 @@
-// Mutable and read-only forms of a type. immer has equal types, but a user's declarations cannot name those:
-// under pnpm, a package can import only its direct dependencies.
+// Deeply mutable and deeply read-only forms of a type. immer has equivalent types, but an application's
+// declaration files could not refer to them, because pnpm lets a package import only its direct dependencies.
 
+/** Types that `Draft` and `Immutable` leave as they are. */
 // biome-ignore lint/complexity/noBannedTypes: any function or class
 type Atomic = number | string | boolean | Function | Promise<unknown> | Date | RegExp
 
@@ -12,7 +13,7 @@ export type Draft<T> = T extends Atomic
     : T extends ReadonlySet<infer Value>
       ? Set<Draft<Value>>
       : T extends readonly (infer Item)[]
-        ? Item[] extends T
+        ? Item[] extends T // True for an array, but not for a tuple.
           ? Draft<Item>[]
           : DraftObject<T>
         : T extends object

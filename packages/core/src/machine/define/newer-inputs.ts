@@ -20,14 +20,17 @@ export function catchParseError(parse: () => unknown): ParseResult {
   }
 }
 
-/** Whether only the newer schema accepts an input, or knows one of its fields. */
+/**
+ * Returns whether the input is accepted only by the newer schema, or has a field that only the newer schema
+ * knows.
+ */
 export function needsNewerSchema(input: unknown, older: ParseResult, newer: ParseResult): boolean {
   if (!older.ok) return newer.ok
   if (newer.ok) return dropsField(input, older.parsed, newer.parsed)
 
-  // A schema that complains about a field knows that field.
+  // The newer schema rejected the input, but it evidently knows every field that it complains about.
   return listIssuePaths(newer.error).some(
-    (path) => path.reduce(fieldOf, input) !== undefined && path.reduce(fieldOf, older.parsed) === undefined,
+    (path) => hasValueAt(input, path) && !hasValueAt(older.parsed, path),
   )
 }
 
@@ -43,14 +46,20 @@ function dropsField(input: unknown, older: unknown, newer: unknown): boolean {
   )
 }
 
+/** Returns the contents of an object, array, Map or Set by key. Other values have no fields. */
 function listFields(value: unknown): ReadonlyMap<unknown, unknown> {
   if (value instanceof Map) return value
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return new Map()
   return new Map(Object.entries(value instanceof Set ? [...value] : value))
 }
 
-const fieldOf = (value: unknown, key: PropertyKey): unknown =>
-  value instanceof Map ? value.get(key) : Reflect.get(Object(value), key)
+function hasValueAt(root: unknown, path: readonly PropertyKey[]): boolean {
+  let value = root
+  for (const key of path) {
+    value = value instanceof Map ? value.get(key) : Reflect.get(Object(value), key)
+  }
+  return value !== undefined
+}
 
 function listIssuePaths(error: unknown): PropertyKey[][] {
   if (!(error instanceof QuorateError && error.code === 'InvalidInput')) return []

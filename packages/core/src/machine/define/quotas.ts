@@ -1,5 +1,6 @@
-// For machines that limit what each client stores. With these functions, a quota counts what the group counts
-// (R10.11).
+// Helpers for machines that give each client a storage quota. The group limits the estimated size of its
+// whole state (R10.11), and these functions let a machine base its quotas on the same estimate and the same
+// limit.
 
 import { encode } from '../data/encode.ts'
 import { estimateBytes } from '../data/size.ts'
@@ -18,24 +19,30 @@ const emptyTimer: Timer = {
   postponedMs: null,
 }
 
-/** With room for the name of its function, and that of a part in front of both. */
-const timerBytes = entryBytes + estimateBytes(emptyTimer) + 32
+/** Allowance for the name of a timer's function, and for the prefixes that a combined machine adds. */
+const timerNameBytes = 32
 
-/** Returns about the bytes that a timer without a cron expression adds to the state's size. */
-export const estimateTimerBytes = (key: string, input: unknown): number =>
-  timerBytes + estimateBytes(key) + encode(input).length
+/** Estimated size of a timer, excluding its key and input. */
+const timerOverheadBytes = entryBytes + estimateBytes(emptyTimer) + timerNameBytes
 
 /**
- * A lower limit is only of use to stop all growth. Quotas then stay usable for the work that must continue.
+ * Smallest state limit from which quotas are derived. The only reason to configure a lower limit is to stop
+ * all growth, and even then the quotas must leave room for the work that has to continue.
  */
 const stateBytesMin = 2 * 1024 * 1024
 
+/** Estimates how many bytes a timer without a cron expression adds to the state. */
+export function estimateTimerBytes(key: string, input: unknown): number {
+  return timerOverheadBytes + estimateBytes(key) + encode(input).length
+}
+
 /**
- * Returns a part of the group's limit, in bytes. Cap a quota with it, so that the quota leaves room on any
- * heap.
+ * Returns a fraction of the group's state limit, in bytes. Use it to cap a quota, so that one client leaves
+ * room for others even on a small heap.
  *
- * @param stateBytesMax `ctx.stateBytesMax`, or `replica.status.memory.bytesMax`. It counts as at least 2 MiB
- * @param fraction from 0 to 1
+ * @param stateBytesMax `ctx.stateBytesMax` or `replica.status.memory.bytesMax`; treated as at least 2 MiB
+ * @param fraction a number between 0 and 1
  */
-export const shareMemory = (stateBytesMax: number, fraction: number): number =>
-  Math.floor(fraction * Math.max(stateBytesMax, stateBytesMin))
+export function shareMemory(stateBytesMax: number, fraction: number): number {
+  return Math.floor(fraction * Math.max(stateBytesMax, stateBytesMin))
+}

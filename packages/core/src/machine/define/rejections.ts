@@ -1,5 +1,6 @@
-// The codes with which a machine rejects commands. The compiler checks `ctx.rejection`, but it cannot check
-// what a function throws. So each reducer is also checked when it runs.
+// The codes with which a machine rejects commands. A machine may declare them in its `rejections` option, so
+// that callers know every code that they can receive. The compiler checks calls to `ctx.rejection`, but it
+// cannot see what a function throws, so each reducer is also checked at run time.
 
 import { inspect } from 'node:util'
 import { failOnProblem, unknownName } from '../../check-options.ts'
@@ -9,20 +10,20 @@ import type { Machine } from './machine.ts'
 
 const reservedCodes = ['too-many-timers', 'too-many-effects', 'memory-full'] as const
 
-/** The codes with which Quorate rejects a command of any machine at a limit. */
+/** The codes with which Quorate itself rejects a command of any machine when a limit is reached. */
 export type ReservedRejectionCode = (typeof reservedCodes)[number]
 
-export const isReservedCode = (code: string): boolean => reservedCodes.some((each) => each === code)
+export function isReservedCode(code: string): boolean {
+  return reservedCodes.some((reserved) => reserved === code)
+}
 
-/**
- * The codes that a machine declares in `rejections`, and the reserved ones. `string` if it has no
- * `rejections`.
- */
+/** A machine's declared and reserved rejection codes, or `string` if it does not declare any. */
 export type RejectionCodeOf<M> = M extends Machine ? NonNullable<M['rejections']>[number] : never
 
 /**
- * Returns whether `error` is a `Rejection` with this code. A code that the machine does not declare does not
- * compile. Without `code`, any code of the machine matches, and `error.code` has their type.
+ * Returns whether `error` is a `Rejection` with the given code. Passing a code that the machine does not
+ * declare is a compile error. If `code` is omitted, any of the machine's codes matches, and `error.code` is
+ * narrowed to their union.
  *
  * ```ts
  * try {
@@ -32,7 +33,7 @@ export type RejectionCodeOf<M> = M extends Machine ? NonNullable<M['rejections']
  * }
  * ```
  *
- * @throws {QuorateError} `BadOption`: the machine does not declare `code`
+ * @throws {QuorateError} `BadOption` if the machine does not declare `code`
  */
 export function isRejection<M extends Machine, Code extends RejectionCodeOf<M> = RejectionCodeOf<M>>(
   error: unknown,
@@ -42,31 +43,39 @@ export function isRejection<M extends Machine, Code extends RejectionCodeOf<M> =
   if (code !== undefined && rejections !== null) {
     failOnProblem('isRejection: ', unknownName([code], rejections, 'code '))
   }
-  const codes: readonly string[] | null = code === undefined ? rejections : [code]
-  return error instanceof Rejection && (codes?.includes(error.code) ?? true)
+
+  if (!(error instanceof Rejection)) return false
+  if (code !== undefined) return error.code === code
+  return rejections?.includes(error.code) ?? true
 }
 
-/** Returns the declared codes and the reserved ones; `null` if the machine declares none. */
-export function checkRejections(declared: unknown): readonly string[] | null {
+/** Validates the `rejections` option and adds the reserved codes. Returns `null` if it was omitted. */
+export function resolveRejectionCodes(declared: unknown): readonly string[] | null {
   if (declared === undefined) return null
+
   if (!Array.isArray(declared) || !declared.every((code) => typeof code === 'string' && code !== '')) {
     badOption(`rejections must be a list of codes, such as ['not-found'] (got ${inspect(declared)})`)
   }
-  return Object.freeze([...new Set<string>([...declared, ...reservedCodes])])
+
+  const codes = new Set<string>([...declared, ...reservedCodes])
+  return Object.freeze([...codes])
 }
 
-/** Returns a reducer that fails if it rejects a command with a code that is not in `codes`. */
+/** Wraps a reducer so that a rejection whose code is not in `codes` becomes a failure of the command. */
 export function forbidUndeclaredCodes(
   name: string,
   reducer: ReducerFunction,
   codes: readonly string[] | null,
 ): ReducerFunction {
   if (codes === null) return reducer
+
   return (state, input, context) => {
     try {
       return reducer(state, input, context)
     } catch (cause) {
-      if (!(cause instanceof Rejection) || codes.includes(cause.code)) throw cause
+      const isUndeclared = cause instanceof Rejection && !codes.includes(cause.code)
+      if (!isUndeclared) throw cause
+
       const message =
         `'${name}' rejected a command with the code ${inspect(cause.code)}, which the machine does not declare. ` +
         "Correct the code, or add it to the machine's rejections"

@@ -1,12 +1,18 @@
-// The compiler's rules for a version of a machine that has a `previous` one.
+// Compile-time checks for a version of a machine that succeeds a `previous` one. A new version typically
+// reuses functions that were written for the old state, and it inherits the timers and effects that are
+// pending at the switch. The types in this file verify that both still work with the new definition.
+//
+// Each `Broken…` type evaluates to a union of error messages, or to `never` if all is well. `CheckedVersion`
+// collects these messages and makes the compiler print them. Operands are often wrapped in a tuple, as in
+// `[A] extends [B]`, so that a union is compared as a whole rather than member by member.
 
 import type { EffectWork } from '../effects/definitions.ts'
-import type { AnyEffects, AnyTimers, Context, InputOf } from '../run/context.ts'
 import type { ReadonlyTable, Table } from '../tables/table.ts'
 import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } from './machine.ts'
 import type { Immutable } from './mutability.ts'
+import type { AnyEffects, AnyTimers, Context, InputOf } from './reducer-context.ts'
 
-/** The result of `migrate`: a state whose tables need no indexes, and may be those of the old state. */
+/** What `migrate` may return. Its tables need not have indexes, and may come straight from the old state. */
 export type MigratedState<State> =
   | ReadonlyState<State>
   | (State extends object ? { readonly [Name in keyof State]: MigratedPart<State[Name]> } : never)
@@ -15,8 +21,8 @@ type MigratedPart<Part> =
   Part extends Table<infer Value, infer _Keys> ? Table<Value> | ReadonlyTable<Value> : Immutable<Part>
 
 /**
- * Functions whose `Context` has any timers and effects. The compiler checks reused functions before it knows
- * those of the new version.
+ * Loosens the `Context` of each function so that it accepts any timers and effects. This is necessary because
+ * the compiler checks reused functions before it has inferred the new version's timers and effects.
  */
 export type Reusable<Functions> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (...args: infer Args) => infer Result
@@ -25,16 +31,16 @@ export type Reusable<Functions> = {
 }
 
 type WithAnyContext<Args extends readonly unknown[]> = {
-  [Place in keyof Args]: [Args[Place]] extends [never]
+  [Index in keyof Args]: [Args[Index]] extends [never]
     ? never
-    : Args[Place] extends Context<AnyTimers, AnyEffects, infer Event, infer Code>
+    : Args[Index] extends Context<AnyTimers, AnyEffects, infer Event, infer Code>
       ? Context<AnyTimers, AnyEffects, Event, Code>
-      : Args[Place]
+      : Args[Index]
 }
 
 /**
- * The type of `version`. If a rule is broken, it is the message, so that the first line of the error quotes
- * it.
+ * The type of the `version` option, which is normally `number`. If a check fails, it is the error message as
+ * a string literal type, so that the message appears in the first line of the compiler's error.
  */
 export type CheckedVersion<Previous, State, All, Timers, Effects, Event, Code, Membership, OnSettings> =
   NumberOr<
@@ -53,11 +59,13 @@ type NumberOr<Message> = [Message] extends [never] ? number : Message
 type DoneOf<Effect> = Effect extends { readonly done: infer Done } ? Done : never
 
 /**
- * The compiler lets a function for `{ text }[]` take `{ text, tags }[]`, although it would store rows without
- * `tags`. Likewise, it would let it emit old events. So the types for which a function was written are
- * compared here.
+ * Reports reused functions that were written for a different state or context. Ordinary assignability is too
+ * lenient here: a function written for `{ text }[]` accepts `{ text, tags }[]`, although it would then store
+ * rows without `tags`, and it could likewise emit outdated events.
+ *
+ * The state is always argument 0. The context is argument 2, or 3 in an effect's `done`.
  */
-type BrokenFunctions<Option extends string, Each, State, Event, Code> = Each extends (
+type BrokenFunctions<Option extends string, Fn, State, Event, Code> = Fn extends (
   ...args: infer Args
 ) => unknown
   ? `${Option}: a function ${
@@ -65,43 +73,54 @@ type BrokenFunctions<Option extends string, Each, State, Event, Code> = Each ext
       | BrokenContext<Exclude<Args[2 | 3], undefined>, Event, Code>}`
   : never
 
+/** The names of the fields of `Old` that are missing from `State` or have an incompatible type there. */
 type ChangedFields<Old, State> = unknown extends State | Old
   ? never
   : {
       [Name in keyof Old]-?: Name extends keyof DraftState<State>
-        ? true extends Fits<Old[Name], DraftState<State>[Name], IsReadonly<Old, Name>>
+        ? true extends IsCompatible<Old[Name], DraftState<State>[Name], IsReadonly<Old, Name>>
           ? never
           : Name
         : Name
     }[keyof Old]
 
 /**
- * `Table` checks its rows itself, and may get more indexes. A `readonly` field is a view, which may omit
- * columns.
+ * Includes `true` if a function written for a field of type `Old` can work with `New`. The types must
+ * normally be assignable in both directions, with two exceptions: a `Table` checks its own row type and may
+ * gain indexes, and a `readonly` field is only a view, which may omit columns.
  */
-type Fits<Old, New, IsView> = [New] extends [Old]
+type IsCompatible<Old, New, IsView> = [New] extends [Old]
   ? IsView | ([Old] extends [New | Immutable<New> | ReadonlyTable<unknown>] ? true : false)
   : false
 
-type IsReadonly<Some, Name extends keyof Some> =
-  (<T>() => T extends Pick<Some, Name> ? 1 : 2) extends <T>() => T extends Readonly<Pick<Some, Name>> ? 1 : 2
-    ? true
-    : false
+type IsReadonly<Fields, Name extends keyof Fields> = IsIdentical<
+  Pick<Fields, Name>,
+  Readonly<Pick<Fields, Name>>
+>
 
-type BrokenContext<Given, Event, Code> =
-  Given extends Context<AnyTimers, AnyEffects, infer OldEvent, infer OldCode>
-    ?
-        | (unknown extends OldEvent
-            ? never
-            : [OldEvent] extends [Immutable<Event>]
-              ? never
-              : 'was written for another type of events')
-        | (string extends OldCode
-            ? never
-            : `may reject with '${Exclude<OldCode, Code>}', which rejections lacks`)
+/** The usual idiom for exact type equality. Unlike `extends`, it takes `readonly` into account. */
+type IsIdentical<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
+
+/** Reports a context parameter that allows events or rejection codes that the new version lacks. */
+type BrokenContext<Parameter, Event, Code> =
+  Parameter extends Context<AnyTimers, AnyEffects, infer OldEvent, infer OldCode>
+    ? BrokenEvents<OldEvent, Event> | BrokenCodes<OldCode, Code>
     : never
 
-/** Without `migrate`, readers of the new version see the states and events of the old one. */
+type BrokenEvents<Old, New> = unknown extends Old
+  ? never
+  : [Old] extends [Immutable<New>]
+    ? never
+    : 'was written for another type of events'
+
+type BrokenCodes<Old extends string, New> = string extends Old
+  ? never
+  : `may reject with '${Exclude<Old, New>}', which rejections lacks`
+
+/**
+ * Makes `migrate` mandatory unless the old state and events are valid for the new version, whose readers
+ * would otherwise see them unconverted.
+ */
 export type MigrateRule<Previous, State, Event> = [Previous] extends [Machine]
   ? [StateOf<Previous>, EventOf<Previous>] extends [ReadonlyState<State>, Immutable<Event>]
     ? unknown
@@ -112,9 +131,10 @@ type TimersOf<M> = M extends { readonly definition: { readonly timers: infer Tim
 
 type TimerInput<Timer> = Timer extends (...args: infer Args) => unknown ? InputOf<Args> : never
 
-/** A function without an input accepts any. */
+/** Whether the parameters `New` accept the arguments `Old`. A function without an input accepts anything. */
 type Accepts<New, Old> = New extends readonly [] ? true : [Old] extends [New] ? true : false
 
+/** Reports timers whose new function does not accept the input with which the old version scheduled them. */
 type BrokenTimers<Old, New> = {
   [Name in keyof Old & keyof New & string]: Accepts<TimerInput<New[Name]>, TimerInput<Old[Name]>> extends true
     ? never
@@ -122,7 +142,8 @@ type BrokenTimers<Old, New> = {
 }[keyof Old & keyof New & string]
 
 /**
- * The new build's handler performs the effect for both versions. So the old `done` must accept its result.
+ * Reports effects whose input or result has changed incompatibly. The new build's handler performs the effect
+ * for both versions, so it must accept the old input, and the old `done` must accept its result.
  */
 type BrokenEffects<Old, New> = {
   [Name in keyof Old & keyof New & string]: [Old[Name], New[Name]] extends [

@@ -1,14 +1,19 @@
+// The `effects` option of a machine. Each definition is split in two: its functions, which run on every
+// replica and belong to the machine's version, and its rules, such as timeouts and retries, which the worker
+// reads from its own build.
+
 import { inspect } from 'node:util'
 import { checkChoice, failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
-import type { InputOf } from '../run/context.ts'
+import type { InputOf } from '../define/reducer-context.ts'
 import { waitMsMax } from '../state/nodes.ts'
-import { type EffectOutcome, isReserved, type Placement } from './effects.ts'
+import { isReserved } from './effects.ts'
 import { checkLabels } from './labels.ts'
+import type { EffectOutcome, Placement } from './model.ts'
 
 /**
- * One effect of a machine. Declare the types of the parameters `input` and `outcome` of `done`. The type of
- * `outcome` is `EffectOutcome<Result>`, where `Result` is what workers return.
+ * Defines one kind of effect. Its types are inferred from `done`, so annotate both the input and the outcome,
+ * which is an `EffectOutcome` of whatever the workers return.
  *
  * ```ts
  * effects: {
@@ -27,36 +32,43 @@ import { checkLabels } from './labels.ts'
 export interface EffectDefinition<State, Context> {
   /** An attempt is aborted after this time. Default: no limit. */
   readonly timeoutMs?: number
+
   /** Rules for repeating an attempt that threw an error, timed out or was lost. */
   readonly retry?: {
     /** Maximum number of attempts. Default: 3. */
     readonly attempts?: number
+
     /** Time before the second attempt. It doubles for each further attempt, up to an hour. Default: 1000. */
     readonly backoffMs?: number
   }
+
   /**
-   * Policy if the replica that performs the effect is closed or lost. `'retry'` (the default) starts the next
-   * attempt immediately, if possible on another replica. `'fail'` ends the effect, because the lost attempt
-   * may have done its work.
+   * What happens if the replica that performs the effect is closed or lost. `'retry'` (the default) starts
+   * the next attempt immediately, on another replica if possible. `'fail'` gives up, which suits work that
+   * must not be repeated, since the lost attempt may have completed it.
    */
   readonly whenLost?: 'retry' | 'fail'
+
   /**
-   * Policy if the node that performs the effect starts to drain. `'finish'` (the default) lets the attempt
-   * run to its end. `'move'` aborts it, and another replica starts it again. The aborted attempt does not
-   * count. Use `'move'` for effects that only wait, or that never end.
+   * What happens if the node that performs the effect starts to drain. `'finish'` (the default) lets the
+   * attempt complete. `'move'` aborts it and restarts it on another replica, without counting the aborted
+   * attempt. Use `'move'` for effects that only wait, or that run forever.
    */
   readonly whenDraining?: 'finish' | 'move'
+
   /**
    * Returns the labels that a replica needs to perform the effect (`replica.setLabels`). Like a reducer, this
-   * function must return the same on every replica. Default: no labels.
+   * function must be deterministic. Default: no labels.
    */
   labels?(input: never): readonly string[]
+
   /**
-   * Returns the ids of nodes that get the effect only if no other node has room. The last of them is avoided
-   * the most. Retries need no such function: they avoid the nodes of earlier attempts. Like a reducer, this
-   * function must return the same on every replica. Default: no nodes.
+   * Returns the ids of nodes that should get the effect only if no other node has room, with the least
+   * desirable node last. Retries automatically avoid the nodes of earlier attempts. Like a reducer, this
+   * function must be deterministic. Default: no nodes.
    */
   avoid?(input: never): readonly number[]
+
   /** Called once for each effect, with its outcome. It works like a reducer. */
   done(state: State, input: never, outcome: EffectOutcome, context: Context): void
 }
@@ -66,8 +78,10 @@ export interface EffectRules {
   readonly timeoutMs: number | null
   readonly attempts: number
   readonly backoffMs: number
+
   /** Longest time between two attempts. */
   readonly backoffMsMax: number
+
   readonly whenLost: 'retry' | 'fail'
   readonly whenDraining: 'finish' | 'move'
 }
@@ -79,6 +93,7 @@ export type EffectWork<All> = {
     : never
 }
 
+/** Extracts the result type from the `outcome` parameter of `done`. */
 type ResultOf<Args extends readonly unknown[]> = Args extends readonly [
   unknown,
   unknown,
@@ -103,79 +118,106 @@ const definitionNames = namesOf<AnyDefinition>({
 })
 const retryNames = namesOf<NonNullable<AnyDefinition['retry']>>({ attempts: true, backoffMs: true })
 
-/** Returns the functions of all effects. Each `done` becomes a reducer with the input `[input, outcome]`. */
-export function effectFunctions(definitions: object): {
+const defaultAttempts = 3
+const defaultBackoffMs = 1000
+const avoidedNodesMax = 200
+
+/**
+ * Validates the functions of all effects, and converts them to the form that `MachineFunctions` describes.
+ *
+ * @throws {QuorateError} `BadOption` if an effect has a reserved name or an invalid function
+ */
+export function buildEffectFunctions(definitions: object): {
   readonly effects: ReadonlyMap<string, unknown>
   readonly placements: ReadonlyMap<string, unknown>
 } {
   if (typeof definitions !== 'object') {
     badOption(`effects must be an object with a definition for each effect (got ${inspect(definitions)})`)
   }
+
   const effects = new Map<string, unknown>()
   const placements = new Map<string, unknown>()
-  for (const [name, definition] of Object.entries<AnyDefinition>({ ...definitions })) {
+  for (const [name, definition] of Object.entries(definitions)) {
     if (isReserved(name)) {
       badOption(`the effect '${name}' needs another name: names that start with $ belong to Quorate`)
     }
-    const { done } = definition ?? {}
-    if (typeof done !== 'function' || done.constructor.name !== 'Function') {
-      badOption(
-        `effects.${name} needs done(state, input, outcome), a synchronous function (got ${inspect(done)})`,
-      )
-    }
-    effects.set(name, (state: unknown, [input, outcome]: readonly [never, EffectOutcome], context: unknown) =>
-      definition.done(state, input, outcome, context),
-    )
-    placements.set(name, placementFunction(name, definition))
+
+    effects.set(name, createDoneReducer(name, definition))
+    placements.set(name, createPlacementFunction(name, definition))
   }
   return { effects, placements }
 }
 
-const avoidedMax = 200
+/** Wraps an effect's `done` as a reducer whose input is `[input, outcome]`. */
+function createDoneReducer(name: string, definition: AnyDefinition) {
+  const done = definition?.done
+  if (typeof done !== 'function' || done.constructor.name !== 'Function') {
+    badOption(
+      `effects.${name} needs done(state, input, outcome), a synchronous function (got ${inspect(done)})`,
+    )
+  }
 
-function placementFunction(
-  name: string,
-  { labels = () => [], avoid = () => [] }: AnyDefinition,
-): (input: never) => Placement {
+  return (state: unknown, [input, outcome]: readonly [never, EffectOutcome], context: unknown) =>
+    definition.done(state, input, outcome, context)
+}
+
+/** Combines an effect's `labels` and `avoid` into one function, which also validates their results. */
+function createPlacementFunction(name: string, definition: AnyDefinition): (input: never) => Placement {
+  const { labels = () => [], avoid = () => [] } = definition
   if (typeof labels !== 'function') {
     badOption(`effects.${name}.labels must be a function such as () => ['ssd'] (got ${inspect(labels)})`)
   }
   if (typeof avoid !== 'function') {
     badOption(`effects.${name}.avoid must be a function such as () => [1] (got ${inspect(avoid)})`)
   }
+
   return (input) => {
     const nodeids = avoid(input)
-    if (!Array.isArray(nodeids) || nodeids.length > avoidedMax || ![...nodeids].every(Number.isSafeInteger)) {
-      badOption(`effects.${name}.avoid must return at most ${avoidedMax} nodeids (got ${inspect(nodeids)})`)
+    if (!isNodeList(nodeids)) {
+      badOption(
+        `effects.${name}.avoid must return at most ${avoidedNodesMax} nodeids (got ${inspect(nodeids)})`,
+      )
     }
     return { labels: checkLabels(labels(input), `labels of the effect '${name}'`), avoid: [...nodeids] }
   }
 }
 
-/** @throws {QuorateError} `BadOption`: a rule is not valid */
-export function effectRules(definitions: object): ReadonlyMap<string, EffectRules> {
-  return new Map(Object.entries(definitions).map(([name, definition]) => [name, rulesOf(name, definition)]))
+function isNodeList(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length > avoidedNodesMax) return false
+
+  // Spread the array first, because `every` skips holes.
+  return [...value].every(Number.isSafeInteger)
 }
 
-function rulesOf(name: string, definition: AnyDefinition): EffectRules {
+/**
+ * Validates the rules of all effects and fills in the defaults.
+ *
+ * @throws {QuorateError} `BadOption` if a rule is unknown or invalid
+ */
+export function resolveEffectRules(definitions: object): ReadonlyMap<string, EffectRules> {
+  const rules = new Map<string, EffectRules>()
+  for (const [name, definition] of Object.entries(definitions)) {
+    rules.set(name, resolveRules(`effects.${name}`, definition))
+  }
+  return rules
+}
+
+function resolveRules(path: string, definition: AnyDefinition): EffectRules {
   const { timeoutMs, retry = {}, whenLost = 'retry', whenDraining = 'finish' } = definition
   if (typeof retry !== 'object' || retry === null) {
-    badOption(`effects.${name}.retry must be an object such as { attempts: 3 } (got ${inspect(retry)})`)
+    badOption(`${path}.retry must be an object such as { attempts: 3 } (got ${inspect(retry)})`)
   }
-  const { attempts = 3, backoffMs = 1000 } = retry
-  failOnProblem('', unknownName(Object.keys(definition), definitionNames, `effects.${name}.`))
-  failOnProblem('', unknownName(Object.keys(retry), retryNames, `effects.${name}.retry.`))
-  for (const [option, value] of Object.entries({
-    timeoutMs,
-    'retry.attempts': attempts,
-    'retry.backoffMs': backoffMs,
-  })) {
-    if (value !== undefined && !(Number.isSafeInteger(value) && value >= 1)) {
-      badOption(`effects.${name}.${option} must be a positive integer (got ${inspect(value)})`)
-    }
-  }
-  checkChoice(`effects.${name}.whenLost`, whenLost, ['retry', 'fail'])
-  checkChoice(`effects.${name}.whenDraining`, whenDraining, ['finish', 'move'])
+  const { attempts = defaultAttempts, backoffMs = defaultBackoffMs } = retry
+
+  failOnProblem('', unknownName(Object.keys(definition), definitionNames, `${path}.`))
+  failOnProblem('', unknownName(Object.keys(retry), retryNames, `${path}.retry.`))
+
+  if (timeoutMs !== undefined) checkPositiveInteger(`${path}.timeoutMs`, timeoutMs)
+  checkPositiveInteger(`${path}.retry.attempts`, attempts)
+  checkPositiveInteger(`${path}.retry.backoffMs`, backoffMs)
+  checkChoice(`${path}.whenLost`, whenLost, ['retry', 'fail'])
+  checkChoice(`${path}.whenDraining`, whenDraining, ['finish', 'move'])
+
   return {
     timeoutMs: timeoutMs ?? null,
     attempts,
@@ -183,5 +225,11 @@ function rulesOf(name: string, definition: AnyDefinition): EffectRules {
     backoffMsMax: waitMsMax,
     whenLost,
     whenDraining,
+  }
+}
+
+function checkPositiveInteger(option: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 1) {
+    badOption(`${option} must be a positive integer (got ${inspect(value)})`)
   }
 }

@@ -1,9 +1,11 @@
-// The replicated state of all effects. An effect is work outside of the log, performed by one replica at a
-// time (docs/protocol/effects.md).
+// The replicated state of all effects. An effect is work that happens outside the log, and that one worker
+// performs at a time (docs/protocol/effects.md). It passes through three stages:
 //
-// Replicas offer to perform effects (`$offer`), and report how an attempt has ended (`$settle`). At the end
-// of each entry, waiting effects are assigned to replicas that have room. A replica with effects holds a
-// lease. If it does not renew the lease in time, it loses all its effects.
+// 1. Waiting. At the end of each log entry, waiting effects are assigned to workers that have offered to
+//    perform them (`$offer`) and have room.
+// 2. Assigned. The worker makes an attempt and reports how it went (`$settle`). If the worker does not renew
+//    its lease in time, the attempt counts as lost. An effect that is to be retried goes back to waiting.
+// 3. Ended. The effect's `done` function runs at the end of the entry, and the effect is removed.
 
 import type { Incarnation, Process } from '../../model/identity.ts'
 import { decode } from '../data/decode.ts'
@@ -13,118 +15,32 @@ import { type CommandSource, encodeCommand } from '../run/commands.ts'
 import { HashedMap } from '../state/hashed-map.ts'
 import { Nodes, noNodes, type SavedNodes } from '../state/nodes.ts'
 import type { GroupMember } from '../state/sessions.ts'
-import { type SortedEffects, sortedEffects, WaitingEffects } from './waiting.ts'
+import type {
+  Effect,
+  EffectOutcome,
+  Offer,
+  OfferedEffect,
+  Placement,
+  RegisteredWorker,
+  Settlement,
+} from './model.ts'
+import { createQueue, type EffectQueue, WaitingEffects } from './waiting.ts'
+import { Workers } from './workers.ts'
 
-/** Maximum `concurrency` of an offer. Each assignment takes CPU time on every replica. */
-export const concurrencyMax = 1000
-
-/** The outcome of an effect. `Result` is what its worker returned. */
-export type EffectOutcome<Result = unknown> =
-  | { readonly status: 'done'; readonly result: Result }
-  /** The last attempt threw an error with this message. An attempt that throws a `Rejection` is the last. */
-  | { readonly status: 'failed'; readonly error: string }
-  /** The last attempt took longer than `timeoutMs`. */
-  | { readonly status: 'timed-out' }
-  /** The replica that performed the last attempt was closed or lost. The attempt may have done its work. */
-  | { readonly status: 'lost' }
-  /** A reducer called `ctx.stop`. */
-  | { readonly status: 'stopped' }
-
-/** Where an effect can and should be performed. */
-export interface Placement {
-  /** Sorted labels. The worker needs all of them. */
-  readonly labels: readonly string[]
-  /**
-   * Nodes that get the effect only if no other has room, in this order. Each attempt moves its node to the
-   * end.
-   */
-  readonly avoid: readonly number[]
-}
-
-/** An effect that has started, and whose `done` function has not run yet. */
-export interface Effect extends Placement {
-  readonly key: string
-  readonly name: string
-  readonly input: Uint8Array
-  /**
-   * Whether a user's command has started the effect, directly or through timers and other effects (R10.11).
-   */
-  readonly isByUser: boolean
-  /** Number of effects that were started earlier. It orders effects with the same `waitsUntilMs`. */
-  readonly sequence: number
-  /** Number of the last attempt, which may still run; 0 before the first. */
-  readonly attempt: number
-  /** Cluster time from which the effect can be assigned; `null` if it is assigned or has ended. */
-  readonly waitsUntilMs: number | null
-  /** The process that performs the effect; `null` if it is not assigned. */
-  readonly worker: Incarnation | null
-  /** Fencing token of the last attempt; 0 before the first. */
-  readonly token: number
-  /** If the worker is lost, another attempt follows only if `attempt` is below this number. */
-  readonly attemptsIfLost: number
-  /** Whether a reducer has stopped the effect. Its worker may not know that yet. */
-  readonly isStopped: boolean
-  /** Why the last unsuccessful attempt has ended, in at most 1,000 characters; `null` if there was none. */
-  readonly lastError: string | null
-}
+export type { Effect, EffectOutcome, Offer, OfferedEffect, RegisteredWorker, Settlement }
 
 type NewEffect = Pick<Effect, 'key' | 'name' | 'input' | 'isByUser' | keyof Placement>
 
-/**
- * An offer to perform one kind of effect. It contains `attemptsIfLost`, so that all replicas use the same
- * number even if their builds define different ones.
- */
-export interface OfferedEffect extends Pick<Effect, 'attemptsIfLost'> {
-  /** Maximum number of these effects that the process performs at the same time. */
-  readonly concurrency: number
-}
-
-/**
- * The input of `$offer`. An offer replaces the last one of the same process, and renews the process's lease.
- */
-export interface Offer {
-  /** TTL of the lease. It does not shorten a lease that lasts longer. */
-  readonly leaseMs: number
-  readonly effects: Readonly<Record<string, OfferedEffect>>
-  readonly labels: ReadonlySet<string>
-}
-
-/** The input of `$settle`: how an attempt has ended. */
-export interface Settlement extends Pick<Effect, 'key' | 'token'> {
-  /**
-   * `null` if the process gives the effect back. The attempt then does not count, and another one follows
-   * immediately.
-   */
-  readonly outcome: EffectOutcome | null
-  /**
-   * Time until the next attempt; `null` if none follows. After the outcome `lost`, `attemptsIfLost` decides
-   * instead.
-   */
-  readonly retryAfterMs: number | null
-}
-
-/** A process that performs effects, or offers to. */
-export interface RegisteredWorker extends Offer, Pick<Process, 'nodeid' | 'incarnation'> {
-  /** Only members of the group are assigned further effects. */
-  readonly isMember: boolean
-  /** Cluster time at which the lease was granted or last renewed. */
-  readonly leaseStartMs: number
-  /** Cluster time at which the process loses its effects, unless it renews its lease. */
-  readonly leaseEndMs: number
-  /** Keys of the effects that are assigned to the process. */
-  readonly keys: readonly string[]
-  /** Token of the last assignment to the process; 0 before the first. */
-  readonly lastToken: number
-}
-
-/** An effect that has ended. Its `done` function runs at the end of the entry. */
-interface Ended {
+/** An effect whose `done` function has yet to run, with its encoded outcome. */
+interface EndedEffect {
   readonly effect: Effect
   readonly outcome: Uint8Array
 }
 
 export interface SavedEffects {
+  /** Number of effects that were ever started. */
   readonly started: number
+
   readonly effects: readonly Effect[]
   readonly workers: readonly RegisteredWorker[]
   readonly nodes: SavedNodes
@@ -133,121 +49,107 @@ export interface SavedEffects {
 const noEffects: SavedEffects = { started: 0, effects: [], workers: [], nodes: noNodes }
 
 /**
- * Names that start with `$` belong to Quorate. Effects with such names never end: they wait for the next
- * worker.
+ * Maximum `concurrency` of an offer. It is limited because each assignment costs CPU time on every replica.
+ */
+export const concurrencyMax = 1000
+
+const errorLengthMax = 1_000
+
+/** The only effect with a reserved name. Its worker is the leader (see replica/effects/leadership.ts). */
+export const leadership = '$lead'
+
+/**
+ * Returns whether a name belongs to Quorate. An effect with such a name starts with the first offer to
+ * perform it and never ends: after each attempt, it waits for the next worker.
  */
 export const isReserved = (name: string): boolean => name.startsWith('$')
-
-/** The only effect with a reserved name: leadership (replica/effects/leadership.ts). */
-export const leadership = '$lead'
 
 /** Returns the key of an effect with a reserved name. The NUL distinguishes it from a machine's keys. */
 export const reservedKey = (name: string): string => `\0${name}`
 
-const errorLengthMax = 1_000
-
-/** Notes why an attempt has ended. The outcome comes from a command, so its `error` may have any type. */
-function withError(effect: Effect, outcome: EffectOutcome): Effect {
-  if (outcome.status === 'failed' && typeof outcome.error === 'string') {
-    return { ...effect, lastError: outcome.error.slice(0, errorLengthMax) }
-  }
-  const isLost = outcome.status === 'lost'
-  return { ...effect, lastError: isLost ? 'Its node was lost or restarted' : 'It did not finish in time' }
-}
-
 export class Effects {
   readonly journal: Journal = new Journal()
-  /** The default TTL of leases, and the nodes that get no effects. */
   readonly nodes: Nodes
+
   readonly #byKey = new HashedMap<Effect>()
-  readonly #workers = new Map<Incarnation, RegisteredWorker>()
   readonly #waiting = new WaitingEffects()
-  /** Number of effects that are performed now, for each process and effect name. */
-  readonly #performed = new Map<string, number>()
-  #ended: Ended[] = []
-  #started = 0
+  readonly #workers: Workers
+  #ended: EndedEffect[] = []
+  #startedCount: number
 
   constructor({ started, effects, workers, nodes }: SavedEffects = noEffects) {
-    this.nodes = new Nodes(nodes, this.journal, () => this.#waiting.workersChanged())
-    this.#started = started
-    for (const effect of effects) this.#put(effect.key, effect)
-    for (const worker of workers) this.#workers.set(worker.incarnation, worker)
+    const onWorkersChange = () => this.#waiting.invalidateCache()
+    this.nodes = new Nodes(nodes, this.journal, onWorkersChange)
+    this.#workers = new Workers(workers, this.nodes, this.journal, onWorkersChange)
+
+    this.#startedCount = started
+    for (const effect of effects) this.#setUnjournaled(effect.key, effect)
   }
 
   get size(): number {
     return this.#byKey.size
   }
 
-  /** Estimated memory. */
+  /** Estimated memory that the effects use. */
   get bytes(): number {
     return this.#byKey.bytes
   }
 
-  /** Next cluster time at which a lease expires or an effect can be assigned; infinite if there is none. */
+  /** Next cluster time at which a lease expires or an effect can be assigned, or `Infinity`. */
   get nextMs(): number {
-    let nextMs = this.#assignable().minKey()?.waitsUntilMs ?? Number.POSITIVE_INFINITY
-    for (const { keys, leaseEndMs } of this.#workers.values()) {
-      if (keys.length > 0) nextMs = Math.min(nextMs, leaseEndMs)
-    }
-    return nextMs
+    const nextAssignmentMs = this.#findAssignable().minKey()?.waitsUntilMs ?? Number.POSITIVE_INFINITY
+    return Math.min(nextAssignmentMs, this.#workers.nextExpiryMs)
   }
 
   get(key: string): Effect | undefined {
     return this.#byKey.get(key)
   }
 
-  /** Iterates over all effects. Unlike `all`, it costs no time for those that the caller does not reach. */
+  /** Iterates lazily over all effects, in no particular order. */
   values(): Iterable<Effect> {
     return this.#byKey.values()
   }
 
-  /** Returns all effects in the order of their starts. */
+  /** Returns all effects, oldest first. */
   all(): readonly Effect[] {
-    return [...this.#byKey.values()].sort((a, b) => a.sequence - b.sequence)
+    return [...this.#byKey.values()].sort(compareSequences)
   }
 
   worker(incarnation: Incarnation): RegisteredWorker | undefined {
     return this.#workers.get(incarnation)
   }
 
-  /** Returns the effects that the processes of a node perform, in the order of their starts. */
+  /** Returns the effects that are assigned to the workers on a node, oldest first. */
   performedOn(nodeid: number): readonly Effect[] {
-    return [...this.#workers.values()]
-      .flatMap((worker) => (worker.nodeid === nodeid ? worker.keys : []))
-      .map((key) => this.#byKey.get(key) as Effect)
-      .sort((a, b) => a.sequence - b.sequence)
+    const keys = this.#workers.all().flatMap((worker) => (worker.nodeid === nodeid ? worker.keys : []))
+    return keys.map((key) => this.#byKey.get(key) as Effect).sort(compareSequences)
   }
 
   save(): SavedEffects {
     return this.#saveWith(this.all())
   }
 
-  /**
-   * Returns a copy. Unlike a restored one, it also has the effects whose `done` has yet to run in this entry.
-   */
-  copy(): Effects {
-    const copy = new Effects(this.#saveWith([]))
-    copy.#byKey.copyFrom(this.#byKey)
-    copy.#waiting.copyFrom(this.#waiting)
-    for (const [id, count] of this.#performed) copy.#performed.set(id, count)
-    copy.#ended = [...this.#ended]
-    return copy
-  }
-
+  /** Like `save`, but with a hash in place of the list of effects. */
   fingerprint(): unknown {
     return this.#saveWith(this.#byKey.fingerprint())
   }
 
-  #saveWith<T>(effects: T): Omit<SavedEffects, 'effects'> & { readonly effects: T } {
-    const workers = [...this.#workers.values()].sort((a, b) => a.incarnation - b.incarnation)
-    return { started: this.#started, effects, workers, nodes: this.nodes.save() }
+  /** Returns an independent copy. Unlike a snapshot, it includes the pending calls to `done`. */
+  copy(): Effects {
+    const copy = new Effects(this.#saveWith([]))
+    copy.#byKey.copyFrom(this.#byKey)
+    copy.#waiting.copyFrom(this.#waiting)
+    copy.#workers.copyLoadsFrom(this.#workers)
+    copy.#ended = [...this.#ended]
+    return copy
   }
 
   /** Starts an effect. Returns false if its key is in use. */
   start({ key, name, input, isByUser, labels, avoid }: NewEffect, nowMs: number): boolean {
     if (this.#byKey.has(key)) return false
+
     this.journal.note(() => {
-      this.#started -= 1
+      this.#startedCount -= 1
     })
     this.#set(key, {
       key,
@@ -256,7 +158,7 @@ export class Effects {
       isByUser,
       labels,
       avoid,
-      sequence: this.#started,
+      sequence: this.#startedCount,
       attempt: 0,
       waitsUntilMs: nowMs,
       worker: null,
@@ -265,267 +167,221 @@ export class Effects {
       isStopped: false,
       lastError: null,
     })
-    this.#started += 1
+    this.#startedCount += 1
+
     return true
   }
 
-  /** Stops an effect: immediately if it waits, and otherwise when its worker reports or loses its lease. */
+  /** Stops an effect: immediately if it is waiting, or else when its worker reports or loses its lease. */
   stop(key: string): void {
     const effect = this.#byKey.get(key)
     if (effect === undefined || effect.isStopped || isReserved(effect.name)) return
+
+    // An effect that has already ended must remain the same object, because `remove` compares by identity.
     const hasEnded = effect.waitsUntilMs === null && effect.worker === null
-    // An effect that has ended only waits for `done`. It must stay the same object, because `remove` compares
-    // objects.
     if (hasEnded) return
+
     const stopped = { ...effect, isStopped: true }
     this.#set(key, stopped)
     if (effect.waitsUntilMs !== null) this.#end(stopped, { status: 'stopped' }, effect.waitsUntilMs)
   }
 
-  offer({ nodeid, incarnation }: Process, { leaseMs, effects, labels }: Offer, nowMs: number): void {
-    const before = this.#workers.get(incarnation)
-    const { keys = [], lastToken = 0 } = before ?? {}
-    const worker = { nodeid, incarnation, leaseMs, effects, labels, isMember: true, keys, lastToken }
-    this.#setWorker(incarnation, { ...worker, ...renewedLease(before, leaseMs, nowMs) })
-    for (const name of Object.keys(effects).filter(isReserved)) {
-      this.start(
-        {
-          key: reservedKey(name),
-          name,
-          input: encode(undefined).slice(),
-          isByUser: false,
-          labels: [],
-          avoid: [],
-        },
-        nowMs,
-      )
+  /** Records a worker's offer, and starts any reserved effect that is offered for the first time. */
+  offer(process: Process, offer: Offer, nowMs: number): void {
+    this.#workers.register(process, offer, nowMs)
+
+    for (const name of Object.keys(offer.effects).filter(isReserved)) {
+      const input = encode(undefined).slice()
+      this.start({ key: reservedKey(name), name, input, isByUser: false, labels: [], avoid: [] }, nowMs)
     }
   }
 
-  /** Records how an attempt has ended. Ignores reports of earlier attempts and of other processes. */
+  /** Records how an attempt ended. Ignores reports about earlier attempts or from other workers. */
   settle({ incarnation }: Process, { key, token, outcome, retryAfterMs }: Settlement, nowMs: number): void {
     const effect = this.#byKey.get(key)
     if (effect?.token !== token || effect.worker !== incarnation) return
+
     if (outcome?.status === 'lost') {
-      this.#lose(effect, nowMs)
+      this.#abandonAttempt(effect, nowMs)
       return
     }
-    this.#release(effect)
-    if (outcome === null) this.#retry({ ...effect, attempt: effect.attempt - 1 }, { status: 'lost' }, nowMs)
-    else if (retryAfterMs === null) this.#end(effect, outcome, nowMs)
-    else this.#retry(withError(effect, outcome), outcome, nowMs + retryAfterMs)
+
+    this.#workers.release(effect)
+    if (outcome === null) {
+      // The worker handed the effect back, so the attempt does not count.
+      this.#retry({ ...effect, attempt: effect.attempt - 1 }, { status: 'lost' }, nowMs)
+    } else if (retryAfterMs === null) {
+      this.#end(effect, outcome, nowMs)
+    } else {
+      this.#retry({ ...effect, lastError: describeFailure(outcome) }, outcome, nowMs + retryAfterMs)
+    }
   }
 
   /** Records the members of the group. A worker that has left keeps its effects until its lease expires. */
   setMembers(members: readonly GroupMember[], voters: readonly number[]): void {
     this.nodes.setMembers(members, voters)
-    for (const worker of [...this.#workers.values()]) {
-      const isMember = members.some(({ incarnation }) => incarnation === worker.incarnation)
-      if (!isMember && worker.keys.length === 0) this.#setWorker(worker.incarnation, undefined)
-      else if (isMember !== worker.isMember) this.#setWorker(worker.incarnation, { ...worker, isMember })
-    }
+    this.#workers.setMembers(members)
   }
 
-  /** Takes the effects from workers whose lease has expired, and forgets their offers. */
+  /** Unregisters the workers whose lease has expired, and treats their attempts as lost. */
   endLeases(nowMs: number): void {
-    const late = [...this.#workers.values()].filter(
-      ({ keys, leaseEndMs }) => keys.length > 0 && leaseEndMs <= nowMs,
-    )
-    for (const worker of late.sort((a, b) => a.incarnation - b.incarnation)) {
-      for (const key of worker.keys) this.#lose(this.#byKey.get(key) as Effect, nowMs)
-      this.#setWorker(worker.incarnation, undefined)
+    for (const worker of this.#workers.listExpired(nowMs)) {
+      for (const key of worker.keys) this.#abandonAttempt(this.#byKey.get(key) as Effect, nowMs)
+      this.#workers.unregister(worker.incarnation)
     }
   }
 
-  /**
-   * Returns the ended effects as commands that run `done`. The list grows if a `done` stops a waiting effect.
-   */
-  ended(): EndedEffects {
-    return new EndedEffects(this, this.#ended)
+  /** Returns the pending calls to `done`. The list is live, and grows if a `done` stops a waiting effect. */
+  doneCalls(): CommandSource {
+    return new DoneCalls(this, this.#ended)
   }
 
   removeEnded(): void {
-    const ended = this.#ended
-    if (ended.length === 0) return
-    for (const { effect } of ended) this.remove(effect)
-    this.journal.note(() => {
-      this.#ended = ended
-    })
-    this.#ended = []
+    if (this.#ended.length === 0) return
+
+    for (const { effect } of this.#ended) this.remove(effect)
+    this.#setEnded([])
   }
 
-  /** Removes an effect, unless another one has its key by now. */
+  /** Removes an effect, unless a new one has taken over its key. */
   remove(effect: Effect): void {
     if (this.#byKey.get(effect.key) === effect) this.#set(effect.key, undefined)
   }
 
-  /** Removes an effect without calling its `done`. Its worker aborts the attempt. */
+  /** Removes an effect without calling its `done`. If it is assigned, its worker will abort the attempt. */
   drop(effect: Effect): void {
-    if (effect.worker !== null) this.#release(effect)
+    if (effect.worker !== null) this.#workers.release(effect)
+
     this.#set(effect.key, undefined)
-    const ended = this.#ended
-    this.journal.note(() => {
-      this.#ended = ended
-    })
-    this.#ended = ended.filter((each) => each.effect !== effect)
+    this.#setEnded(this.#ended.filter((ended) => ended.effect !== effect))
   }
 
-  /** Assigns waiting effects in order, as long as workers have room. */
+  /** Assigns the waiting effects that are due, in order, for as long as workers have room. */
   assign(nowMs: number, nextToken: () => number): void {
-    const assignable = this.#assignable()
+    const heads = this.#findAssignable()
+
     for (;;) {
-      const effect = assignable.minKey()
+      const effect = heads.minKey()
       if (effect === undefined || (effect.waitsUntilMs as number) > nowMs) return
-      assignable.delete(effect)
-      const worker = this.#chooseWorker(effect)
+      heads.delete(effect)
+
+      // If no worker has room for this effect, none has room for the rest of its queue either.
+      const worker = this.#workers.choose(effect)
       if (worker === undefined) continue
-      this.#assign(effect, worker, nowMs, nextToken())
-      const next = this.#waiting.firstInQueueOf(effect)
-      if (next !== undefined) assignable.set(next, true)
+      this.#startAttempt(effect, worker, nowMs, nextToken())
+
+      const nextHead = this.#waiting.findHead(effect)
+      if (nextHead !== undefined) heads.set(nextHead, true)
     }
   }
 
-  #assign(effect: Effect, worker: RegisteredWorker, nowMs: number, token: number): void {
-    const { nodeid, incarnation, effects, keys, leaseMs } = worker
+  /** Returns the head of each queue of waiting effects for which a worker has room. */
+  #findAssignable(): EffectQueue {
+    const heads = this.#waiting.collectHeads((effect) => this.#workers.hasSuitable(effect))
+    return createQueue(heads.filter((effect) => this.#workers.choose(effect) !== undefined))
+  }
+
+  #startAttempt(effect: Effect, worker: RegisteredWorker, nowMs: number, token: number): void {
+    const { attemptsIfLost } = worker.effects[effect.name] as OfferedEffect
+    const otherAvoidedNodes = effect.avoid.filter((nodeid) => nodeid !== worker.nodeid)
+
     this.#set(effect.key, {
       ...effect,
       waitsUntilMs: null,
-      worker: incarnation,
-      avoid: [...effect.avoid.filter((other) => other !== nodeid), nodeid],
+      worker: worker.incarnation,
+      avoid: [...otherAvoidedNodes, worker.nodeid],
       attempt: effect.attempt + 1,
-      attemptsIfLost: (effects[effect.name] as OfferedEffect).attemptsIfLost,
+      attemptsIfLost,
       token,
     })
-    const lease = keys.length === 0 && renewedLease(worker, leaseMs, nowMs)
-    this.#setWorker(incarnation, { ...worker, ...lease, keys: [...keys, effect.key], lastToken: token })
+    this.#workers.assign(worker, effect, token, nowMs)
   }
 
-  /** Takes an effect from its worker, which may still be at work. */
-  #lose(effect: Effect, nowMs: number): void {
-    this.#release(effect)
+  /** Treats the current attempt as lost, although its worker may still be running it. */
+  #abandonAttempt(effect: Effect, nowMs: number): void {
+    this.#workers.release(effect)
+
     const outcome = { status: 'lost' } as const
-    if (effect.attempt < effect.attemptsIfLost) this.#retry(withError(effect, outcome), outcome, nowMs)
-    else this.#end(effect, outcome, nowMs)
+    if (effect.attempt < effect.attemptsIfLost) {
+      this.#retry({ ...effect, lastError: describeFailure(outcome) }, outcome, nowMs)
+    } else {
+      this.#end(effect, outcome, nowMs)
+    }
   }
 
-  #release({ key, worker: incarnation }: Effect): void {
-    const worker = this.#workers.get(incarnation as Incarnation) as RegisteredWorker
-    const keys = worker.keys.filter((each) => each !== key)
-    const hasLeft = keys.length === 0 && !worker.isMember
-    this.#setWorker(worker.incarnation, hasLeft ? undefined : { ...worker, keys })
-  }
-
+  /** Puts an effect back into its queue, unless a reducer has stopped it in the meantime. */
   #retry(effect: Effect, outcome: EffectOutcome, waitsUntilMs: number): void {
-    if (effect.isStopped) this.#end(effect, outcome, waitsUntilMs)
-    else this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
+    if (effect.isStopped) {
+      this.#end(effect, outcome, waitsUntilMs)
+    } else {
+      this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
+    }
   }
 
-  /**
-   * Ends an effect. Its key stays in use until `done` starts. An effect of Quorate itself waits again
-   * instead.
-   */
+  /** Ends an effect, whose key stays in use until `done` starts. A reserved effect is retried instead. */
   #end(effect: Effect, outcome: EffectOutcome, nowMs: number): void {
     if (isReserved(effect.name)) {
       this.#retry(effect, outcome, nowMs)
       return
     }
+
     const ended = { ...effect, worker: null, waitsUntilMs: null }
     this.#set(effect.key, ended)
-    const isStopped = effect.isStopped && outcome.status !== 'done'
+
+    // If the work succeeded despite being stopped, `done` still receives its result.
+    const finalOutcome = effect.isStopped && outcome.status !== 'done' ? { status: 'stopped' } : outcome
     this.journal.note(() => this.#ended.pop())
-    this.#ended.push({ effect: ended, outcome: encode(isStopped ? { status: 'stopped' } : outcome) })
+    this.#ended.push({ effect: ended, outcome: encode(finalOutcome) })
   }
 
-  /** Returns the first waiting effect for each name and set of labels, if a worker has room for it. */
-  #assignable(): SortedEffects {
-    const workers = [...this.#workers.values()]
-    const firsts = this.#waiting.firsts((effect) =>
-      workers.some((worker) => this.#canPerform(worker, effect)),
-    )
-    return sortedEffects(firsts.filter((effect) => this.#chooseWorker(effect) !== undefined))
+  #setEnded(ended: EndedEffect[]): void {
+    const previous = this.#ended
+    this.journal.note(() => {
+      this.#ended = previous
+    })
+    this.#ended = ended
   }
 
-  /**
-   * Prefers nodes that the effect does not avoid, then the least busy workers. Equal ones take turns
-   * (R14.11).
-   */
-  #chooseWorker(effect: Effect): RegisteredWorker | undefined {
-    const free = [...this.#workers.values()].filter(
-      (worker) => this.#canPerform(worker, effect) && this.#hasRoom(worker, effect),
-    )
-    return free.sort(
-      (a, b) =>
-        effect.avoid.indexOf(a.nodeid) - effect.avoid.indexOf(b.nodeid) ||
-        this.#load(a, effect) - this.#load(b, effect) ||
-        a.lastToken - b.lastToken ||
-        a.nodeid - b.nodeid ||
-        a.incarnation - b.incarnation,
-    )[0]
-  }
-
-  /** Whether a process may perform the effect as soon as the process has room. */
-  #canPerform(worker: RegisteredWorker, { name, labels }: Effect): boolean {
-    const isOffered = Object.hasOwn(worker.effects, name) && labels.every((each) => worker.labels.has(each))
-    return isOffered && worker.isMember && !this.nodes.isDraining(worker)
-  }
-
-  #hasRoom(worker: RegisteredWorker, effect: Effect): boolean {
-    return this.#load(worker, effect) < (worker.effects[effect.name] as OfferedEffect).concurrency
-  }
-
-  /** Returns how many effects with the name of this one the process performs now. */
-  #load({ incarnation }: RegisteredWorker, effect: Effect): number {
-    return this.#performed.get(performedId(incarnation, effect)) ?? 0
-  }
-
+  /** Stores or deletes an effect, and journals the change so that it can be undone. */
   #set(key: string, effect: Effect | undefined): void {
-    const before = this.#byKey.get(key)
-    this.journal.note(() => this.#put(key, before))
-    this.#put(key, effect)
+    const previous = this.#byKey.get(key)
+    this.journal.note(() => this.#setUnjournaled(key, previous))
+    this.#setUnjournaled(key, effect)
   }
 
-  #put(key: string, effect: Effect | undefined): void {
-    const before = this.#byKey.get(key)
-    if (before !== undefined) this.#index(before, false)
+  #setUnjournaled(key: string, effect: Effect | undefined): void {
+    const previous = this.#byKey.get(key)
+    if (previous !== undefined) this.#removeFromIndexes(previous)
+
     this.#byKey.put(key, effect)
-    if (effect !== undefined) this.#index(effect, true)
+    if (effect !== undefined) this.#addToIndexes(effect)
   }
 
-  /** Adds an effect to the indexes of waiting and performed effects, or removes it from them. */
-  #index(effect: Effect, isAdded: boolean): void {
-    const { waitsUntilMs, worker } = effect
-    if (waitsUntilMs !== null) this.#waiting[isAdded ? 'add' : 'delete'](effect)
-    if (worker === null) return
-    const id = performedId(worker, effect)
-    const count = (this.#performed.get(id) ?? 0) + (isAdded ? 1 : -1)
-    if (count === 0) this.#performed.delete(id)
-    else this.#performed.set(id, count)
+  #addToIndexes(effect: Effect): void {
+    if (effect.waitsUntilMs !== null) this.#waiting.add(effect)
+    if (effect.worker !== null) this.#workers.adjustLoad(effect.worker, effect, 1)
   }
 
-  #setWorker(incarnation: Incarnation, worker: RegisteredWorker | undefined): void {
-    const before = this.#workers.get(incarnation)
-    this.journal.note(() => this.#putWorker(incarnation, before))
-    this.#putWorker(incarnation, worker)
+  #removeFromIndexes(effect: Effect): void {
+    if (effect.waitsUntilMs !== null) this.#waiting.delete(effect)
+    if (effect.worker !== null) this.#workers.adjustLoad(effect.worker, effect, -1)
   }
 
-  #putWorker(incarnation: Incarnation, worker: RegisteredWorker | undefined): void {
-    const before = this.#workers.get(incarnation)
-    if (worker === undefined) this.#workers.delete(incarnation)
-    else this.#workers.set(incarnation, worker)
-    // An offer replaces `effects` and `labels` together, so comparing `effects` is enough.
-    const isSameOffer = worker?.effects === before?.effects && worker?.isMember === before?.isMember
-    if (!isSameOffer) this.#waiting.workersChanged()
+  #saveWith<T>(effects: T): Omit<SavedEffects, 'effects'> & { readonly effects: T } {
+    return { started: this.#startedCount, effects, workers: this.#workers.save(), nodes: this.nodes.save() }
   }
 }
 
-export class EndedEffects implements CommandSource {
-  readonly #effects: Effects
-  readonly #ended: readonly Ended[]
+/** Presents the ended effects as commands, so that `done` can run like any other reducer. */
+class DoneCalls implements CommandSource {
   name = ''
   input: readonly unknown[] = []
   isByUser = false
 
-  constructor(effects: Effects, ended: readonly Ended[]) {
+  readonly #effects: Effects
+  readonly #ended: readonly EndedEffect[]
+
+  constructor(effects: Effects, ended: readonly EndedEffect[]) {
     this.#effects = effects
     this.#ended = ended
   }
@@ -534,35 +390,35 @@ export class EndedEffects implements CommandSource {
     return this.#ended.length
   }
 
-  /** Reads a command, and removes its effect, so that `done` can start another one with the same key. */
-  read(place: number): void {
-    const ended = this.#ended[place] as Ended
+  /** Loads a call and removes its effect, so that `done` can start another one with the same key. */
+  read(index: number): void {
+    const ended = this.#ended[index] as EndedEffect
     this.#effects.remove(ended.effect)
+
     this.name = ended.effect.name
-    this.input = argumentsOfDone(ended)
+    this.input = decodeDoneInput(ended)
     this.isByUser = ended.effect.isByUser
   }
 
   encoded(): Uint8Array {
-    return Buffer.concat(this.#ended.map((ended) => encodeCommand(ended.effect.name, argumentsOfDone(ended))))
+    return Buffer.concat(this.#ended.map((ended) => encodeCommand(ended.effect.name, decodeDoneInput(ended))))
   }
 }
 
-const argumentsOfDone = ({ effect, outcome }: Ended): readonly unknown[] => [
-  decode(effect.input),
-  decode(outcome),
-]
-
-const performedId = (worker: Incarnation, { name }: Effect): string => `${worker} ${name}`
+function decodeDoneInput({ effect, outcome }: EndedEffect): readonly unknown[] {
+  return [decode(effect.input), decode(outcome)]
+}
 
 /**
- * Returns a lease that starts now. The worker relies on the time that it was granted, so it keeps it (R14.7).
+ * Explains why an attempt was unsuccessful. The outcome comes from a command, so `error` may have any type.
  */
-function renewedLease(
-  before: RegisteredWorker | undefined,
-  leaseMs: number,
-  nowMs: number,
-): Pick<RegisteredWorker, 'leaseStartMs' | 'leaseEndMs'> {
-  const grantedUntilMs = before !== undefined && before.keys.length > 0 ? before.leaseEndMs : 0
-  return { leaseStartMs: nowMs, leaseEndMs: Math.max(grantedUntilMs, nowMs + leaseMs) }
+function describeFailure(outcome: EffectOutcome): string {
+  if (outcome.status === 'failed' && typeof outcome.error === 'string') {
+    return outcome.error.slice(0, errorLengthMax)
+  }
+  return outcome.status === 'lost' ? 'Its node was lost or restarted' : 'It did not finish in time'
+}
+
+function compareSequences(a: Effect, b: Effect): number {
+  return a.sequence - b.sequence
 }

@@ -1,23 +1,32 @@
-// Labels describe what a replica can do. An effect is assigned only to replicas that have all labels that it
-// needs.
+// Labels describe what a replica is capable of, such as `ssd` or `gpu`. An effect can require labels, and is
+// then assigned only to replicas that have all of them (R14.9).
 
 import { inspect } from 'node:util'
 import { badOption } from '../../errors.ts'
 
-/** Every process that performs effects sends its labels every few seconds, so they must stay small. */
+// Every worker resends its labels every few seconds, so the list must stay small.
 const labelsMax = 200
-const lengthMax = 200
+const labelLengthMax = 200
 
-/** Returns the labels sorted, without duplicates. `owner` is the subject of error messages. */
-export function checkLabels(labels: unknown, owner: string): readonly string[] {
-  if (!Array.isArray(labels)) badOption(`${owner}: the labels must be an array (got ${inspect(labels)})`)
+/**
+ * Validates a list of labels, and returns it sorted and without duplicates.
+ *
+ * @param source where the labels come from, for error messages
+ * @throws {QuorateError} `BadOption` if the list or one of its labels is invalid
+ */
+export function checkLabels(labels: unknown, source: string): readonly string[] {
+  if (!Array.isArray(labels)) badOption(`${source}: the labels must be an array (got ${inspect(labels)})`)
   if (labels.length > labelsMax) {
-    badOption(`${owner}: at most ${labelsMax} labels are allowed (got ${labels.length})`)
+    badOption(`${source}: at most ${labelsMax} labels are allowed (got ${labels.length})`)
   }
+
   for (const label of labels) {
-    if (typeof label !== 'string' || label === '' || label.length > lengthMax) {
-      badOption(`${owner}: a label must be a string of 1 to ${lengthMax} characters (got ${inspect(label)})`)
+    if (typeof label !== 'string' || label === '' || label.length > labelLengthMax) {
+      badOption(
+        `${source}: a label must be a string of 1 to ${labelLengthMax} characters (got ${inspect(label)})`,
+      )
     }
   }
+
   return [...new Set<string>(labels)].sort()
 }

@@ -1,65 +1,89 @@
-// The effects that wait to be assigned, in one queue for each name and set of labels. A process that can
-// perform one effect of a queue can perform all of them. So assigning only looks at the first effect of each
-// queue, and an effect that nobody can perform delays no other queue.
+// The effects that are waiting for a worker, in one queue for each combination of name and labels (R14.9).
+//
+// A worker that can perform one effect in a queue can perform all of them. The scheduler therefore only needs
+// to look at the head of each queue, and an effect that no worker can perform does not hold up other queues.
 
 import { BTree } from '../data/sorted-tree.ts'
-import type { Effect } from './effects.ts'
+import type { Effect } from './model.ts'
 
-export type SortedEffects = BTree<Effect, true>
+/** Waiting effects, ordered by the time from which they can be assigned, and then by when they started. */
+export type EffectQueue = BTree<Effect, true>
 
-/** Returns a set of effects, sorted by the time from which they can be assigned, then by `sequence`. */
-export const sortedEffects = (effects: readonly Effect[] = []): SortedEffects =>
-  new BTree<Effect, true>(
-    effects.map((effect) => [effect, true]),
-    (a, b) => (a.waitsUntilMs as number) - (b.waitsUntilMs as number) || a.sequence - b.sequence,
-  )
+export function createQueue(effects: readonly Effect[] = []): EffectQueue {
+  const entries = effects.map((effect): [Effect, true] => [effect, true])
+  return new BTree(entries, compareWaiting)
+}
 
 export class WaitingEffects {
-  readonly #queues = new Map<string, SortedEffects>()
-  /** The queues that may have a worker; `null` if all queues must be checked again. */
-  #open: Set<SortedEffects> | null = null
+  /** The queues by `queueKey`. None of them is empty. */
+  readonly #queues = new Map<string, EffectQueue>()
 
-  /** Fills these empty queues with the effects of others. */
-  copyFrom(other: WaitingEffects): void {
-    for (const [name, queue] of other.#queues) this.#queues.set(name, queue.clone())
+  /**
+   * A cache of the queues for which a suitable worker may exist, which saves checking the others at every log
+   * entry. It is `null` after the workers have changed.
+   */
+  #candidates: Set<EffectQueue> | null = null
+
+  /** Copies the queues of `source` into this instance, which must be empty. */
+  copyFrom(source: WaitingEffects): void {
+    for (const [key, queue] of source.#queues) this.#queues.set(key, queue.clone())
   }
 
   add(effect: Effect): void {
-    const name = queueOf(effect)
-    const queue = this.#queues.get(name) ?? sortedEffects()
-    this.#queues.set(name, queue)
-    this.#open?.add(queue)
+    const key = queueKey(effect)
+    const queue = this.#queues.get(key) ?? createQueue()
     queue.set(effect, true)
+
+    this.#queues.set(key, queue)
+    this.#candidates?.add(queue)
   }
 
+  /** Removes an effect, which must be waiting. */
   delete(effect: Effect): void {
-    const name = queueOf(effect)
-    const queue = this.#queues.get(name) as SortedEffects
+    const key = queueKey(effect)
+    const queue = this.#queues.get(key) as EffectQueue
     queue.delete(effect)
-    if (queue.size > 0) return
-    this.#queues.delete(name)
-    this.#open?.delete(queue)
-  }
 
-  /** Returns the first effect of each queue that has a worker. */
-  firsts(hasWorker: (effect: Effect) => boolean): readonly Effect[] {
-    this.#open ??= new Set(this.#queues.values())
-    const firsts: Effect[] = []
-    for (const queue of this.#open) {
-      const first = queue.minKey() as Effect
-      if (hasWorker(first)) firsts.push(first)
-      else this.#open.delete(queue)
+    if (queue.size === 0) {
+      this.#queues.delete(key)
+      this.#candidates?.delete(queue)
     }
-    return firsts
   }
 
-  workersChanged(): void {
-    this.#open = null
+  /**
+   * Returns the head of each queue that has a suitable worker. A negative result of `hasWorker` is cached
+   * until the queue gets another effect or `invalidateCache` is called.
+   */
+  collectHeads(hasWorker: (effect: Effect) => boolean): readonly Effect[] {
+    this.#candidates ??= new Set(this.#queues.values())
+
+    const heads: Effect[] = []
+    for (const queue of this.#candidates) {
+      const head = queue.minKey() as Effect
+      if (hasWorker(head)) {
+        heads.push(head)
+      } else {
+        this.#candidates.delete(queue)
+      }
+    }
+    return heads
   }
 
-  firstInQueueOf(effect: Effect): Effect | undefined {
-    return this.#queues.get(queueOf(effect))?.minKey()
+  /** Must be called whenever a worker may have become suitable for other effects. */
+  invalidateCache(): void {
+    this.#candidates = null
+  }
+
+  /** Returns the first waiting effect with the same name and labels as `effect`. */
+  findHead(effect: Effect): Effect | undefined {
+    return this.#queues.get(queueKey(effect))?.minKey()
   }
 }
 
-const queueOf = ({ name, labels }: Effect): string => JSON.stringify([name, labels])
+function queueKey({ name, labels }: Effect): string {
+  return JSON.stringify([name, labels])
+}
+
+function compareWaiting(a: Effect, b: Effect): number {
+  return (a.waitsUntilMs as number) - (b.waitsUntilMs as number) || a.sequence - b.sequence
+}

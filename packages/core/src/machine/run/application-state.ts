@@ -1,5 +1,5 @@
 // Holds the application's part of the replicated state, and calls the reducers and other machine functions
-// that change it. For each entry, `ReplicatedState` (../state/replicated-state.ts) passes the commands to
+// that change it. For each entry, the `EntryRunner` (../state/entry-runner.ts) passes the commands to
 // `apply`, which runs their reducers on an immer draft, checks the result and makes it the new state. A
 // function that throws has its changes undone, so a rejected or failed command leaves the state as it was.
 // States are always frozen, even in production, because otherwise readers could modify them and
@@ -29,28 +29,30 @@ import { forbidWrites, registerMutables } from '../determinism/mutable-values.ts
 import type { MembershipChange } from '../state/sessions.ts'
 import { StateTables } from '../tables/state-tables.ts'
 import type { TableTree } from '../tables/table-tree.ts'
+import { builtInCommands } from './built-in-commands.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
+import { canServeAnotherCommand, checkDraft, peekState } from './draft-check.ts'
 import { createImmer } from './drafts.ts'
-import { isDeterministic, type Phase, readable } from './machine-failure.ts'
+import { isDeterministic, type Phase, toReadableError } from './machine-failure.ts'
 import type { MachineFunctions, ReducerFunction } from './machine-functions.ts'
-import { ownCommands } from './own-commands.ts'
 import type { Pacer, Steps } from './pacer.ts'
 import {
   type CommandResponse,
   failedResponse,
   notCalled,
   RejectedResponse,
-  rejectedResponse,
-  resultResponse,
+  toRejectedResponse,
+  toResultResponse,
 } from './responses.ts'
-import { canServeAnotherCommand, checkDraft, checkState, peekState } from './state-check.ts'
+import { checkState } from './state-check.ts'
 
 const immer = createImmer({ autoFreeze: true })
 
-/** Bytes of commands after which the fingerprint is updated. One such update takes up to 10 ms. */
-const newBytesMax = 4 * 1024 * 1024
+/** The fingerprint is updated after this many bytes of commands. One such update takes up to 10 ms. */
+const fingerprintIntervalBytes = 4 * 1024 * 1024
 
+/** The arguments of one call to `apply`, and the responses that it has collected so far. */
 interface Batch {
   readonly commands: CommandSource
   readonly context: EntryContext
@@ -64,20 +66,25 @@ export type ReadableApplication = Pick<ApplicationState, 'state' | 'save' | 'fin
 export class ApplicationState {
   /** The version of the machine to which the state belongs. */
   #machine: Machine
-  readonly #tables: StateTables
+
   #state: object = Object.freeze({})
-  /** The state and its machine as of the last `finalize`, to which `rollback` returns. */
-  #final: object = this.#state
-  #finalMachine: Machine
-  #newBytes = 0
-  /** Estimated size of `#final` in bytes, excluding its tables. */
-  #finalBytes = estimateBytes(this.#final)
-  /** The tables of `#state`. */
+  readonly #tables: StateTables
+  #bytesSinceFingerprint = 0
+
+  /** The trees that hold the rows of the tables in `#state`. */
   #trees: readonly TableTree[] = []
+
+  // The state and its machine as of the last `finalize`, to which `rollback` returns.
+  #finalState: object = this.#state
+  #finalMachine: Machine
+
+  /** Estimated size of `#finalState`, excluding its tables. */
+  #finalBytes = estimateBytes(this.#finalState)
 
   /** The state is empty until `begin`, `restore` or `migrateFrom` fills it. */
   constructor(machine: Machine) {
-    this.#machine = this.#finalMachine = machine
+    this.#machine = machine
+    this.#finalMachine = machine
     this.#tables = new StateTables(machine.functions.hasParts)
   }
 
@@ -100,6 +107,7 @@ export class ApplicationState {
     return bytes
   }
 
+  /** Replaces the state with the initial state of `machine`. */
   begin(machine: Machine): void {
     this.#checkAndReplace(this.#tables.adopt(machine.functions.initial(), 'The initial state'))
     this.#machine = machine
@@ -114,10 +122,15 @@ export class ApplicationState {
    */
   *apply(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {
     const batch: Batch = { commands, context, pacer, responses: [] }
-    for (let place = 0; place < commands.count; ) {
-      place = yield* this.#applyWithOneDraft(batch, place, commands.count)
-      if (batch.responses[place - 1] instanceof RejectedResponse) commands.noteRejection?.(place - 1)
+
+    let next = 0
+    while (next < commands.count) {
+      next = yield* this.#applyWithOneDraft(batch, next, commands.count)
+
+      const last = next - 1
+      if (batch.responses[last] instanceof RejectedResponse) commands.onRejected?.(last)
     }
+
     // The source may drop its remaining commands after a rejection. Some of them may already have run once
     // and been undone, so their leftover responses are cut off.
     batch.responses.length = commands.count
@@ -129,14 +142,22 @@ export class ApplicationState {
    * failure.
    */
   *changeMembership(change: MembershipChange, context: EntryContext, pacer: Pacer): Steps<void> {
-    for (const [place, onMembership] of this.functions.onMembership.entries()) {
-      if (pacer.mustPause()) yield
-      pacer.startCall('membership', 'onMembership', place)
-      const undo = this.#mark(context)
+    for (const [index, onMembership] of this.functions.onMembership.entries()) {
+      const nextStep = pacer.endPreviousCall()
+      if (nextStep === 'pause') yield
+
+      pacer.startCall('membership', 'onMembership', index)
+      const undo = this.#savepoint(context)
       try {
-        this.#accept(this.#changeMembership(place, context, (draft) => onMembership(draft, change, context)))
+        const draft = immer.createDraft(this.#state)
+        context.beginCall(index, 'onMembership')
+        this.#callMachine(() => onMembership(draft, change, context))
+        context.endCall()
+        this.#commitDraft(draft)
       } catch (thrown) {
-        context.fail(undo(thrown))
+        const error = requireDeterministic(thrown)
+        undo()
+        context.recordFailure(error)
       }
     }
   }
@@ -149,16 +170,20 @@ export class ApplicationState {
     registerMutables(this.#state)
   }
 
-  /** Fills this empty state by migrating `old`, the state of the previous version as readers see it. */
-  migrateFrom(old: unknown, context: EntryContext, report: (reset: ResetSetting) => void): void {
-    const { migrate = () => old, carrySettings } = this.functions
+  /** Fills this empty state by migrating the previous version's state, as readers see it. */
+  migrateFrom(oldState: unknown, context: EntryContext, onReset: (reset: ResetSetting) => void): void {
+    const { migrate = () => oldState, carrySettings } = this.functions
+    const runMigration = () => carrySettings(oldState, migrate(oldState, context), onReset)
+
     // One entry can run several migrations. Using the version as the call's index gives each of them
     // different random numbers.
     context.beginCall(this.#machine.version, 'migrate')
-    const migrated = this.#guarded(() => carrySettings(old, migrate(old, context), report), true)
+    const migrated = this.#callMachine(runMigration, { mayMakeTables: true })
     context.endCall()
+
     checkIsState(migrated)
-    this.#checkAndReplace(this.#indexed(this.#tables.adopt(migrated, 'The migrated state'), this.#machine))
+    const adopted = this.#tables.adopt(migrated, 'The migrated state')
+    this.#checkAndReplace(this.#withIndexes(adopted, this.#machine))
   }
 
   /** Returns the indexes that `initial` defines, such as `jobs.status`. */
@@ -168,15 +193,16 @@ export class ApplicationState {
 
   /** Undoes all changes since the last `finalize`. */
   rollback(): void {
-    this.#state = this.#final
+    this.#state = this.#finalState
     this.#trees = this.#tables.listTrees(this.#state)
     this.#machine = this.#finalMachine
     this.#tables.journal.rollback()
   }
 
+  /** Makes all changes so far permanent, so that `rollback` no longer undoes them. */
   finalize(): void {
-    this.#finalBytes += estimateGrowth(this.#state, this.#final)
-    this.#final = this.#state
+    this.#finalBytes += estimateGrowth(this.#state, this.#finalState)
+    this.#finalState = this.#state
     this.#finalMachine = this.#machine
     this.#tables.finalize()
   }
@@ -193,117 +219,112 @@ export class ApplicationState {
     return { state, save: () => saved, fingerprint: () => fingerprintOf(state) }
   }
 
-  /** @param saved a state of `machine`, as returned by `save`. No other code may keep using it */
+  /** Installs a state of `machine` that `save` returned. The caller must not use `saved` afterwards. */
   restore(saved: unknown, machine: Machine): void {
     const restored = this.#tables.restore(saved)
-    this.#replace(this.#indexed(restored, machine))
+    this.#replace(this.#withIndexes(restored, machine))
     this.#machine = machine
   }
 
   /** Updates the fingerprint after every few megabytes of commands, so that no single update takes long. */
-  noteApplied(bytes: number): void {
-    this.#newBytes += bytes
-    if (this.#newBytes < newBytesMax) return
-    this.#newBytes = 0
+  recordAppliedBytes(bytes: number): void {
+    this.#bytesSinceFingerprint += bytes
+    if (this.#bytesSinceFingerprint < fingerprintIntervalBytes) return
+
+    this.#bytesSinceFingerprint = 0
     this.fingerprint()
   }
 
+  /** Returns a hash of the state. The cost depends on how much has changed since the last call. */
   fingerprint(): number {
     return fingerprintOf(this.#state)
   }
 
-  /**
-   * Applies as many commands from `start` on as can share one draft, and returns the position of the next
-   * command.
-   */
+  /** Applies as many commands in [start, end) as can share a draft. Returns the index of the next command. */
   *#applyWithOneDraft(batch: Batch, start: number, end: number): Steps<number> {
-    let place = start
-    let haveAllRun = false
-    const undo = this.#mark(batch.context)
+    const undo = this.#savepoint(batch.context)
+    let index = start
+    let haveAllReturned = false
+
     try {
       const draft = immer.createDraft(this.#state)
       do {
-        if (batch.pacer.mustPause()) yield
-        batch.responses[place] = this.#run(draft, place, batch)
-      } while (++place < end && canServeAnotherCommand(draft))
-      haveAllRun = true
-      this.#accept(finish(draft))
+        const nextStep = batch.pacer.endPreviousCall()
+        if (nextStep === 'pause') yield
+
+        batch.responses[index] = this.#runCommand(draft, index, batch)
+        index += 1
+      } while (index < end && canServeAnotherCommand(draft))
+
+      haveAllReturned = true
+      this.#commitDraft(draft)
     } catch (thrown) {
-      const error = undo(thrown)
-      if (!haveAllRun) return yield* this.#applyWithout(batch, start, place, error)
+      const error = requireDeterministic(thrown)
+      undo()
+      if (!haveAllReturned) return yield* this.#recoverFromError(batch, start, index, error)
+
       // Every reducer returned, but the resulting state is invalid. If only one command ran, it is the
-      // culprit.
-      if (place === start + 1) return yield* this.#applyWithout(batch, start, start, error)
-      // Otherwise, apply the commands one at a time to find out which one is at fault.
-      for (let each = start; each < place; each++) yield* this.#applyWithOneDraft(batch, each, each + 1)
-    }
-    return place
-  }
-
-  /**
-   * Records the error response for the command at `failed`, and reapplies the commands from `start` up to it,
-   * whose changes were discarded with the shared draft. Returns the position of the next command to run.
-   */
-  *#applyWithout(batch: Batch, start: number, failed: number, error: unknown): Steps<number> {
-    const { failures } = batch.context
-    const failuresBefore = failures.length
-    batch.responses[failed] = this.#responseTo(error, batch)
-    const ownFailures = failures.length - failuresBefore
-    for (let each = start; each < failed; ) each = yield* this.#applyWithOneDraft(batch, each, failed)
-    if (failures.length === failuresBefore + ownFailures) return failed + 1
-    // One of the earlier commands has now failed too, because the state that it produced is invalid. The
-    // command at `failed` had seen that state, so forget its failure and let it run again.
-    failures.splice(failuresBefore, ownFailures)
-    return failed
-  }
-
-  /**
-   * Sets a savepoint, and returns an error handler that undoes all changes made since and returns the error.
-   * If other replicas might not get the same error, the handler rethrows it instead.
-   */
-  #mark(context: EntryContext): (thrown: unknown) => unknown {
-    const rollback = context.mark()
-    const { journal } = this.#tables
-    const { changeCount } = journal
-    return (thrown) => {
-      const error = readable(thrown)
-      if (!isDeterministic(error)) throw error
-      rollback()
-      journal.rollback(changeCount)
-      return error
-    }
-  }
-
-  #responseTo(error: unknown, { commands, context }: Batch): CommandResponse {
-    let failure = error
-    if (isExpectedRejection(error, context)) {
-      try {
-        return rejectedResponse(error, String(commands.name))
-      } catch (unserializable) {
-        failure = unserializable
+      // culprit. Otherwise, apply the commands one at a time to find out which one is at fault.
+      if (index === start + 1) return yield* this.#recoverFromError(batch, start, start, error)
+      for (let suspect = start; suspect < index; suspect++) {
+        yield* this.#applyWithOneDraft(batch, suspect, suspect + 1)
       }
     }
-    context.fail(failure)
-    return failedResponse
+
+    return index
   }
 
-  #run(draft: object, place: number, { commands, context, pacer }: Batch): CommandResponse {
-    commands.read(place)
+  /**
+   * Records the error response for the command at `failedIndex`, and reapplies the commands from `start` up
+   * to it, whose changes were discarded with the shared draft. Returns the index of the next command to run.
+   */
+  *#recoverFromError(batch: Batch, start: number, failedIndex: number, error: unknown): Steps<number> {
+    const { failures } = batch.context
+    const failuresBefore = failures.length
+    batch.responses[failedIndex] = recordError(error, batch)
+    const failuresAdded = failures.length - failuresBefore
+
+    let next = start
+    while (next < failedIndex) {
+      next = yield* this.#applyWithOneDraft(batch, next, failedIndex)
+    }
+    if (failures.length === failuresBefore + failuresAdded) return failedIndex + 1
+
+    // One of the earlier commands has now failed too, because the state that it produced is invalid. The
+    // command at `failedIndex` had seen that state, so forget its failure and let it run again.
+    failures.splice(failuresBefore, failuresAdded)
+    return failedIndex
+  }
+
+  /** Returns a function that undoes all later changes outside the draft: to tables, and through `context`. */
+  #savepoint(context: EntryContext): () => void {
+    const undoContext = context.savepoint()
+    const { journal } = this.#tables
+    const { changeCount } = journal
+
+    return () => {
+      undoContext()
+      journal.rollback(changeCount)
+    }
+  }
+
+  #runCommand(draft: object, index: number, { commands, context, pacer }: Batch): CommandResponse {
+    commands.read(index)
     const { name } = commands
     if (name === null) return notCalled
-    pacer.startCall(context.phase, name, place)
-    context.beginCall(place, name, commands)
-    const reducer = this.#reducer(name, context.phase)
-    if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
-    const checkGrowth =
-      !context.mayGrow && context.isMemoryFull
-        ? this.#forbidGrowth(draft, context, commands.freedBytes)
-        : null
-    const response = resultResponse(
-      this.#guarded(() => reducer(draft, commands.input, context)),
-      name,
-    )
-    context.checkCounts(Boolean(commands.freedBytes))
+
+    pacer.startCall(context.phase, name, index)
+    context.beginCall(index, name, commands)
+    const reducer = this.#findReducer(name, context.phase)
+    if (reducer === undefined) throw unknownReducerError(name, this.#machine, context)
+
+    const mustNotGrow = !context.callLimits.mayGrow && context.isMemoryFull
+    const checkGrowth = mustNotGrow ? this.#createGrowthCheck(draft, context, commands.freedBytes) : null
+
+    const result = this.#callMachine(() => reducer(draft, commands.input, context))
+    const response = toResultResponse(result, name)
+
+    context.callLimits.checkAfterCall(commands)
     checkGrowth?.()
     context.endCall()
     return response
@@ -313,51 +334,56 @@ export class ApplicationState {
    * Measures the state before a command or timer runs, and returns a check that rejects the call if the state
    * has grown since (R10.11).
    */
-  #forbidGrowth(draft: object, context: EntryContext, freedBytes = 0): () => void {
+  #createGrowthCheck(draft: object, context: EntryContext, freedBytes = 0): () => void {
     const measure = (): number => {
       // `peekState` also validates the draft, because only a valid state can be measured.
       const state = peekState(draft, this.#state, this.functions.hasParts)
       return context.bytes + estimateGrowth(state, this.#state)
     }
-    const before = measure() + freedBytes
+    const allowedBytes = measure() + freedBytes
+
     return () => {
-      if (!context.mayGrow && measure() > before) {
+      // The reducer may have called `allowGrowth` in the meantime.
+      if (context.callLimits.mayGrow) return
+
+      if (measure() > allowedBytes) {
         throw new Rejection(
           'memory-full',
-          'The memory of the group is full (limits.stateBytesMax), and this command would add data. Delete data first, or give the nodes a larger heap. If the command has an idempotency key, a retry needs a new one',
+          'The memory of the group is full (limits.stateBytesMax), and this command would add data. ' +
+            'Delete data first, or give the nodes a larger heap. ' +
+            'If the command has an idempotency key, a retry needs a new one',
         )
       }
     }
   }
 
-  #reducer(name: string, phase: Phase): ReducerFunction | undefined {
+  #findReducer(name: string, phase: Phase): ReducerFunction | undefined {
     const { reducers, timers, effects } = this.functions
     if (phase === 'timers') return timers.get(name)
-    return phase === 'effects' ? effects.get(name) : (reducers.get(name) ?? ownCommands.get(name))
+    if (phase === 'effects') return effects.get(name)
+    return reducers.get(name) ?? builtInCommands.get(name)
   }
 
-  #changeMembership(place: number, context: EntryContext, change: (draft: object) => void): object {
-    const draft = immer.createDraft(this.#state)
-    context.beginCall(place, 'onMembership')
-    this.#guarded(() => change(draft))
-    context.endCall()
-    return finish(draft)
+  /**
+   * Runs application code with write access to the tables, and with the determinism checks if they are on.
+   */
+  #callMachine<T>(run: () => T, options?: { readonly mayMakeTables: boolean }): T {
+    const runJournaled = () => this.#tables.journal.run(run, options?.mayMakeTables)
+    return isGuarded() ? failOnViolation(() => forbidWrites(runJournaled)) : runJournaled()
   }
 
-  #guarded<T>(run: () => T, mayMakeTables = false): T {
-    const journaled = () => this.#tables.journal.run(run, mayMakeTables)
-    return isGuarded() ? failOnViolation(() => forbidWrites(journaled)) : journaled()
-  }
+  /** Finishes a draft, validates the result and makes it the current state. */
+  #commitDraft(draft: object): void {
+    checkDraft(draft)
+    const state: object = immer.finishDraft(draft)
 
-  /** Validates the state that commands or `onMembership` produced, and makes it the current state. */
-  #accept(state: object): void {
     this.#tables.checkPlaces(state, this.#state)
     checkState(state, this.#state, this.functions.hasParts)
     this.#state = state
   }
 
   /** Adds the indexes that `initial` defines, so that migrated and restored states have the same ones. */
-  #indexed<State>(state: State, { functions }: Machine): State {
+  #withIndexes<State>(state: State, { functions }: Machine): State {
     return this.#tables.isEmpty ? state : this.#tables.indexLike(functions.initial(), state)
   }
 
@@ -378,7 +404,7 @@ export class ApplicationState {
   }
 }
 
-/** @throws {QuorateError} `BadOption`: `initial` or `migrate` returned something that cannot be a state */
+/** @throws {QuorateError} `BadOption` if `initial` or `migrate` returned something that cannot be a state */
 export function checkIsState(state: unknown): void {
   if (!isDraftable(state)) {
     throw new QuorateError('BadOption', `A state must be an object, array, Map or Set (got ${String(state)})`)
@@ -390,19 +416,40 @@ export function checkIsState(state: unknown): void {
  * no caller to receive a rejection, so theirs count as failures, except for a rejection that postpones a
  * timer.
  */
-const isExpectedRejection = (error: unknown, { phase, mayPostpone }: EntryContext): error is Rejection =>
-  error instanceof Rejection && (phase === 'commands' || (mayPostpone && isReservedCode(error.code)))
-
-function finish(draft: object): object {
-  checkDraft(draft)
-  return immer.finishDraft(draft)
+function isExpectedRejection(error: unknown, { phase, callLimits }: EntryContext): error is Rejection {
+  if (!(error instanceof Rejection)) return false
+  return phase === 'commands' || (callLimits.mayPostpone && isReservedCode(error.code))
 }
 
-function unknownReducer(name: string, machine: Machine, { index, phase }: EntryContext): QuorateError {
-  const what = `${{ timers: 'timer', effects: 'effect' }[phase as string] ?? 'command'} '${name}'`
+/** Returns a caught error in a readable form, or rethrows it if other replicas might not get it. */
+function requireDeterministic(thrown: unknown): unknown {
+  const error = toReadableError(thrown)
+  if (!isDeterministic(error)) throw error
+  return error
+}
+
+/** Records a command's error as a failure unless it is an ordinary rejection, and returns the response. */
+function recordError(error: unknown, { commands, context }: Batch): CommandResponse {
+  if (!isExpectedRejection(error, context)) {
+    context.recordFailure(error)
+    return failedResponse
+  }
+
+  try {
+    return toRejectedResponse(error, String(commands.name))
+  } catch (serializationError) {
+    context.recordFailure(serializationError)
+    return failedResponse
+  }
+}
+
+function unknownReducerError(name: string, machine: Machine, { index, phase }: EntryContext): QuorateError {
+  const kindByPhase: Partial<Record<Phase, string>> = { timers: 'timer', effects: 'effect' }
+  const kind = kindByPhase[phase] ?? 'command'
+
   return new QuorateError(
     'UnknownReducer',
-    `Entry ${index} needs the ${what}, which version ${machine.version} of machine '${machine.name}' lacks in this ` +
+    `Entry ${index} needs the ${kind} '${name}', which version ${machine.version} of machine '${machine.name}' lacks in this ` +
       'build. Another build has a different definition with the same version. Start that build here. Add or ' +
       "remove functions only in a new version, which names the unchanged old one as 'previous'",
   )

@@ -1,15 +1,21 @@
-// The caller of a command: the client for which a replica has submitted it. It travels in the log with the
-// command.
+// The caller of a command is the client on whose behalf a replica submitted it. It is stored in the log with
+// the command, so that the reducer sees the same `ctx.caller` on every replica.
+//
+// There are two kinds of caller: identities that the group manages, such as operators and workers, and the
+// users that a service authenticates itself. Since there can be any number of users, they share common
+// limits.
 
 import type { Command, InputVariant } from './commands.ts'
 
-/** A client that the submitting process has authenticated. No input of the client can change it. */
+/** A client that the submitting process has authenticated. The client's input cannot affect it. */
 export interface Caller {
   /** Identifies the client. In a service, the names of its own users start with `user:`: see `isUser`. */
   readonly name: string
+
   /** The client's role, such as `client` or `operator`. */
   readonly role: string
-  /** Facts that the service's `authenticate` has returned about a user. Identities of the group have none. */
+
+  /** Facts that the service's `authenticate` returned about a user. Absent for other callers. */
   readonly claims?: Claims
 }
 
@@ -28,47 +34,45 @@ export interface Caller {
 // biome-ignore lint/suspicious/noEmptyInterface: applications augment it.
 export interface Claims {}
 
-/**
- * Returns whether a caller is one of a service's own users, and not an identity of the group such as a
- * worker.
- */
-export const isUser = (caller: Caller | null): caller is Caller & { readonly name: `user:${string}` } =>
-  caller !== null && isUserName(caller.name)
-
-/**
- * Returns whether a client is a user of a service. There can be any number of users, so they have common
- * limits.
- */
-export const isUserName = (name: string): boolean => name.startsWith('user:')
-
-/**
- * Users can fill this part of the memory, the timers and the effects. The rest is reserved for other callers.
- */
+/** The fraction of the memory, timers and effects that users may fill. The rest is kept for other callers. */
 export const userShare = 0.8
 
-/** Name of the command that carries another command with its caller. Its input is `[caller, name, input]`. */
+/** Name of the envelope that attaches a caller to a command. Its input is `[caller, name, input]`. */
 const callerCommand = '$as'
 
-export function isCaller(caller: unknown): caller is Caller {
-  const { name, role } = Object(caller) as Partial<Caller>
+/** Returns whether a caller is one of a service's users, as opposed to a group identity such as a worker. */
+export function isUser(caller: Caller | null): caller is Caller & { readonly name: `user:${string}` } {
+  return caller !== null && isUserName(caller.name)
+}
+
+export function isUserName(name: string): boolean {
+  return name.startsWith('user:')
+}
+
+export function isCaller(value: unknown): value is Caller {
+  const { name, role } = Object(value) as Partial<Caller>
   return typeof name === 'string' && typeof role === 'string'
 }
 
-/** Returns the arguments of `encodeVariants` for a command with this caller, if there is one. */
+/** Wraps a command in an envelope if it has a caller. Returns the arguments for `encodeVariants`. */
 export function withCaller(
   name: string,
   variants: readonly InputVariant[],
   caller: Caller | undefined,
 ): readonly [name: string, variants: readonly InputVariant[]] {
   if (caller === undefined) return [name, variants]
-  return [callerCommand, variants.map((variant) => ({ ...variant, input: [caller, name, variant.input] }))]
+
+  const wrapped = variants.map((variant) => ({ ...variant, input: [caller, name, variant.input] }))
+  return [callerCommand, wrapped]
 }
 
-/** Returns the command that `withCaller` has wrapped, and its caller; `null` for other commands. */
+/** Unwraps an envelope that `withCaller` created. Returns `null` for any other command. */
 export function readCaller(
   name: string | null,
   input: unknown,
 ): (Command & { readonly caller: Caller }) | null {
-  if (name !== callerCommand || !Array.isArray(input) || !isCaller(input[0])) return null
-  return { caller: input[0], name: String(input[1]), input: input[2] }
+  if (name !== callerCommand || !Array.isArray(input)) return null
+
+  const [caller, innerName, innerInput] = input
+  return isCaller(caller) ? { caller, name: String(innerName), input: innerInput } : null
 }

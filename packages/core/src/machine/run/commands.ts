@@ -1,9 +1,15 @@
-// PROPOSE messages and timers contain each command as its length (4 bytes), name and input. The lengths let a
-// reader jump back to earlier commands, which may have to run again when a command is rejected
-// (application-state.ts).
+// Encodes and decodes commands, as PROPOSE messages carry them and timers store them. A batch is a plain
+// concatenation of commands, each in one of two forms:
 //
-// If the build has several versions of its machine, the input is followed by the versions whose schemas parse
-// it that way. More such pairs can follow. A version that is not listed does not apply the command (R10.9).
+//     length | name | input
+//     length | name | input | versions | input | versions | ...
+//
+// The length is a little-endian uint32 that counts the bytes after it. It lets a reader jump back to earlier
+// commands, which may have to run again when a later one is rejected (see application-state.ts).
+//
+// The second form is for builds with several versions of their machine, whose schemas may parse the same
+// input differently. Each variant of the input is followed by the versions that it is meant for, and a
+// version that is not listed does not apply the command (R10.9).
 
 import { digestOf } from '../../digest.ts'
 import { QuorateError } from '../../errors.ts'
@@ -17,6 +23,9 @@ import { type Caller, readCaller } from './caller.ts'
 
 const lengthBytes = 4
 
+/** Stands in for a version of the machine, and selects the first variant of each input. */
+const anyVersion = 0
+
 export interface Command {
   readonly name: string
   readonly input: unknown
@@ -25,30 +34,36 @@ export interface Command {
 /** An input as some versions of the machine parse it. */
 export interface InputVariant {
   readonly input: unknown
-  /** Left out if the group can run only one version. */
+
+  /** The versions that get this input. Omitted if the group can run only one version. */
   readonly versions?: readonly number[]
 }
 
 /** Why a function of the machine runs. */
 export interface CallCause {
-  /** For commands of clients, the caller, if the command has one. */
+  /** For commands, the client that sent the command, if it is known. */
   readonly caller?: Caller | null
+
   /** For timers and `done`, whether a user has caused the timer or effect. */
   readonly isByUser?: boolean
+
   /** For timers, the time for which the timer was scheduled. */
   readonly dueMs?: number | null
+
   /** For timers, whether the timer runs again later if a limit rejects it (R10.11). */
   readonly mayPostpone?: boolean
+
   /**
-   * For timers, the memory that the timer took; 0 if it stays scheduled. Its function may always reuse this
-   * room.
+   * For timers, the memory that was freed by removing the timer, or 0 if it stays scheduled. The timer's
+   * function may always reuse this much.
    */
   readonly freedBytes?: number
 }
 
 /**
- * Commands to be applied in order: those of clients, timers that are due, or the `done` functions of ended
- * effects. A command may be read several times, each time with a new copy of its input.
+ * A cursor over calls that the machine must make in order: clients' commands, due timers, or the `done`
+ * functions of effects that have ended. A command may be read several times, and gets a fresh copy of its
+ * input each time.
  */
 export interface CommandSource extends CallCause {
   /**
@@ -56,129 +71,162 @@ export interface CommandSource extends CallCause {
    * added.
    */
   readonly count: number
+
   /** Name of the command that was read last; `null` if nothing must run, as for a cancelled timer. */
   readonly name: string | null
+
   readonly input: unknown
-  /** Reads the command at `place` into `name`, `input` and the fields of its cause. */
-  read(place: number): void
-  /** Called after the command at `place` was rejected. The source may then drop all later commands. */
-  noteRejection?(place: number): void
-  /** Returns all commands as `encodeCommand` does, one after the other. */
+
+  /** Loads the command at `index` into `name`, `input` and the fields of `CallCause`. */
+  read(index: number): void
+
+  /** Called after the command at `index` was rejected. The source may then drop all later commands. */
+  onRejected?(index: number): void
+
+  /** Returns all commands as an encoded batch. */
   encoded(): Uint8Array
 }
 
 /** Encodes one command. Throws `Unserializable`, with the outcome `'unapplied'`, if it cannot be sent. */
-export const encodeCommand = (name: string, input: unknown): Uint8Array => encodeVariants(name, [{ input }])
+export function encodeCommand(name: string, input: unknown): Uint8Array {
+  return encodeVariants(name, [{ input }])
+}
 
-/** Like `encodeCommand`, with an input for each version that may apply the command. */
+/** Like `encodeCommand`, but with an input for each version that may apply the command. */
 export function encodeVariants(name: string, variants: readonly InputVariant[]): Uint8Array {
   const values: unknown[] = [name]
   for (const { input, versions } of variants) {
-    if (versions === undefined) values.push(input)
-    else values.push(input, versions)
+    values.push(input)
+    if (versions !== undefined) values.push(versions)
   }
+
   const bytes = encodeInput(name, () => encodeAll(values, lengthBytes))
-  new DataView(bytes.buffer, bytes.byteOffset, lengthBytes).setUint32(0, bytes.length - lengthBytes, true)
+  const header = new DataView(bytes.buffer, bytes.byteOffset, lengthBytes)
+  header.setUint32(0, bytes.length - lengthBytes, true)
   return bytes
 }
 
-/**
- * Returns a digest that is equal for copies of a command, even if their fields have another order (R10.8).
- */
-export const digestCommand = (name: string, fingerprint: readonly unknown[]): number =>
-  digestOf(encodeInput(name, () => encodeCanonical(fingerprint)))
+/** Returns a digest that all copies of a command share, regardless of the order of their fields (R10.8). */
+export function digestCommand(name: string, fingerprint: readonly unknown[]): number {
+  return digestOf(encodeInput(name, () => encodeCanonical(fingerprint)))
+}
 
+/** Runs `encode`, and adds the command's name and outcome to any encoding error. */
 function encodeInput(name: string, encode: () => Uint8Array): Uint8Array {
   try {
     return encode()
   } catch (cause) {
     if (!(cause instanceof QuorateError)) throw cause
+
     const message = `The input of command '${name}': ${cause.message}`
     throw new QuorateError(cause.code, message, { cause, outcome: 'unapplied' })
   }
 }
 
+/** Reads a range of the commands in an encoded batch, in any order. */
 export class CommandBatch implements CommandSource {
   readonly count: number
-  readonly #starts: readonly number[]
-  readonly #bytes: Uint8Array
-  readonly #reader: Reader
-  readonly #first: number
-  readonly #version: number
   name: string | null = null
   input: unknown
 
+  readonly #bytes: Uint8Array
+  readonly #boundaries: readonly number[]
+  readonly #reader: Reader
+  readonly #firstIndex: number
+  readonly #version: number
+
   /**
-   * @param total number of commands in `bytes`. The batch starts at place `from`, and ends before place `to`
-   * @param version the version of the machine that applies the commands. With 0, each command has its first
-   * input
+   * @param total number of commands in `bytes`
+   * @param from index of the first command in the range
+   * @param to index after the last command in the range
+   * @param version the version of the machine whose inputs to read
    */
-  constructor(bytes: Uint8Array, total: number, from = 0, to: number = total, version = 0) {
-    this.#version = version
+  constructor(bytes: Uint8Array, total: number, from = 0, to: number = total, version: number = anyVersion) {
     this.count = to - from
-    this.#first = from
-    this.#starts = startsOf(bytes, total)
     this.#bytes = bytes
+    this.#boundaries = findBoundaries(bytes, total)
     this.#reader = new Reader(bytes)
+    this.#firstIndex = from
+    this.#version = version
   }
 
-  read(place: number): void {
-    const start = this.#starts[this.#first + place] as number
-    const end = (this.#starts[this.#first + place + 1] as number) - lengthBytes
+  read(index: number): void {
     const reader = this.#reader
-    reader.seek(start, end)
+    reader.seek(this.#offsetOf(index) + lengthBytes, this.#offsetOf(index + 1))
+
     this.name = String(read(reader))
     this.input = read(reader)
-    while (reader.left > 0 && this.#version !== 0) {
-      const versions = read(reader)
-      if (Array.isArray(versions) && versions.includes(this.#version)) return
-      if (reader.left === 0) this.name = null
-      else this.input = read(reader)
-    }
+    if (this.#version !== anyVersion) this.#selectVariant()
   }
 
   encoded(): Uint8Array {
-    const from = this.#starts[this.#first] as number
-    const to = this.#starts[this.#first + this.count] as number
-    return this.#bytes.subarray(from - lengthBytes, to - lengthBytes)
+    return this.#bytes.subarray(this.#offsetOf(0), this.#offsetOf(this.count))
+  }
+
+  /** Advances `input` to the variant for our version, or clears `name` if every variant is for others. */
+  #selectVariant(): void {
+    const reader = this.#reader
+
+    while (reader.left > 0) {
+      const versions = read(reader)
+      if (Array.isArray(versions) && versions.includes(this.#version)) return
+
+      if (reader.left === 0) {
+        this.name = null
+      } else {
+        this.input = read(reader)
+      }
+    }
+  }
+
+  #offsetOf(index: number): number {
+    return this.#boundaries[this.#firstIndex + index] as number
   }
 }
 
 /**
- * Yields the commands without their callers and idempotency keys.
+ * Yields an entry's commands, stripped of their callers and idempotency keys. A command that has no input for
+ * `version` is yielded with an empty name.
  *
- * @param version as for `CommandBatch`. A command without an input for this version has an empty name
- * @throws {QuorateError} `Malformed`: a command is damaged
+ * @throws {QuorateError} `Malformed` if a command is corrupt
  */
-export function* commandsOf(body: Pick<CommandsBody, 'commands' | 'count'>, version = 0): Generator<Command> {
+export function* commandsOf(
+  body: Pick<CommandsBody, 'commands' | 'count'>,
+  version: number = anyVersion,
+): Generator<Command> {
   for (const { name, input } of callsOf(body, version)) yield { name, input }
 }
 
-/** Like `commandsOf`, with the name of each command's caller, if it has one. */
+/** Like `commandsOf`, but includes the name of each command's caller, if it has one. */
 export function* callsOf(
   body: Pick<CommandsBody, 'commands' | 'count'>,
   version: number,
 ): Generator<Command & { readonly caller: string | undefined }> {
   const batch = new CommandBatch(body.commands, body.count, 0, body.count, version)
-  for (let place = 0; place < batch.count; place++) {
-    batch.read(place)
-    const called = readCaller(batch.name, batch.input)
-    const { name, input } = called ?? batch
-    yield { ...withoutKey({ name: name ?? '', input }), caller: called?.caller.name }
+
+  for (let index = 0; index < batch.count; index++) {
+    batch.read(index)
+
+    const unwrapped = readCaller(batch.name, batch.input)
+    const { name, input } = unwrapped ?? batch
+    const command = withoutKey({ name: name ?? '', input })
+    yield { ...command, caller: unwrapped?.caller.name }
   }
 }
 
 /**
- * Returns whether the machine can decode commands of a peer (R4.1). Damaged commands in the log would stop
- * every replica, and again after each restart. Checks only lengths and kinds, which is much faster than
- * decoding.
+ * Returns whether a peer's commands can be decoded (R4.1). A corrupt command in the log would stop every
+ * replica, and would do so again after each restart.
  */
 export function isReadable({ commands, count }: CommandsBody): boolean {
   try {
-    const starts = startsOf(commands, count)
-    return starts
-      .slice(0, count)
-      .every((start, place) => isCommand(commands, start, (starts[place + 1] as number) - lengthBytes))
+    const boundaries = findBoundaries(commands, count)
+    for (let index = 0; index < count; index++) {
+      const start = (boundaries[index] as number) + lengthBytes
+      const end = boundaries[index + 1] as number
+      if (!isCommand(commands, start, end)) return false
+    }
+    return true
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'Malformed') return false
     throw error
@@ -186,33 +234,41 @@ export function isReadable({ commands, count }: CommandsBody): boolean {
 }
 
 function isCommand(bytes: Uint8Array, start: number, end: number): boolean {
-  if (bytes[start] !== tag.string && bytes[start] !== tag.utf16) return false
+  const startsWithName = bytes[start] === tag.string || bytes[start] === tag.utf16
+  if (!startsWithName) return false
+
+  // It is usually enough to check tags and lengths, which is much faster than decoding.
   const inputStart = valueEnd(bytes, start, end, 0)
   if (inputStart === unknownEnd) return false
   if (valueEnd(bytes, inputStart, end, 0) === end) return true
-  // The input is damaged, contains a bigint, or is followed by versions. `read` throws only if something is
-  // damaged.
+
+  // The input is corrupt, contains a bigint, or is followed by versions. Fall back to decoding it, which
+  // throws `Malformed` only in the first case.
   const reader = new Reader(bytes.subarray(inputStart, end))
   do {
     read(reader)
-    if (reader.left > 0 && !Array.isArray(read(reader))) return false
+    if (reader.left === 0) return true
+
+    const versions = read(reader)
+    if (!Array.isArray(versions)) return false
   } while (reader.left > 0)
+
   return true
 }
 
-/**
- * Returns the position of each command's name, and the position that the name of one more command would have.
- */
-function startsOf(bytes: Uint8Array, count: number): number[] {
+/** Returns the offset at which each command starts, followed by the offset at which the last one ends. */
+function findBoundaries(bytes: Uint8Array, count: number): number[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const starts: number[] = [lengthBytes]
-  let at = 0
-  for (let place = 0; place < count && at + lengthBytes <= bytes.length; place++) {
-    at += lengthBytes + view.getUint32(at, true)
-    starts.push(at + lengthBytes)
+  const boundaries = [0]
+
+  let offset = 0
+  for (let index = 0; index < count && offset + lengthBytes <= bytes.length; index++) {
+    offset += lengthBytes + view.getUint32(offset, true)
+    boundaries.push(offset)
   }
-  if (starts.length !== count + 1 || at !== bytes.length) {
+
+  if (boundaries.length !== count + 1 || offset !== bytes.length) {
     throw new QuorateError('Malformed', `A batch of ${bytes.length} bytes does not hold ${count} commands`)
   }
-  return starts
+  return boundaries
 }

@@ -1,26 +1,32 @@
-// immer's draft of a Map or Set is an empty instance of a subclass, whose methods read the data from
-// elsewhere. Native code bypasses these methods, so `union` and `structuredClone` would see no data, and
-// report no error. This module repairs the drafts of our own `Immer` objects. The application may use the
-// same copy of immer, and its drafts stay as they are.
+// Makes immer's drafts of a Map or Set safe to use with native code.
+//
+// Such a draft is an empty instance of a subclass, whose methods read the real data from elsewhere. Native
+// code bypasses those methods, so `union` and `structuredClone` would silently treat the draft as empty.
+// Importing this module patches the drafts so that these operations either work or throw.
+//
+// The application may share our copy of immer, so the patch only affects drafts that come from `createImmer`.
 
 import { enableMapSet, Immer } from 'immer'
 
-/**
- * Marks our `Immer` objects. It is registered, because two copies of this package may share one copy of
- * immer.
- */
-const isOurs = Symbol.for('quorate.immer')
-
-/** Returns an `Immer` whose drafts of maps and sets work like plain ones, or throw. */
-export const createImmer = (options: { autoFreeze: boolean }): Immer =>
-  Object.assign(new Immer(options), { [isOurs]: true })
-
-/** The only content that native code finds in a draft. A symbol can be neither cloned nor stored. */
-const marker = Symbol('draft')
-
 type Method = (...args: never[]) => unknown
 
-/** The methods of ES2025 that only read their set. */
+/** The part of immer's internal record of a draft that identifies the `Immer` that created it. */
+interface DraftRecord {
+  readonly scope_: { readonly immer_: object }
+}
+
+/** The property under which a draft's constructor stores the `DraftRecord`, before it does anything else. */
+const draftRecordKey = Symbol.for('immer-state')
+
+/** Marks our `Immer` instances. It is a global symbol because two copies of this package may share immer. */
+const quorateBrand = Symbol.for('quorate.immer')
+
+/**
+ * The only item that native code finds in a draft. As a symbol, it makes cloning or storing the draft fail.
+ */
+const poison = Symbol('draft')
+
+/** The Set methods of ES2025. They only read their set, so they can run on a copy. */
 const setOperations = [
   'union',
   'intersection',
@@ -31,56 +37,67 @@ const setOperations = [
   'isDisjointFrom',
 ]
 
-const onCopy = (native: Method): Method =>
-  function (this: Set<unknown>, ...args) {
-    return native.apply(new Set(this), args)
-  }
+/** Returns an `Immer` whose Map and Set drafts either behave like the real thing or throw. */
+export function createImmer(options: { autoFreeze: boolean }): Immer {
+  return Object.assign(new Immer(options), { [quorateBrand]: true })
+}
 
-const unsupported =
-  (name: string): Method =>
-  () => {
-    throw new TypeError(
-      `${name} cannot be used on the state in a reducer. Use has, get, set, add and delete instead`,
-    )
-  }
+/** Patches the class of `sampleDraft`, so that each of our drafts gets safe methods and contains `poison`. */
+function patchDraftClass(sampleDraft: object, addPoison: (draft: object) => void): void {
+  const draftPrototype = Object.getPrototypeOf(sampleDraft)
+  const safePrototype = createSafePrototype(draftPrototype)
 
-/**
- * The property that immer's constructors assign first. Its value leads to the `Immer` that creates the draft.
- */
-const draftRecord = Symbol.for('immer-state')
-
-/**
- * Lets our drafts of a class contain `marker`, and replaces each method that they would inherit from the
- * native class.
- *
- * @param sample any draft of that class
- */
-function repair(sample: object, addMarker: (draft: object) => void): void {
-  const own = Object.getPrototypeOf(sample)
-  const native = Object.getPrototypeOf(own)
-  const repaired = Object.create(own)
-  for (const name of Object.getOwnPropertyNames(native).filter((each) => !Object.hasOwn(own, each))) {
-    const value = setOperations.includes(name) ? onCopy(native[name]) : unsupported(name)
-    Object.defineProperty(repaired, name, { value, writable: true, configurable: true })
-  }
-  Object.defineProperty(own, draftRecord, {
-    set(this: object, value: { readonly scope_: { readonly immer_: object } }) {
-      Object.defineProperty(this, draftRecord, {
-        value,
+  // Hook into the construction of every draft by intercepting the assignment of its record.
+  Object.defineProperty(draftPrototype, draftRecordKey, {
+    set(this: object, record: DraftRecord) {
+      Object.defineProperty(this, draftRecordKey, {
+        value: record,
         writable: true,
         enumerable: true,
         configurable: true,
       })
-      if (isOurs in value.scope_.immer_) addMarker(Object.setPrototypeOf(this, repaired))
+
+      if (quorateBrand in record.scope_.immer_) {
+        Object.setPrototypeOf(this, safePrototype)
+        addPoison(this)
+      }
     },
     configurable: true,
   })
 }
 
+/** Extends immer's prototype with a replacement for every native method that immer does not override. */
+function createSafePrototype(draftPrototype: object): object {
+  const nativePrototype = Object.getPrototypeOf(draftPrototype)
+  const safePrototype = Object.create(draftPrototype)
+
+  for (const name of Object.getOwnPropertyNames(nativePrototype)) {
+    if (Object.hasOwn(draftPrototype, name)) continue
+
+    const method = setOperations.includes(name) ? delegateToCopy(nativePrototype[name]) : throwingStub(name)
+    Object.defineProperty(safePrototype, name, { value: method, writable: true, configurable: true })
+  }
+  return safePrototype
+}
+
+function delegateToCopy(nativeMethod: Method): Method {
+  return function (this: Set<unknown>, ...args) {
+    return nativeMethod.apply(new Set(this), args)
+  }
+}
+
+function throwingStub(name: string): Method {
+  return () => {
+    throw new TypeError(
+      `${name} cannot be used on the state in a reducer. Use has, get, set, add and delete instead`,
+    )
+  }
+}
+
 enableMapSet()
 
-// immer does not export the classes of its drafts.
+// immer does not export its draft classes, so we reach them through a throwaway draft of each kind.
 new Immer().produce({ set: new Set(), map: new Map() }, ({ set, map }: { set: object; map: object }) => {
-  repair(set, (draft) => Set.prototype.add.call(draft, marker))
-  repair(map, (draft) => Map.prototype.set.call(draft, marker, marker))
+  patchDraftClass(set, (draft) => Set.prototype.add.call(draft, poison))
+  patchDraftClass(map, (draft) => Map.prototype.set.call(draft, poison, poison))
 })

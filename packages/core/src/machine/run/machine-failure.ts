@@ -1,5 +1,8 @@
-// Errors that a machine's functions throw. Most undo one command. A few stop the replica: see
-// `isDeterministic`.
+// Classifies and explains the errors that a machine's functions throw.
+//
+// Most errors are deterministic: every replica gets them at the same point, so each one can undo the call and
+// carry on. A replica that gets an error that its peers might not get, such as a stack overflow, has to stop
+// instead, because its state could otherwise diverge (R3.6).
 
 import { messageOf, QuorateError, Rejection } from '../../errors.ts'
 import { isError } from '../../realms.ts'
@@ -9,48 +12,70 @@ export type Phase = 'timers' | 'migration' | 'membership' | 'commands' | 'effect
 export const phases: readonly Phase[] = ['timers', 'migration', 'membership', 'commands', 'effects']
 
 /**
- * An error that a function of the machine threw, except for a command's `Rejection`. The changes were undone.
+ * An error thrown by one of the machine's functions, whose changes were undone. A command's `Rejection` is a
+ * normal outcome and does not count as a failure.
  */
 export interface MachineFailure {
   readonly phase: Phase
-  /** Index of the command among those of its phase. */
+
+  /** Position of the call within its phase. */
   readonly place: number
+
   /** Name of the command, or of the machine's function, such as `onMembership`. */
   readonly name: string
+
   readonly error: unknown
 }
 
-/** Names a function of the machine at the start of a sentence. */
+/**
+ * V8's messages for running out of stack or memory. The pattern is anchored because other messages may quote
+ * a client's input, and a client must not be able to stop the replicas by sending one of these phrases.
+ */
+const exhaustionPattern = /^(Maximum call stack size exceeded|Array buffer allocation failed)$/
+
+/** V8's and immer's messages for an attempt to modify a frozen object. */
+const frozenObjectPattern =
+  /^Cannot (assign to read only property|add property|delete property|define property|redefine property|set property)|^\[Immer\] This object has been frozen/
+
+/** V8's message for a draft that is used after its reducer or `Table.update` has returned. */
+const revokedDraftPattern = /a proxy that has been revoked/
+
+/** Describes one of the machine's functions, in a form that can start a sentence. */
 export function describeFunction({ phase, name }: Pick<MachineFailure, 'phase' | 'name'>): string {
-  if (phase === 'commands') return `The reducer '${name}'`
-  if (phase === 'timers') return `The timer '${name}'`
-  return phase === 'effects' ? `The function 'done' of the effect '${name}'` : name
+  switch (phase) {
+    case 'commands':
+      return `The reducer '${name}'`
+    case 'timers':
+      return `The timer '${name}'`
+    case 'effects':
+      return `The function 'done' of the effect '${name}'`
+    default:
+      return name
+  }
 }
 
 /**
- * Returns whether every replica gets this error. Replicas may differ in stack, memory and reducers (R3.6).
+ * Returns whether every replica gets this error. Replicas may differ in how much stack and memory they have,
+ * and in which reducers their builds define (R3.6).
  */
 export function isDeterministic(error: unknown): boolean {
   if (!isError(error)) return true
-  const isUnknown = error instanceof QuorateError && error.code === 'UnknownReducer'
-  return !isUnknown && !isExhaustion(error) && !isExhaustion(error.cause)
+
+  const isUnknownReducer = error instanceof QuorateError && error.code === 'UnknownReducer'
+  return !isUnknownReducer && !isExhaustion(error) && !isExhaustion(error.cause)
+}
+
+function isExhaustion(error: unknown): boolean {
+  return isError(error) && error.name === 'RangeError' && exhaustionPattern.test(error.message)
 }
 
 /**
- * Matches only whole messages, because some messages quote a client's input. Otherwise, a client could stop
- * the replicas by sending one of these messages.
+ * Returns `thrown` if it is safe to inspect, and a `TypeError` otherwise. A reducer can throw any value,
+ * including an object whose getters throw in turn.
  */
-const isExhaustion = (error: unknown): boolean =>
-  isError(error) &&
-  error.name === 'RangeError' &&
-  /^(Maximum call stack size exceeded|Array buffer allocation failed)$/.test(error.message)
-
-/**
- * Returns `thrown`, or a `TypeError` if `thrown` has properties that cannot be read, such as a getter that
- * throws.
- */
-export function readable(thrown: unknown): unknown {
+export function toReadableError(thrown: unknown): unknown {
   try {
+    // Probe the properties that error handling is going to read.
     messageOf(thrown)
     isDeterministic(thrown)
     return thrown
@@ -59,35 +84,31 @@ export function readable(thrown: unknown): unknown {
   }
 }
 
-const frozen =
-  /^Cannot (assign to read only property|add property|delete property|define property|redefine property|set property)|^\[Immer\] This object has been frozen/
-
-/** Matches errors about a draft that was used after its reducer or `Table.update` had ended. */
-const revoked = /a proxy that has been revoked/
-
-/**
- * Returns the message of an error that a machine threw. For common mistakes, adds a hint on how to fix them.
- */
+/** Returns the message of an error that a machine threw, with a hint if it points to a common mistake. */
 export function explain(thrown: unknown): string {
   const message = messageOf(thrown)
-  const hint = hintFor(thrown, message)
-  return hint === '' ? message : `${message} (${hint})`
+  const hint = findHint(thrown, message)
+  return hint === null ? message : `${message} (${hint})`
 }
 
-function hintFor(thrown: unknown, message: string): string {
+function findHint(thrown: unknown, message: string): string | null {
   if (thrown instanceof Rejection) return 'only commands can be rejected'
   if (message.endsWith(' could not be cloned.')) {
     return "the state of a reducer is a draft. Copy it with spread syntax, or clone the result of immer's current()"
   }
-  if (!isError(thrown)) return ''
-  if (revoked.test(message)) {
+  if (!isError(thrown)) return null
+
+  if (revokedDraftPattern.test(message)) {
     return (
       'a part of the state was used after its reducer or Table.update had returned. ' +
       'Copy what you want to keep'
     )
   }
-  return frozen.test(message)
-    ? 'a reducer may change the draft that it gets as state, but not its context, replica.state, or objects that ' +
-        'existed before the command. Copy what you want to change'
-    : ''
+  if (frozenObjectPattern.test(message)) {
+    return (
+      'a reducer may change the draft that it gets as state, but not its context, replica.state, or objects that ' +
+      'existed before the command. Copy what you want to change'
+    )
+  }
+  return null
 }

@@ -1,7 +1,8 @@
-// A machine's functions, in the form in which application-state.ts calls them.
+// A machine's functions in the form in which application-state.ts calls them. Both `defineMachine` and
+// `combine` produce this form, so the same code can run a plain machine and a combined one.
 
 import type { ResetSetting } from '../define/settings/schema.ts'
-import type { Placement } from '../effects/effects.ts'
+import type { Placement } from '../effects/model.ts'
 import type { MembershipChange } from '../state/sessions.ts'
 import type { EntryContext } from './context.ts'
 
@@ -13,21 +14,27 @@ type MembershipFunction = (state: unknown, change: MembershipChange, context: En
 export interface MachineFunctions {
   readonly reducers: ReadonlyMap<string, ReducerFunction>
   readonly timers: ReadonlyMap<string, ReducerFunction>
+
   /** The `done` of each effect, as a reducer whose input is `[input, outcome]`. */
   readonly effects: ReadonlyMap<string, ReducerFunction>
+
+  /** For each effect, a function that decides from the input which replicas may perform it. */
   readonly placements: ReadonlyMap<string, (input: unknown) => Placement>
+
   /** Whether this is a combined machine, whose state has one property for each part. */
   readonly hasParts: boolean
+
   initial(): unknown
+
   /** The `onMembership` of each part, or of the machine. If one throws, the others still take effect. */
   readonly onMembership: readonly MembershipFunction[]
+
+  /** Converts the previous version's state. If it is `undefined`, that state is kept as it is. */
+  readonly migrate: ((oldState: unknown, context: EntryContext) => unknown) | undefined
+
   /**
-   * Returns the state that replaces one of the previous version. Without this function, the state stays as it
-   * is.
+   * Returns `newState` with the settings of `oldState`. A value that this version does not accept is replaced
+   * by its default and reported to `onReset`.
    */
-  readonly migrate: ((old: unknown, context: EntryContext) => unknown) | undefined
-  /**
-   * Returns `state` with the settings of `old`, as far as this version accepts them. It reports the others.
-   */
-  carrySettings(old: unknown, state: unknown, report: (reset: ResetSetting) => void): unknown
+  carrySettings(oldState: unknown, newState: unknown, onReset: (reset: ResetSetting) => void): unknown
 }

@@ -1,12 +1,16 @@
-// Measures the machine's work, and decides when it must pause for a turn of the event loop (R7.8). A pause
-// never changes a result, so replicas need not pause at the same places.
+// Times the machine's work and decides when it must pause to let the event loop run (R7.8). The work between
+// two pauses is called a slice. Pausing never changes a result, so replicas need not pause at the same
+// points.
+//
+// A pause between two log entries is cheap. A pause within an entry needs a checkpoint of the state for
+// readers to use in the meantime (see ../state/replicated-state.ts), so it is reserved for long entries.
 
 import type { Phase } from './machine-failure.ts'
 
 /** Work that yields wherever it must pause. */
 export type Steps<Result> = Generator<void, Result, void>
 
-/** Does the work without a pause. */
+/** Runs the work to completion without pausing. */
 export function runSteps<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next()
@@ -15,106 +19,112 @@ export function runSteps<Result>(steps: Steps<Result>): Result {
 }
 
 /** The machine pauses after this much work. */
-const sliceMs = 50
+const sliceMsMax = 50
 
-/**
- * The first pause within an entry costs much more than one between entries. So only entries this long get
- * one.
- */
+/** An entry that takes at least this long is worth the cost of a checkpoint. */
 const longEntryMs = 250
 
-/** A function that blocks for this long is reported. */
-const slowMs = 1000
+/** Long entries tend to come in bursts. A burst is over after this many short entries in a row. */
+const shortEntriesAfterBurst = 4
 
-/** A call of one of the machine's functions that has blocked the event loop for a second or more. */
+/** A call that blocks the event loop for at least this long is reported. */
+const slowCallMs = 1000
+
+/** A call to one of the machine's functions that blocked the event loop for a second or more. */
 export interface SlowCall {
   readonly phase: Phase
-  /** Name of the command, of the timer's function or of the effect, or `onMembership`. */
+
+  /** Name of the command, timer function or effect, or `onMembership`. */
   readonly name: string
+
   readonly durationMs: number
 }
 
 export class Pacer {
   /**
-   * The last slow call, until the owner sets this to `null`. A pause or the end of the entry follows each
-   * one.
+   * The most recent slow call, which the owner resets to `null` after reporting it. One slot is enough,
+   * because every slow call is followed by a pause or by the end of its entry.
    */
   slowCall: SlowCall | null = null
-  /**
-   * The time that the commands of the last entry have taken, by their places. One that has not run has none.
-   */
-  commandsMs: number[] = []
-  readonly #readMs: () => number
-  #lastMs = 0
-  #sliceMs = 0
-  #entryMs = 0
-  /** Number of entries since the last long one. */
-  #shortEntries = Number.POSITIVE_INFINITY
-  #hasCheckpoint = false
-  #phase: Phase = 'commands'
-  /** The function that has been called since the last lap; `null` if none has. */
-  #name: string | null = null
-  #place = 0
 
-  /** @param readMs see `Clock.stopwatchMs`. Without it, the machine never pauses */
-  constructor(readMs: () => number = () => 0) {
-    this.#readMs = readMs
+  /** Duration of each command in the last entry, by position. Commands that did not run leave holes. */
+  commandsMs: number[] = []
+
+  readonly #stopwatchMs: () => number
+  #lastLapMs = 0
+  #sliceElapsedMs = 0
+  #entryElapsedMs = 0
+  #entriesSinceLongEntry = Number.POSITIVE_INFINITY
+  #hasCheckpoint = false
+
+  // The call that is being timed. Its name is `null` if no call has started since the last lap.
+  #callName: string | null = null
+  #callPhase: Phase = 'commands'
+  #callIndex = 0
+
+  /** @param stopwatchMs see `Clock.stopwatchMs`. If it is omitted, the machine never pauses */
+  constructor(stopwatchMs: () => number = () => 0) {
+    this.#stopwatchMs = stopwatchMs
   }
 
-  /** Long entries come in series, with a few short ones between them. */
   get expectsLongEntry(): boolean {
-    return this.#shortEntries < 4
+    return this.#entriesSinceLongEntry < shortEntriesAfterBurst
   }
 
   get isSliceOver(): boolean {
-    return this.#sliceMs >= sliceMs
+    return this.#sliceElapsedMs >= sliceMsMax
   }
 
-  /** To be called when the event loop has turned. */
+  /** Must be called when work resumes after the event loop has run. */
   startSlice(): void {
-    this.#sliceMs = 0
-    this.#lastMs = this.#readMs()
+    this.#sliceElapsedMs = 0
+    this.#lastLapMs = this.#stopwatchMs()
   }
 
   startEntry(hasCheckpoint: boolean): void {
     this.#hasCheckpoint = hasCheckpoint
-    this.#entryMs = 0
+    this.#entryElapsedMs = 0
     this.commandsMs = []
-    this.#lastMs = this.#readMs()
+    this.#lastLapMs = this.#stopwatchMs()
   }
 
   endEntry(): void {
     this.lap()
-    this.#shortEntries = this.#entryMs >= longEntryMs ? 0 : this.#shortEntries + 1
+
+    const wasLong = this.#entryElapsedMs >= longEntryMs
+    this.#entriesSinceLongEntry = wasLong ? 0 : this.#entriesSinceLongEntry + 1
   }
 
-  startCall(phase: Phase, name: string, place: number): void {
-    this.#place = place
-    this.#phase = phase
-    this.#name = name
+  startCall(phase: Phase, name: string, callIndex: number): void {
+    this.#callName = name
+    this.#callPhase = phase
+    this.#callIndex = callIndex
   }
 
   /**
-   * To be asked before each call. At least one call lies between two pauses, so an entry always makes
-   * progress.
+   * Stops timing the previous call, and returns what the machine should do before the next one. There is at
+   * least one call between any two pauses, so an entry always makes progress.
    */
-  mustPause(): boolean {
-    if (this.#name === null) return false
+  endPreviousCall(): 'continue' | 'pause' {
+    if (this.#callName === null) return 'continue'
     this.lap()
-    return this.#hasCheckpoint ? this.isSliceOver : this.#entryMs >= longEntryMs
+
+    const mustPause = this.#hasCheckpoint ? this.isSliceOver : this.#entryElapsedMs >= longEntryMs
+    return mustPause ? 'pause' : 'continue'
   }
 
-  /** Counts the time since the last lap as work. */
+  /** Charges the time since the last lap to the current slice, entry and call. */
   lap(): void {
-    const nowMs = this.#readMs()
-    const durationMs = nowMs - this.#lastMs
-    this.#lastMs = nowMs
-    this.#sliceMs += durationMs
-    this.#entryMs += durationMs
-    if (this.#name !== null && this.#phase === 'commands') this.commandsMs[this.#place] = durationMs
-    if (durationMs >= slowMs && this.#name !== null) {
-      this.slowCall = { phase: this.#phase, name: this.#name, durationMs }
-    }
-    this.#name = null
+    const nowMs = this.#stopwatchMs()
+    const durationMs = nowMs - this.#lastLapMs
+    this.#lastLapMs = nowMs
+    this.#sliceElapsedMs += durationMs
+    this.#entryElapsedMs += durationMs
+
+    if (this.#callName === null) return
+
+    if (this.#callPhase === 'commands') this.commandsMs[this.#callIndex] = durationMs
+    if (durationMs >= slowCallMs) this.slowCall = { phase: this.#callPhase, name: this.#callName, durationMs }
+    this.#callName = null
   }
 }

@@ -1,68 +1,90 @@
-// Random numbers for reducers and the other functions of a machine. They are the same on every replica. They
-// depend on the group's seed, the index of the log entry, and the position of the function call within that
-// entry.
+// Deterministic random numbers for `ctx.random` and `ctx.id`. They depend only on the group's seed, the index
+// of the log entry and the position of the call within that entry, so every replica generates the same ones.
 
 import { mix } from '../../digest.ts'
 
-/** The generator xoshiro128**, seeded again for each function that uses it. */
+/** The hex digits whose two highest bits are `10`, which is the UUID variant of RFC 9562. */
+const variantDigits = '89ab'
+
+/**
+ * Blackman and Vigna's xoshiro128** generator (https://prng.di.unimi.it). It is not cryptographically secure.
+ */
 export class RandomStream {
-  #a = 0
-  #b = 0
-  #c = 0
-  #d = 0
+  // The 128 bits of state, named as in the reference implementation.
+  #s0 = 0
+  #s1 = 0
+  #s2 = 0
+  #s3 = 0
 
   /**
-   * Starts the random numbers of one function call. Two calls get the same numbers with a probability of
-   * about 2^-127. `seed` has up to 53 bits.
+   * Restarts the stream for one call of a machine's function. Each argument may have up to 53 bits. Two
+   * different calls get the same stream with a probability of about 2^-127.
    */
-  seed(seed: number, index: number, place: number): void {
-    this.#a = this.#b = this.#c = this.#d = 0
-    for (const number of [seed, index, place]) {
-      this.#absorb(number >>> 0)
-      this.#absorb(Math.floor(number / 2 ** 32))
+  seed(groupSeed: number, entryIndex: number, callId: number): void {
+    this.#s0 = 0
+    this.#s1 = 0
+    this.#s2 = 0
+    this.#s3 = 0
+
+    for (const value of [groupSeed, entryIndex, callId]) {
+      const lowWord = value >>> 0
+      const highWord = Math.floor(value / 2 ** 32)
+      this.#absorb(lowWord)
+      this.#absorb(highWord)
     }
+
     // If all four words were zero, the generator would return only zeros.
-    this.#d |= 1
+    this.#s3 |= 1
   }
 
-  /** Returns a number from 0 up to, but not including, 1, with 53 random bits. */
+  /** Returns a number in the range [0, 1), with 53 random bits. */
   fraction(): number {
-    const high = this.#bits() >>> 5
-    return (high * 2 ** 26 + (this.#bits() >>> 6)) / 2 ** 53
+    const high27Bits = this.#nextUint32() >>> 5
+    const low26Bits = this.#nextUint32() >>> 6
+    return (high27Bits * 2 ** 26 + low26Bits) / 2 ** 53
   }
 
-  /** Returns a UUID of version 8 (RFC 9562), with 122 random bits. */
+  /** Returns a version 8 UUID (RFC 9562), with 122 random bits. */
   uuid(): string {
-    const digits = [this.#bits(), this.#bits(), this.#bits(), this.#bits()].map(hex).join('')
-    const variant = '89ab'[this.#bits() >>> 30]
-    const first = digits.slice(0, 8)
-    const second = digits.slice(8, 12)
-    const third = digits.slice(13, 16)
-    return `${first}-${second}-8${third}-${variant}${digits.slice(17, 20)}-${digits.slice(20)}`
+    const words = [this.#nextUint32(), this.#nextUint32(), this.#nextUint32(), this.#nextUint32()]
+    const hex = words.map(toHex).join('')
+    const variant = variantDigits[this.#nextUint32() >>> 30]
+
+    // The layout is xxxxxxxx-xxxx-8xxx-Vxxx-xxxxxxxxxxxx, where 8 is the version and V the variant.
+    const versionGroup = `8${hex.slice(13, 16)}`
+    const variantGroup = `${variant}${hex.slice(17, 20)}`
+    return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${versionGroup}-${variantGroup}-${hex.slice(20)}`
   }
 
-  #absorb(number: number): void {
-    // `mix(0)` is 0. Without the 1, four zero words would stay zero when they absorb a zero.
-    this.#a = mix(this.#a + number + 1)
-    this.#b = mix(this.#b + this.#a)
-    this.#c = mix(this.#c + this.#b)
-    this.#d = mix(this.#d + this.#c)
+  /** Mixes 32 bits of the seed into all four words of the state. */
+  #absorb(word: number): void {
+    // `mix(0)` is 0, so without the added 1, absorbing a zero would leave an all-zero state unchanged.
+    this.#s0 = mix(this.#s0 + word + 1)
+    this.#s1 = mix(this.#s1 + this.#s0)
+    this.#s2 = mix(this.#s2 + this.#s1)
+    this.#s3 = mix(this.#s3 + this.#s2)
   }
 
-  /** Returns an unsigned integer of 32 bits. */
-  #bits(): number {
-    const result = Math.imul(rotate(Math.imul(this.#b, 5), 7), 9) >>> 0
-    const shifted = this.#b << 9
-    this.#c ^= this.#a
-    this.#d ^= this.#b
-    this.#b ^= this.#c
-    this.#a ^= this.#d
-    this.#c ^= shifted
-    this.#d = rotate(this.#d, 11)
+  /** One step of xoshiro128**. The constants are those of the published algorithm. */
+  #nextUint32(): number {
+    const result = Math.imul(rotateLeft(Math.imul(this.#s1, 5), 7), 9) >>> 0
+    const shifted = this.#s1 << 9
+
+    this.#s2 ^= this.#s0
+    this.#s3 ^= this.#s1
+    this.#s1 ^= this.#s2
+    this.#s0 ^= this.#s3
+    this.#s2 ^= shifted
+    this.#s3 = rotateLeft(this.#s3, 11)
+
     return result
   }
 }
 
-const rotate = (value: number, bits: number): number => (value << bits) | (value >>> (32 - bits))
+function rotateLeft(word: number, bits: number): number {
+  return (word << bits) | (word >>> (32 - bits))
+}
 
-const hex = (bits: number): string => bits.toString(16).padStart(8, '0')
+function toHex(word: number): string {
+  return word.toString(16).padStart(8, '0')
+}

@@ -14,7 +14,8 @@ import {
   view,
 } from '../machine.test-support.ts'
 import { ReplicatedState } from '../state/replicated-state.ts'
-import { canServeAnotherCommand, checkDraft, checkState } from './state-check.ts'
+import { canServeAnotherCommand, checkDraft } from './draft-check.ts'
+import { checkState } from './state-check.ts'
 
 class Point {
   x = 1

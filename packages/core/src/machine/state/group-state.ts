@@ -1,9 +1,14 @@
-// The group's part of the replicated state, and the format of snapshots.
+// The group state is the part of the replicated state that Quorate maintains alongside the application's:
+// members, sessions, timers, effects and so on. This file defines it, and the format of the snapshots that
+// hold both parts:
+//
+//     [magic, format, machine name, machine version, group state, application state]
+//
+// Replicas detect divergence by comparing digests of the same structure, so the order of its fields matters.
 
 import { messageOf, QuorateError } from '../../errors.ts'
 import type { Index } from '../../model/entry.ts'
 import type { GroupId } from '../../model/group.ts'
-import type { Incarnation } from '../../model/identity.ts'
 import { noTimeOfDay, type TimeOfDay } from '../../model/time-of-day.ts'
 import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import { ChunkEncoder } from '../data/chunk-encoder.ts'
@@ -12,28 +17,41 @@ import type { Machine } from '../define/machine.ts'
 import { lowestVersion } from '../define/versions.ts'
 import { Effects, type SavedEffects } from '../effects/effects.ts'
 import type { ReadableApplication } from '../run/application-state.ts'
-import { type CommandResponse, failedResponse, notCalled, RejectedResponse } from '../run/responses.ts'
-import { IdempotencyKeys, type SavedKeys } from './idempotency.ts'
+import { IdempotencyKeys, type SavedKeys } from './idempotency-keys.ts'
 import { MetadataRecords } from './metadata.ts'
-import { type GroupMember, Session, SessionTable } from './sessions.ts'
+import { restoreSession, type SavedSession, saveSession } from './saved-session.ts'
+import { type GroupMember, SessionTable } from './sessions.ts'
 import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
 
 export interface GroupState {
   /** Identifies the group and its generation; `null` before the first VIEW entry. */
   id: GroupId | null
+
+  /** Index of the last applied entry. */
   index: Index
-  /** Cluster time. */
+
+  /** Cluster time of the last applied entry. */
   timeMs: number
+
+  /** Highest revision that has been handed out. */
   revision: number
+
   /** The first revision since the group was started, forced or restored. */
   firstRevision: number
+
   timeOfDay: TimeOfDay
+
   /** Seed of the group's randomness; 0 before the first VIEW entry. */
   seed: number
+
   /** The agreed versions; 0 before the first VIEW entry. */
   versions: AgreedVersions
+
   limits: MachineLimits
+
+  /** Whether the machine's functions run under the determinism guard. */
   guard: boolean
+
   members: readonly GroupMember[]
   readonly sessions: SessionTable
   readonly keys: IdempotencyKeys
@@ -42,7 +60,7 @@ export interface GroupState {
   readonly metadata: MetadataRecords
 }
 
-/** @param guard initial setting of the determinism guard. The first VIEW entry replaces this setting */
+/** Returns the state before the first entry. `guard` applies until the first VIEW entry overrides it. */
 export function emptyGroupState(guard: boolean): GroupState {
   return {
     id: null,
@@ -64,7 +82,10 @@ export function emptyGroupState(guard: boolean): GroupState {
   }
 }
 
-/** Returns a copy of the state that the next entry does not affect until it is complete. */
+/**
+ * Returns a copy for readers to use while the next entry is being applied. Sessions and idempotency keys are
+ * shared with the original, because they only change once the entry is complete.
+ */
 export function checkpointGroupState(state: GroupState): GroupState {
   const { timers, effects, metadata } = state
   return {
@@ -76,22 +97,12 @@ export function checkpointGroupState(state: GroupState): GroupState {
 }
 
 const magic = 'quorate-state'
-/** Also part of each digest. So a later format needs a higher `digestFormat`. */
+
+/**
+ * Version of the snapshot format. Digests include it, so raising it also requires a higher `digestFormat`.
+ */
 const format = 16
 
-type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
-type SavedSession = readonly [
-  ...process: [nodeid: number, pid: number, incarnation: Incarnation],
-  index: Index,
-  absentSinceMs: number | null,
-  lowest: number,
-  results: readonly CommandResponse[],
-  rejections: readonly SavedRejection[],
-  /** Places of the failed commands in `results`. */
-  failures: readonly number[],
-  /** Places of the commands that were meant for another version; left out if there are none. */
-  uncalled?: readonly number[],
-]
 interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {
   readonly keys: SavedKeys
   readonly sessions: readonly SavedSession[]
@@ -102,64 +113,77 @@ interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | '
   readonly metadata: ReadonlyMap<string, string>
 }
 
-/** Returns an encoder of a snapshot. Later changes of the state do not affect its bytes. */
+/** The collections that a snapshot and a digest represent differently. */
+type Collections = Record<'keys' | 'sessions' | 'timers' | 'effects', unknown>
+
+/** Returns an encoder for a snapshot. Later changes to the state do not affect its output. */
 export function snapshotEncoder(
   machine: Machine,
   state: GroupState,
   application: Pick<ReadableApplication, 'save'>,
 ): ChunkEncoder {
-  const { keys, timers, effects } = state
-  const large = { keys: keys.save(), timers: timers.all().map(saveTimer), effects: effects.save() }
-  const sessions = state.sessions.all().map((session) => saveSession(session, { withMessages: true }))
-  return encoderOf(machine, state, { ...large, sessions }, application.save())
+  const collections = {
+    keys: state.keys.save(),
+    timers: state.timers.all().map(saveTimer),
+    effects: state.effects.save(),
+    sessions: state.sessions.all().map((session) => saveSession(session, { withMessages: true })),
+  }
+  return createEncoder(machine, state, collections, application.save())
 }
 
 /**
- * Returns an encoder of the bytes that a digest covers: those of a snapshot, with fingerprints for its large
- * parts.
+ * Returns an encoder for the bytes that a digest covers. They resemble a snapshot, but fingerprints stand in
+ * for the large parts, and rejection messages are left out because they may differ between replicas (R13.8).
  */
 export function digestEncoder(
   machine: Machine,
   state: GroupState,
   application: ReadableApplication,
 ): ChunkEncoder {
-  const { keys, timers, effects } = state
-  const large = { keys: keys.fingerprint(), timers: timers.fingerprint(), effects: effects.fingerprint() }
-  // R13.8
-  const sessions = state.sessions.all().map((session) => saveSession(session, { withMessages: false }))
-  return encoderOf(machine, state, { ...large, sessions }, application.fingerprint())
+  const collections = {
+    keys: state.keys.fingerprint(),
+    timers: state.timers.fingerprint(),
+    effects: state.effects.fingerprint(),
+    sessions: state.sessions.all().map((session) => saveSession(session, { withMessages: false })),
+  }
+  return createEncoder(machine, state, collections, application.fingerprint())
 }
 
-function encoderOf(
+function createEncoder(
   machine: Machine,
   state: GroupState,
-  saved: Record<'keys' | 'sessions' | 'timers' | 'effects', unknown>,
+  collections: Collections,
   application: unknown,
 ): ChunkEncoder {
-  const { sessions, timers, effects, metadata, ...others } = state
+  const { sessions, timers, effects, metadata, ...otherFields } = state
   const group: Record<keyof SavedGroup, unknown> = {
-    ...others,
-    keys: saved.keys,
-    sessions: saved.sessions,
-    timers: saved.timers,
+    ...otherFields,
+    keys: collections.keys,
+    sessions: collections.sessions,
+    timers: collections.timers,
     scheduled: timers.scheduled,
     stalledMs: timers.stalledMs,
-    effects: saved.effects,
+    effects: collections.effects,
     metadata: metadata.encoded,
   }
+
   return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
 }
 
 /**
- * @param snapshot the decoded snapshot. Its objects become part of the restored state
- * @throws {QuorateError} `Malformed`: it is not a snapshot; `WrongMachine`: it belongs to another machine;
- * `VersionTooNew`, `VersionTooOld`: this build cannot read its format, or `machine` cannot run its version
+ * Restores the group state from a decoded snapshot, and returns it with the application's state, which is
+ * still in its saved form. The result takes ownership of the snapshot's objects.
+ *
+ * @throws {QuorateError} `Malformed` if the value is not a snapshot
+ * @throws {QuorateError} `WrongMachine` if the snapshot belongs to another machine
+ * @throws {QuorateError} `VersionTooNew` or `VersionTooOld` if its format or machine version is unsupported
  */
 export function restoreGroupState(
   machine: Machine,
   snapshot: unknown,
 ): { readonly group: GroupState; readonly application: unknown } {
-  if (!Array.isArray(snapshot) || snapshot[0] !== magic) malformed('the header is wrong')
+  if (!Array.isArray(snapshot) || snapshot[0] !== magic) throw malformedError('the header is wrong')
+
   const [, writtenFormat, name, version, group, application] = snapshot
   if (writtenFormat !== format) {
     throw new QuorateError(
@@ -175,65 +199,40 @@ export function restoreGroupState(
     )
   }
   checkVersion(machine, version, 'The snapshot')
+
   try {
     return { group: restoreGroup(group), application }
   } catch (cause) {
-    return malformed(messageOf(cause), cause)
+    throw malformedError(messageOf(cause), cause)
   }
 }
 
-/** Throws if the machine cannot run version `needed`. The message starts with `what`, such as 'The group'. */
-export function checkVersion(machine: Machine, needed: number, what: string): void {
+/**
+ * Throws unless this build can run version `needed` of the machine. A new group has version 0, which passes.
+ *
+ * @param subject the start of the error message, such as 'The group'
+ */
+export function checkVersion(machine: Machine, needed: number, subject: string): void {
   const { name, version } = machine
   const lowest = lowestVersion(machine)
-  const runs = `this build has version ${version} of machine '${name}' (lowest supported: ${lowest})`
-  if (needed > version) {
-    throw new QuorateError('VersionTooNew', `${what} has version ${needed}, but ${runs}. Start a newer build`)
-  }
+  const mismatch =
+    `${subject} has version ${needed}, but ` +
+    `this build has version ${version} of machine '${name}' (lowest supported: ${lowest})`
+
+  if (needed > version) throw new QuorateError('VersionTooNew', `${mismatch}. Start a newer build`)
   if (needed !== 0 && needed < lowest) {
     throw new QuorateError(
       'VersionTooOld',
-      `${what} has version ${needed}, but ${runs}. First upgrade the group with a build that runs versions ` +
+      `${mismatch}. First upgrade the group with a build that runs versions ` +
         `${needed} to ${lowest}. A machine runs the versions that it names as 'previous'`,
     )
   }
 }
 
-function saveSession(
-  { process, index, absentSinceMs, lowest, responses }: Session,
-  { withMessages }: { readonly withMessages: boolean },
-): SavedSession {
-  const { nodeid, pid, incarnation } = process
-  const results = responses.map((response) =>
-    response instanceof RejectedResponse || typeof response === 'symbol' ? undefined : response,
-  )
-  const rejections = responses.flatMap((response, place): SavedRejection[] =>
-    response instanceof RejectedResponse
-      ? [[place, response.code, withMessages ? response.message : '', response.data]]
-      : [],
-  )
-  const placesOf = (kind: symbol) =>
-    responses.flatMap((response, place) => (response === kind ? [place] : []))
-  const failures = placesOf(failedResponse)
-  const uncalled = placesOf(notCalled)
-  const saved = [
-    nodeid,
-    pid,
-    incarnation,
-    index,
-    absentSinceMs,
-    lowest,
-    results,
-    rejections,
-    failures,
-  ] as const
-  return uncalled.length === 0 ? saved : [...saved, uncalled]
-}
-
 function restoreGroup(saved: SavedGroup): GroupState {
-  const { sessions, timers, scheduled, stalledMs, effects, metadata, ...others } = saved
+  const { sessions, timers, scheduled, stalledMs, effects, metadata, ...otherFields } = saved
   return {
-    ...others,
+    ...otherFields,
     keys: new IdempotencyKeys(saved.keys),
     sessions: new SessionTable(sessions.map(restoreSession)),
     timers: new Timers(timers.map(restoreTimer), scheduled, stalledMs),
@@ -242,32 +241,7 @@ function restoreGroup(saved: SavedGroup): GroupState {
   }
 }
 
-function restoreSession(saved: SavedSession): Session {
-  const [
-    nodeid,
-    pid,
-    incarnation,
-    index,
-    absentSinceMs,
-    lowest,
-    results,
-    rejections,
-    failures,
-    uncalled = [],
-  ] = saved
-  const responses = [...results]
-  for (const [place, code, message, data] of rejections) {
-    responses[place] = new RejectedResponse(code, message, data)
-  }
-  for (const place of failures) responses[place] = failedResponse
-  for (const place of uncalled) responses[place] = notCalled
-  const session = new Session({ nodeid, pid, incarnation }, index, lowest, responses)
-  session.absentSinceMs = absentSinceMs
-  return session
-}
-
-function malformed(why: string, cause?: unknown): never {
-  throw new QuorateError('Malformed', `These bytes are not a snapshot of a replicated state: ${why}`, {
-    cause,
-  })
+function malformedError(reason: string, cause?: unknown): QuorateError {
+  const message = `These bytes are not a snapshot of a replicated state: ${reason}`
+  return new QuorateError('Malformed', message, { cause })
 }

@@ -6,9 +6,9 @@ import { equal, is, ok, throws } from 'uvu/assert'
 import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import type { StateOf } from '../define/machine.ts'
+import type { Context, When } from '../define/reducer-context.ts'
 import { listTimers } from '../history/pending-work.ts'
 import { process, type Submitted, tick, view } from '../machine.test-support.ts'
-import type { Context, When } from '../run/context.ts'
 import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
@@ -217,16 +217,22 @@ test('with random stalls, a lease lasts for its TTL at least, and at most for th
           max: Math.max(max, group.nowMs + ms + 1),
         })
       }
-      for (const [each, { min, max }] of bounds) {
-        const expiry = group.expiry(each)
-        if (expiry === undefined) bounds.delete(each)
-        ok(
-          expiry === undefined ? min <= group.nowMs : min <= expiry && expiry <= max,
-          `seed ${seed}, step ${step}`,
-        )
-      }
+      checkExpiries(group, bounds, `seed ${seed}, step ${step}`)
     }
   }
 })
+
+/** Asserts that each lease expires within its bounds, and forgets the leases that have expired. */
+function checkExpiries(
+  group: Group,
+  bounds: Map<string, { min: number; max: number }>,
+  message: string,
+): void {
+  for (const [key, { min, max }] of bounds) {
+    const expiry = group.expiry(key)
+    if (expiry === undefined) bounds.delete(key)
+    ok(expiry === undefined ? min <= group.nowMs : min <= expiry && expiry <= max, message)
+  }
+}
 
 test.run()

@@ -1,38 +1,50 @@
-// Replicated facts about the nodes: how long their transports take to notice a failure, which of them are
-// draining, and how much state they can hold. The first determines the default TTL of all leases (R14.7). The
-// second keeps effects away (R14.12). The third limits the state (R10.11).
+// What the group knows about its nodes. These facts are replicated, because every replica must base the same
+// decisions on them:
+//
+// - How long a node's transport takes to detect a failure determines the default TTL of leases (R14.7).
+// - A node that is draining, on request or because it is shutting down, gets no new effects (R14.12).
+// - The voter with the lowest capacity determines how large the state may grow (R10.11).
 
 import type { Process } from '../../model/identity.ts'
 import type { Journal } from '../data/journal.ts'
 import type { GroupMember } from './sessions.ts'
 
-/** Longest lease, and longest time between two attempts. */
+/** Upper bound for the TTL of a worker's lease, and for the delay between two attempts at an effect. */
 export const waitMsMax = 3_600_000
 
-/**
- * Returns the default TTL of a lease. When a host dies, nobody can renew a lease until the transport has
- * noticed the failure, and a lease must survive that (R14.7).
- *
- * Holders stop up to 7 s and a tenth of the TTL early, and renew after a third of the rest. So one and a half
- * times `failureDetectionMs` is always left, less half a second.
- */
-const defaultLeaseMs = (failureDetectionMs: number): number =>
-  Math.min(Math.max(15_000, Math.ceil(7_000 + 2.5 * failureDetectionMs)), waitMsMax)
+const defaultLeaseMsMin = 15_000
+
+/** A holder stops relying on its lease up to this long, plus a tenth of the TTL, before it expires. */
+const clockMarginMs = 7_000
 
 /**
- * The input of `$report`: what only the process itself knows. A report replaces the last one of the same
- * process.
+ * A holder renews after a third of the time for which it relies on its lease. With this factor, the other two
+ * thirds amount to 1.5 times the failure detection time, less half a second.
  */
+const failureDetectionFactor = 2.5
+
+/**
+ * Returns the default TTL of a lease. When a host dies, no lease can be renewed until the transport has
+ * detected the failure, and the leases of healthy holders must survive that (R14.7).
+ */
+function defaultLeaseMs(failureDetectionMs: number): number {
+  const neededMs = Math.ceil(clockMarginMs + failureDetectionFactor * failureDetectionMs)
+  return Math.min(Math.max(defaultLeaseMsMin, neededMs), waitMsMax)
+}
+
+/** The input of `$report`: facts that only the process itself knows. It replaces any earlier report. */
 export interface ProcessReport {
   /** How long the transport on its node takes to notice that another node is lost; 0 if that is unknown. */
   readonly failureDetectionMs: number
-  /** Whether the process drains because it is about to end. */
+
+  /** Whether the process is draining because it is about to exit. */
   readonly isStopping: boolean
+
   /** The process's `limits.stateBytesMax`; `null` if it has not reported it. */
   readonly stateBytesMax: number | null
 }
 
-/** Stands for the report of a process that has not sent one. */
+/** The values that apply until a process sends its first report. */
 const noReport: ProcessReport = { failureDetectionMs: 0, isStopping: false, stateBytesMax: null }
 
 /** The input of `$drain`. */
@@ -41,18 +53,23 @@ export interface DrainOrder {
   readonly isDraining: boolean
 }
 
-/** The end of a drain: a call of `resume`, or the next start of a replica on the node. */
+/** What ends a drain: a call to `resume`, or the next start of a replica on the node. */
 export type DrainEnd = 'resume' | 'restart'
 
 type NodeProcess = Pick<Process, 'nodeid' | 'incarnation'>
 
 export interface SavedNodes {
   readonly members: readonly (ProcessReport & NodeProcess & Pick<GroupMember, 'role'>)[]
+
   /** Nodes that are draining until somebody resumes them, in ascending order. */
   readonly drained: readonly number[]
+
   /** Nodes whose last member left while it was stopping, in ascending order. They are expected back. */
   readonly stopped: readonly number[]
-  /** The last `stateBytesMax` that each voter has reported, also if the voter is absent. */
+
+  /**
+   * The last `stateBytesMax` that each voter has reported, by node id. It is kept while a voter is absent.
+   */
   readonly capacities: ReadonlyMap<number, number>
 }
 
@@ -60,25 +77,29 @@ export const noNodes: SavedNodes = { members: [], drained: [], stopped: [], capa
 
 export class Nodes {
   readonly #journal: Journal
-  readonly #changed: () => void
-  #saved: SavedNodes
+  readonly #onChange: () => void
+
+  /** Replaced as a whole on each change, so that it can be saved and rolled back without copying. */
+  #state: SavedNodes
+
+  /** The minimum of the capacities, which is cached because every command needs it. */
   #stateBytesMax: number
 
-  /** @param changed called after each change, and after a change was undone */
-  constructor(saved: SavedNodes, journal: Journal, changed: () => void) {
-    this.#saved = saved
+  /** @param onChange called after each change, including a rollback */
+  constructor(saved: SavedNodes, journal: Journal, onChange: () => void) {
+    this.#state = saved
     this.#stateBytesMax = Math.min(...saved.capacities.values())
     this.#journal = journal
-    this.#changed = changed
+    this.#onChange = onChange
   }
 
-  /** The longest time that a voter in the view has reported. */
+  /** The longest failure detection time that any voter in the current view has reported. */
   get failureDetectionMs(): number {
-    const voters = this.#saved.members.filter(({ role }) => role === 'voter')
+    const voters = this.#state.members.filter(({ role }) => role === 'voter')
     return Math.max(0, ...voters.map(({ failureDetectionMs }) => failureDetectionMs))
   }
 
-  /** The lowest limit of a voter; infinite if none has reported one. */
+  /** The lowest state limit of any voter, or `Infinity` if none has reported one. */
   get stateBytesMax(): number {
     return this.#stateBytesMax
   }
@@ -90,83 +111,90 @@ export class Nodes {
 
   /** Ids of the nodes that are members or draining, in ascending order. */
   get nodeids(): readonly number[] {
-    const { members, drained, stopped } = this.#saved
-    return ascending([...members.map(({ nodeid }) => nodeid), ...drained, ...stopped])
+    const { members, drained, stopped } = this.#state
+    return sortedUnique([...members.map(({ nodeid }) => nodeid), ...drained, ...stopped])
   }
 
   save(): SavedNodes {
-    return this.#saved
+    return this.#state
   }
 
   lastReport({ incarnation }: NodeProcess): ProcessReport {
-    return this.#saved.members.find((member) => member.incarnation === incarnation) ?? noReport
+    return this.#state.members.find((member) => member.incarnation === incarnation) ?? noReport
   }
 
-  /** Returns when the drain of a node ends; `null` if the node is not draining. */
+  /** Returns what will end a node's drain, or `null` if the node is not draining. */
   drainEnd(nodeid: number): DrainEnd | null {
-    const { members, drained, stopped } = this.#saved
+    const { members, drained, stopped } = this.#state
     if (drained.includes(nodeid)) return 'resume'
-    const present = members.filter((member) => member.nodeid === nodeid)
-    const isStopping = present.length > 0 && present.every((member) => member.isStopping)
+
+    const nodeMembers = members.filter((member) => member.nodeid === nodeid)
+    const isStopping = nodeMembers.length > 0 && nodeMembers.every((member) => member.isStopping)
     return isStopping || stopped.includes(nodeid) ? 'restart' : null
   }
 
   /** Whether a process must not get effects. A process that is stopping does not drain others on its node. */
   isDraining(process: NodeProcess): boolean {
-    return this.#saved.drained.includes(process.nodeid) || this.lastReport(process).isStopping
+    return this.#state.drained.includes(process.nodeid) || this.lastReport(process).isStopping
   }
 
-  report(
-    { incarnation }: NodeProcess,
-    { failureDetectionMs, isStopping, stateBytesMax }: ProcessReport,
-  ): void {
-    const members = this.#saved.members.map((member) =>
-      member.incarnation === incarnation
-        ? { ...member, failureDetectionMs, isStopping, stateBytesMax }
-        : member,
-    )
-    this.#set({ ...this.#saved, members, capacities: withReports(this.#saved.capacities, members) })
+  /** Records a member's report. */
+  report({ incarnation }: NodeProcess, report: ProcessReport): void {
+    const { failureDetectionMs, isStopping, stateBytesMax } = report
+    const members = this.#state.members.map((member) => {
+      if (member.incarnation !== incarnation) return member
+      return { ...member, failureDetectionMs, isStopping, stateBytesMax }
+    })
+
+    const capacities = mergeCapacities(this.#state.capacities, members)
+    this.#set({ ...this.#state, members, capacities })
   }
 
-  /** Drains or resumes a node. Resuming also ends the wait for a node that has stopped. */
+  /** Drains or resumes a node. Once resumed, a node that has stopped is no longer expected back. */
   drain({ nodeid, isDraining }: DrainOrder): void {
-    const { drained, stopped } = this.#saved
-    const without = (nodeids: readonly number[]) => nodeids.filter((each) => each !== nodeid)
-    if (isDraining) this.#set({ ...this.#saved, drained: ascending([...drained, nodeid]) })
-    else this.#set({ ...this.#saved, drained: without(drained), stopped: without(stopped) })
+    const { drained, stopped } = this.#state
+
+    if (isDraining) {
+      this.#set({ ...this.#state, drained: sortedUnique([...drained, nodeid]) })
+    } else {
+      this.#set({ ...this.#state, drained: without(drained, nodeid), stopped: without(stopped, nodeid) })
+    }
   }
 
-  setMembers(present: readonly GroupMember[], voters: readonly number[]): void {
-    const { members: before, drained, stopped } = this.#saved
-    const members = present.map(({ nodeid, incarnation, role }) => {
+  /** Applies a change of membership. The members that remain keep their reports. */
+  setMembers(groupMembers: readonly GroupMember[], voters: readonly number[]): void {
+    const previous = this.#state
+    const members = groupMembers.map(({ nodeid, incarnation, role }) => {
       const { failureDetectionMs, isStopping, stateBytesMax } = this.lastReport({ nodeid, incarnation })
       return { nodeid, incarnation, role, failureDetectionMs, isStopping, stateBytesMax }
     })
-    const stopping = before.filter(({ isStopping }) => isStopping).map(({ nodeid }) => nodeid)
-    const isAbsent = (nodeid: number): boolean => !present.some((member) => member.nodeid === nodeid)
-    const kept = [...this.#saved.capacities].filter(([nodeid]) => voters.includes(nodeid))
-    this.#set({
-      members,
-      drained,
-      stopped: ascending([...stopped, ...stopping].filter(isAbsent)),
-      capacities: withReports(kept, members),
-    })
+
+    const stopping = previous.members.filter(({ isStopping }) => isStopping).map(({ nodeid }) => nodeid)
+    const isAbsent = (nodeid: number): boolean => !members.some((member) => member.nodeid === nodeid)
+    const stopped = sortedUnique([...previous.stopped, ...stopping].filter(isAbsent))
+
+    // An absent voter keeps its capacity, or the state could outgrow it while it restarts (R10.11).
+    const voterCapacities = [...previous.capacities].filter(([nodeid]) => voters.includes(nodeid))
+    const capacities = mergeCapacities(voterCapacities, members)
+
+    this.#set({ members, drained: previous.drained, stopped, capacities })
   }
 
-  #set(saved: SavedNodes): void {
-    const before = this.#saved
-    this.#journal.note(() => this.#put(before))
-    this.#put(saved)
+  #set(state: SavedNodes): void {
+    const previous = this.#state
+    this.#journal.note(() => this.#setUnjournaled(previous))
+    this.#setUnjournaled(state)
   }
 
-  #put(saved: SavedNodes): void {
-    this.#saved = saved
-    this.#stateBytesMax = Math.min(...saved.capacities.values())
-    this.#changed()
+  #setUnjournaled(state: SavedNodes): void {
+    this.#state = state
+    this.#stateBytesMax = Math.min(...state.capacities.values())
+    this.#onChange()
   }
 }
 
-function withReports(
+/** Returns the known capacities, updated with the latest reports of the voters among `members`. */
+function mergeCapacities(
   known: Iterable<[number, number]>,
   members: SavedNodes['members'],
 ): SavedNodes['capacities'] {
@@ -177,4 +205,10 @@ function withReports(
   return capacities
 }
 
-const ascending = (nodeids: readonly number[]): number[] => [...new Set(nodeids)].sort((a, b) => a - b)
+function sortedUnique(nodeids: readonly number[]): number[] {
+  return [...new Set(nodeids)].sort((a, b) => a - b)
+}
+
+function without(nodeids: readonly number[], excluded: number): number[] {
+  return nodeids.filter((nodeid) => nodeid !== excluded)
+}

@@ -5,7 +5,7 @@ import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { defaultMachineLimits } from '../define/limits.ts'
 import { Ledger } from '../ledger.test-support.ts'
 import { commands, process, type ViewParts, view } from '../machine.test-support.ts'
-import { type GroupMember, membershipChange, Session, SessionTable } from './sessions.ts'
+import { diffMembership, type GroupMember, Session, SessionTable } from './sessions.ts'
 
 function newSession(): Session {
   return new Session(process(1), 1)
@@ -18,21 +18,21 @@ const many = 1000
 
 test('a session applies commands in the order of their numbers, without a gap', () => {
   const opened = newSession()
-  assert.equal(opened.due({ first: 1, count: 3, lowest: 1 }, many), { from: 1, to: 4 })
+  assert.equal(opened.dueRange({ first: 1, count: 3, lowest: 1 }, many), { from: 1, to: 4 })
   opened.add(['a', 'b', 'c'])
-  assert.equal(opened.due({ first: 2, count: 4, lowest: 1 }, many), { from: 4, to: 6 })
-  assert.equal(opened.due({ first: 1, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
-  assert.equal(opened.due({ first: 5, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
+  assert.equal(opened.dueRange({ first: 2, count: 4, lowest: 1 }, many), { from: 4, to: 6 })
+  assert.equal(opened.dueRange({ first: 1, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
+  assert.equal(opened.dueRange({ first: 5, count: 3, lowest: 1 }, many), { from: 4, to: 4 })
 })
 
 test('a session does not wait for commands below the lowest open number', () => {
   const opened = newSession()
-  assert.equal(opened.due({ first: 7, count: 2, lowest: 7 }, many), { from: 7, to: 9 })
-  assert.equal(opened.due({ first: 7, count: 2, lowest: 6 }, many), { from: 6, to: 6 })
+  assert.equal(opened.dueRange({ first: 7, count: 2, lowest: 7 }, many), { from: 7, to: 9 })
+  assert.equal(opened.dueRange({ first: 7, count: 2, lowest: 6 }, many), { from: 6, to: 6 })
 })
 
 test('a session does not apply more open commands than the limit allows', () => {
-  assert.equal(newSession().due({ first: 1, count: 20, lowest: 1 }, 10), { from: 1, to: 11 })
+  assert.equal(newSession().dueRange({ first: 1, count: 20, lowest: 1 }, 10), { from: 1, to: 11 })
 })
 
 test('a session keeps answers until they are confirmed, and an old message confirms nothing', () => {
@@ -44,7 +44,7 @@ test('a session keeps answers until they are confirmed, and an old message confi
     [1, 2, 3, 4].map((number) => opened.statusOf(number)),
     ['ignored', 'ignored', 'completed', 'passed-over'],
   )
-  assert.is(opened.respond(3), 'c')
+  assert.is(opened.responseTo(3), 'c')
   opened.confirm(9)
   assert.is(opened.next, 9)
   assert.equal(opened.responses, [])
@@ -80,14 +80,14 @@ test('a session and a naive model apply the same commands of random proposals', 
     const [ours, naive] = [newSession(), new NaiveSession()]
     for (let step = 0; step < 12; step++) {
       const [first, count, lowest] = [1 + choose(20), 1 + choose(6), 1 + choose(8)]
-      const { from, to } = ours.due({ first, count, lowest }, many)
+      const { from, to } = ours.dueRange({ first, count, lowest }, many)
       ours.confirm(lowest)
       ours.add(Array.from({ length: to - from }, (_, place) => from + place))
       assert.equal(
         naive.propose(first, count, lowest),
         Array.from({ length: to - from }, (_, place) => from + place),
       )
-      for (let number = ours.lowest; number < ours.next; number++) assert.is(ours.respond(number), number)
+      for (let number = ours.lowest; number < ours.next; number++) assert.is(ours.responseTo(number), number)
     }
   }
 })
@@ -167,7 +167,7 @@ test('the role of a member follows the voters, also if the member does not parti
   const members = [one, process(2, 2, 'standby'), learner]
   const voters = { nodeids: [2, 3], policy: 'majority' } as const
   const after = { ...view({ participants: members.slice(1), bystanders: [one] }), voters }
-  const roles = membershipChange(members.map(member), after).members.map(({ role }) => role)
+  const roles = diffMembership(members.map(member), after).members.map(({ role }) => role)
   assert.equal(roles, ['standby', 'voter', 'learner'])
 })
 
@@ -178,7 +178,7 @@ function member({ nodeid, pid, incarnation, role }: GroupMember): GroupMember {
 const before = [one, two].map(member)
 
 test('new participants are reported as joined, and missing members as left, sorted by node', () => {
-  const change = membershipChange(before, view({ participants: [learner, process(2, 7), one] }))
+  const change = diffMembership(before, view({ participants: [learner, process(2, 7), one] }))
   assert.equal(change, {
     joined: [process(2, 7), learner].map(member),
     left: [{ ...member(two), reason: 'process-died' }],
@@ -187,20 +187,20 @@ test('new participants are reported as joined, and missing members as left, sort
 })
 
 test('a member that misses a round stays, and a process that never took part is not a member', () => {
-  const change = membershipChange(before, view({ participants: [one], bystanders: [two, learner] }))
+  const change = diffMembership(before, view({ participants: [one], bystanders: [two, learner] }))
   assert.equal(change, { joined: [], left: [], members: before })
 })
 
 test('a process that has restarted since the last view is reported as left and as joined', () => {
   const again = { ...two, incarnation: learner.incarnation }
-  const change = membershipChange(before, view({ participants: [one, again] }))
+  const change = diffMembership(before, view({ participants: [one, again] }))
   const left = [{ ...member(two), reason: 'process-died' }]
   assert.equal([change.left, change.joined], [left, [member(again)]])
 })
 
 test('a member leaves with the reason in the VIEW entry, or with node-lost if the entry has none', () => {
   const reasonWith = (left: readonly Departed<Process>[]) =>
-    membershipChange(before, view({ participants: [one], left })).left.map(({ reason }) => reason)
+    diffMembership(before, view({ participants: [one], left })).left.map(({ reason }) => reason)
   assert.equal(reasonWith([{ ...two, reason: 'left' }]), ['left'])
   assert.equal(reasonWith([{ ...two, incarnation: learner.incarnation, reason: 'left' }]), ['node-lost'])
   assert.equal(reasonWith([]), ['node-lost'])

@@ -1,6 +1,9 @@
-// The members of the group, and their sessions (docs/protocol/sessions.md). Only VIEW entries add and remove
-// them, so they are the same on every replica. A session ensures that the commands of one process are applied
-// in order, and each only once.
+// The members of the group and their sessions (docs/protocol/sessions.md). Both are added and removed only by
+// VIEW entries, which record a change of membership in the log, so they are the same on every replica.
+//
+// A session ensures that a process's commands are applied in order and at most once. The process numbers its
+// commands consecutively, and the session keeps each response until the process confirms that it has received
+// it. A process is identified by its incarnation, a random number that it picks at startup.
 
 import { freeze } from 'immer'
 import type { CommandsBody, Index, ViewBody } from '../../model/entry.ts'
@@ -29,35 +32,40 @@ export interface GroupMember extends Process {
  * onMembership(state, { left }) {
  *   for (const { nodeid, reason } of left) {
  *     if (reason === 'left') state.workers.delete(nodeid)
- *     else state.missing.push(nodeid) // It may still run, and return.
+ *     else state.missing.push(nodeid) // It may still be running, and could come back.
  *   }
  * }
  * ```
  */
 export interface MembershipChange {
   readonly joined: readonly GroupMember[]
+
   /** Members that left. The `reason` is `left` even if a replica stopped because of an error. */
   readonly left: readonly Departed<GroupMember>[]
+
   /** All members after the change. */
   readonly members: readonly GroupMember[]
 }
 
 /**
- * A process becomes a member when a VIEW entry lists it in `participants`. It stays a member until it is
- * missing from the `members` of a VIEW entry.
+ * Computes how a VIEW entry changes the membership. A process joins when an entry lists it in `participants`,
+ * and remains a member until an entry no longer lists it in `members`.
  */
-export function membershipChange(before: readonly GroupMember[], view: ViewBody): MembershipChange {
-  const stay = before.filter((member) => isInView(member, view)).map((member) => withRole(member, view))
+export function diffMembership(before: readonly GroupMember[], view: ViewBody): MembershipChange {
+  const remaining = before.filter((member) => isInView(member, view)).map((member) => withRole(member, view))
   const left = before
     .filter((member) => !isInView(member, view))
-    .map((member) => ({ ...member, reason: leaveReason(member, view) }))
-  const known = new Set(stay.map(({ incarnation }) => incarnation))
+    .map((member) => ({ ...member, reason: findLeaveReason(member, view) }))
+
+  const knownIncarnations = new Set(remaining.map(({ incarnation }) => incarnation))
   const joined = view.participants
-    .filter(({ incarnation }) => !known.has(incarnation))
+    .filter(({ incarnation }) => !knownIncarnations.has(incarnation))
     .map(({ nodeid, pid, incarnation, role }): GroupMember => ({ nodeid, pid, incarnation, role }))
-  const members = [...stay, ...joined].sort(compareMembers)
-  // Frozen, because the machine and the state of the group share these objects.
-  return freeze({ joined: joined.sort(compareMembers), left, members }, true)
+    .sort(compareMembers)
+  const members = [...remaining, ...joined].sort(compareMembers)
+
+  // Freeze deeply, because the machine's hook and the group's state share these objects.
+  return freeze({ joined, left, members }, true)
 }
 
 /** Returns the member with its role under the view's voters, which may have changed. */
@@ -77,28 +85,35 @@ function isInView({ nodeid, pid, incarnation }: Process, view: ViewBody): boolea
 }
 
 /**
- * Returns whether a process that is missing from the view counts as ended. It does if the view contains
- * another process of its node (R10.6).
+ * Returns whether a process that is missing from the view is considered to have exited. This is the case if
+ * its node is still reachable, as another process in the view proves (R10.6).
  */
-const hasEnded = ({ nodeid }: Process, { members }: ViewBody): boolean =>
-  members.some((member) => member.nodeid === nodeid)
+function hasExited({ nodeid }: Process, { members }: ViewBody): boolean {
+  return members.some((member) => member.nodeid === nodeid)
+}
 
-/** `view.left` has only those members that the coordinator saw leave (R4.9). */
-function leaveReason(member: Process, view: ViewBody): LeaveReason {
-  const known = view.left.find(({ incarnation }) => incarnation === member.incarnation)
-  return known?.reason ?? (hasEnded(member, view) ? 'process-died' : 'node-lost')
+function findLeaveReason(member: Process, view: ViewBody): LeaveReason {
+  const departure = view.left.find(({ incarnation }) => incarnation === member.incarnation)
+  if (departure !== undefined) return departure.reason
+
+  // `view.left` only lists the members that the coordinator saw leave (R4.9), so infer the reason.
+  return hasExited(member, view) ? 'process-died' : 'node-lost'
 }
 
 /** The session of one process: its unconfirmed responses, and the number of its next command. */
 export class Session {
-  /** Frozen, because reducers get it as `ctx.origin`. */
+  /** The session's owner. It is frozen because reducers receive it as `ctx.origin`. */
   readonly process: Process
+
   /** Index of the VIEW entry that opened the session. Together with the incarnation, it names the session. */
   readonly index: Index
+
   /** Cluster time of the first VIEW entry without the process; `null` while the process is in the view. */
   absentSinceMs: number | null = null
+
   /** Number of the first command whose response the process has not confirmed. */
   lowest: number
+
   /** Responses to the commands from `lowest` on. */
   readonly responses: CommandResponse[]
 
@@ -117,37 +132,44 @@ export class Session {
   /** Drops the responses to commands below `lowest`. Does nothing if an earlier call had a higher number. */
   confirm(lowest: number): void {
     if (lowest <= this.lowest) return
+
     this.responses.splice(0, lowest - this.lowest)
     this.lowest = lowest
   }
 
   /**
-   * Returns the numbers of the commands to apply now (R10.5), `to` excluded. There are none if an earlier
-   * command is missing.
+   * Returns the range [from, to) of an entry's command numbers that must be applied now (R10.5). It excludes
+   * commands that were already applied or exceed `openCommandsMax`, and is empty if an earlier command is
+   * missing.
    */
-  due(
+  dueRange(
     { first, count, lowest }: Pick<CommandsBody, 'first' | 'count' | 'lowest'>,
     openCommandsMax: number,
   ): { readonly from: number; readonly to: number } {
-    const lowestThen = Math.max(lowest, this.lowest)
-    const from = Math.max(this.next, lowestThen)
-    const to = Math.min(first + count, lowestThen + openCommandsMax)
-    return first <= from && from < to ? { from, to } : { from, to: from }
+    const lowestUnconfirmed = Math.max(lowest, this.lowest)
+    const from = Math.max(this.next, lowestUnconfirmed)
+    const to = Math.min(first + count, lowestUnconfirmed + openCommandsMax)
+
+    const hasGap = first > from
+    if (hasGap || to <= from) return { from, to: from }
+    return { from, to }
   }
 
   /**
-   * `'ignored'`: the response was confirmed already. `'passed-over'`: the command was not applied, and must
-   * be sent again (R10.5).
+   * Returns `'completed'` if the session holds the command's response, `'ignored'` if the response was
+   * already confirmed, and `'passed-over'` if the command was not applied and must be sent again (R10.5).
    */
   statusOf(number: number): 'ignored' | 'completed' | 'passed-over' {
     if (number < this.lowest) return 'ignored'
     return number < this.next ? 'completed' : 'passed-over'
   }
 
-  respond(number: number): CommandResponse {
+  /** Returns the response to a command whose status is `'completed'`. */
+  responseTo(number: number): CommandResponse {
     return this.responses[number - this.lowest]
   }
 
+  /** Appends the responses to the commands from `next` on. */
   add(responses: readonly CommandResponse[]): void {
     for (const response of responses) this.responses.push(response)
   }
@@ -169,35 +191,43 @@ export class SessionTable {
   }
 
   /**
-   * Ends sessions, and then opens new ones. So a participant whose session ends gets a new one immediately
-   * (R10.6).
+   * Expires and opens sessions for a VIEW entry. Expiry comes first, so that a participant that returns too
+   * late gets a new session immediately (R10.6).
    */
   applyView(index: Index, view: ViewBody, nowMs: number, limits: MachineLimits): void {
-    for (const session of this.all()) this.#update(session, view, nowMs, limits.sessionTimeoutMs)
+    for (const session of this.all()) this.#updateOrExpire(session, view, nowMs, limits.sessionTimeoutMs)
+
     for (const { nodeid, pid, incarnation } of view.participants) {
       if (!this.#byIncarnation.has(incarnation)) {
         this.#byIncarnation.set(incarnation, new Session({ nodeid, pid, incarnation }, index))
       }
     }
-    this.#endLongestAbsent(limits.sessionsMax)
+
+    this.#evictLongestAbsent(limits.sessionsMax)
   }
 
-  #update(session: Session, view: ViewBody, nowMs: number, timeoutMs: number): void {
+  #updateOrExpire(session: Session, view: ViewBody, nowMs: number, timeoutMs: number): void {
     const { process, absentSinceMs } = session
-    const isOverdue = absentSinceMs !== null && nowMs - absentSinceMs > timeoutMs
+    const hasTimedOut = absentSinceMs !== null && nowMs - absentSinceMs > timeoutMs
     const isPresent = isInView(process, view)
-    // If the whole node is missing, the process may still return. So its session is kept until the timeout.
-    if (isOverdue || (!isPresent && hasEnded(process, view))) this.#byIncarnation.delete(process.incarnation)
-    else session.absentSinceMs = isPresent ? null : (absentSinceMs ?? nowMs)
+
+    if (hasTimedOut || (!isPresent && hasExited(process, view))) {
+      this.#byIncarnation.delete(process.incarnation)
+    } else if (isPresent) {
+      session.absentSinceMs = null
+    } else {
+      // The whole node is missing, so the process may still be running and return before the timeout.
+      session.absentSinceMs ??= nowMs
+    }
   }
 
-  #endLongestAbsent(sessionsMax: number): void {
+  #evictLongestAbsent(sessionsMax: number): void {
     const excess = this.#byIncarnation.size - sessionsMax
     if (excess <= 0) return
+
     const absent = this.all().filter(({ absentSinceMs }) => absentSinceMs !== null)
-    const longestFirst = absent.sort(
-      (a, b) => (a.absentSinceMs ?? 0) - (b.absentSinceMs ?? 0) || a.index - b.index,
-    )
-    for (const { process } of longestFirst.slice(0, excess)) this.#byIncarnation.delete(process.incarnation)
+    absent.sort((a, b) => (a.absentSinceMs ?? 0) - (b.absentSinceMs ?? 0) || a.index - b.index)
+
+    for (const { process } of absent.slice(0, excess)) this.#byIncarnation.delete(process.incarnation)
   }
 }

@@ -1,99 +1,106 @@
-// The timers of the machine. Every replica fires them in the same order: by time, then by order of
-// scheduling.
+// The machine's scheduled timers. Every replica fires them in the same order: by due time, and then in the
+// order in which they were scheduled. Timers fire only while a log entry is being applied, so the coordinator
+// proposes an empty TICK entry when one is due (see protocol/time.ts).
 //
-// Timers fire only while an entry is applied. So when a timer is due, the coordinator proposes an entry: a
-// TICK (protocol/time.ts).
+// Each timer runs on one of three clocks:
 //
-// A lease is a timer that runs on lease time: cluster time minus the time in which the group was stalled
-// (R11.12).
+// - Cluster time, which is the group's monotonic clock.
+// - The time of day, which is cluster time plus the `offsetMs` that many methods here take.
+// - Lease time, which is cluster time minus all stalls. A lease must not run out while the group cannot
+//   commit, because its holder has no way to renew it (R11.12).
 //
-// A user's timer that exceeds the users' share is postponed (R10.11). It then waits in a separate queue,
-// where it delays no other timer.
+// To tell a stall from an idle period, the group "watches" a lease that is close to expiry: it commits an
+// entry, called a pulse, at regular intervals, and concludes from a late pulse that it has stalled.
+//
+// A timer whose function exceeds a limit is postponed (R10.11). It then waits for a retry in a separate
+// queue, where it cannot delay other timers.
 
-import { type CronSchedule, type CronTimes, fireCron, isSearchDue, restartCron } from '../cron/cron.ts'
+import { type CronSchedule, type CronTimes, isSearchDue, restartCron } from '../cron/cron.ts'
 import { Journal } from '../data/journal.ts'
 import { BTree } from '../data/sorted-tree.ts'
 import { CommandBatch, type CommandSource } from '../run/commands.ts'
-import { type CommandResponse, RejectedResponse } from '../run/responses.ts'
 import { HashedMap } from './hashed-map.ts'
 
-/** A lease is watched during the last half of its TTL, but at most for this long. */
+/** A lease is watched during the second half of its TTL, but for no longer than this. */
 const watchMsMax = 30_000
+
 /** While a lease is watched, the group commits an entry at least this often. */
-const pulseMs = 1_000
-/** If an entry comes this much later than the pulse was due, the group has stalled. */
-const lateMs = 500
-/** This much of a stall within an epoch counts, so that leases expire even if every commit is late. */
-const countedMs = 500
-/** Once a timer was postponed, no postponed timer runs before the next multiple of this time. */
-const retryMs = 1_000
-/**
- * Maximum number of postponed timers that run in one entry. While they all succeed, the next entry continues.
- */
+const pulseIntervalMs = 1_000
+
+/** A pulse that is at least this late indicates a stall. */
+const stallThresholdMs = 500
+
+/** This much of each stall still counts against leases, so that they expire even if every commit is late. */
+const countedStallMs = 500
+
+/** After a timer is postponed, all postponed timers wait until cluster time reaches a multiple of this. */
+const retryIntervalMs = 1_000
+
+/** Maximum number of postponed timers to retry in one entry. If all succeed, the next entry retries more. */
 const retriesPerEntryMax = 100
 
-/** A function of the machine that waits for its time. */
+/** A scheduled call to one of the functions in the machine's `timers`. */
 export interface Timer {
   readonly key: string
-  /**
-   * Time at which the timer fires, in milliseconds. Infinite while the next time of a cron expression is not
-   * known.
-   */
+
+  /** Due time on the timer's own clock. It is `Infinity` while a cron timer's next time is still unknown. */
   readonly atMs: number
-  /**
-   * Whether `atMs` is a time of day. Otherwise it is lease time for a lease, and cluster time for other
-   * timers.
-   */
+
+  /** Whether `atMs` is a time of day. If not, it is lease time for a lease and cluster time otherwise. */
   readonly isTimeOfDay: boolean
+
   /** TTL of the last grant or renewal; `null` if the timer is not a lease. */
   readonly ttlMs: number | null
-  /**
-   * Number of the call that scheduled the timer, counted for the whole group. It orders timers with the same
-   * time.
-   */
+
+  /** Increases with every timer that the group schedules, and breaks ties between equal due times. */
   readonly sequence: number
+
   /** Name and input of the function, as `encodeCommand` returns them. */
   readonly command: Uint8Array
-  /** The repetition; `null` if the timer fires once. */
+
+  /** The schedule of a repeating timer; `null` if the timer fires once. */
   readonly cron: CronSchedule | null
+
   /** Whether a user's command has scheduled the timer, directly or through other timers and effects. */
   readonly isByUser: boolean
-  /** Cluster time at which the timer last exceeded the users' share; `null` if it is not postponed. */
+
+  /** Cluster time at which the timer was last postponed; `null` unless it is waiting for a retry. */
   readonly postponedMs: number | null
 }
 
 export type CronTimer = Timer & { readonly cron: CronSchedule }
 
+type TimerQueue = BTree<Timer, undefined>
+
 export class Timers {
   readonly journal: Journal = new Journal()
-  readonly #byKey = new HashedMap(saveTimer)
-  /**
-   * The timers on cluster time, on the time of day, on lease time, and the postponed ones, each in the order
-   * of firing.
-   */
-  #queues = {
-    cluster: new BTree<Timer, undefined>(undefined, compareTimers),
-    day: new BTree<Timer, undefined>(undefined, compareTimers),
-    lease: new BTree<Timer, undefined>(undefined, compareTimers),
-    postponed: new BTree<Timer, undefined>(undefined, comparePostponed),
-  }
-  /** The leases, in the order in which their watches start. */
-  #watches = new BTree<Timer, undefined>(
-    undefined,
-    (a, b) => watchStartOf(a) - watchStartOf(b) || a.sequence - b.sequence,
-  )
-  /**
-   * Keys of the cron timers whose list of next times must be extended. Normally, one replica searches for
-   * further times (cron/cron.ts).
-   */
-  readonly #searches = new Set<string>()
+
   /** Number of timers that were ever scheduled. */
   scheduled: number
-  /** Total length of all stalls so far: cluster time minus lease time. */
+
+  /** Total length of all stalls so far, which is how far lease time lags behind cluster time. */
   stalledMs: number
 
+  readonly #byKey = new HashedMap(saveTimer)
+
+  /** Every timer is in exactly one queue: that of its clock, or that of the postponed timers. */
+  #queues = {
+    cluster: createQueue(compareDueTimes),
+    timeOfDay: createQueue(compareDueTimes),
+    lease: createQueue(compareDueTimes),
+    postponed: createQueue(comparePostponed),
+  }
+
+  #leasesByWatchStart = createQueue(compareWatchStarts)
+
+  /**
+   * Keys of the cron timers that are running out of known times. Normally one replica searches for further
+   * times and submits them (see ../cron/cron.ts).
+   */
+  readonly #cronSearchKeys = new Set<string>()
+
   constructor(timers: readonly Timer[] = [], scheduled = 0, stalledMs = 0) {
-    for (const timer of timers) this.#set(timer.key, timer)
+    for (const timer of timers) this.#setUnjournaled(timer.key, timer)
     this.scheduled = scheduled
     this.stalledMs = stalledMs
   }
@@ -102,7 +109,7 @@ export class Timers {
     return this.#byKey.size
   }
 
-  /** Estimated memory. */
+  /** Estimated memory that the timers use. */
   get bytes(): number {
     return this.#byKey.bytes
   }
@@ -111,189 +118,207 @@ export class Timers {
     return this.#queues.postponed.size
   }
 
-  /**
-   * Returns the cluster time of the next timer, or `Infinity`. `offsetMs` is the time of day minus cluster
-   * time.
-   */
-  nextMs(offsetMs: number): number {
-    return Math.min(this.nextDueMs(offsetMs), this.#nextRetryMs)
-  }
-
-  /** Like `nextMs`, without the postponed timers. */
-  nextDueMs(offsetMs: number): number {
-    const { cluster, day, lease } = this.#queues
-    return Math.min(
-      this.#clusterTimeOf(cluster.minKey(), offsetMs),
-      this.#clusterTimeOf(day.minKey(), offsetMs),
-      this.#clusterTimeOf(lease.minKey(), offsetMs),
-    )
-  }
-
-  /**
-   * Returns the cluster time at which the entry after one at `lastMs` is expected; `Infinity` if there is no
-   * lease.
-   */
-  nextPulseMs(lastMs: number): number {
-    const first = this.#watches.minKey()
-    if (first === undefined) return Number.POSITIVE_INFINITY
-    return Math.max(watchStartOf(first) + this.stalledMs, lastMs + pulseMs)
-  }
-
-  /** Postpones all leases if the group has stalled between its entries at `lastMs` and `nowMs` (R11.12). */
-  noteEntry(lastMs: number, nowMs: number, startsEpoch: boolean): void {
-    const expectedMs = this.nextPulseMs(lastMs)
-    if (nowMs < expectedMs + lateMs) return
-    const { stalledMs } = this
-    this.journal.note(() => {
-      this.stalledMs = stalledMs
-    })
-    this.stalledMs += nowMs - (expectedMs - pulseMs) - (startsEpoch ? 0 : countedMs)
-  }
-
-  /** Returns the timers of each queue in order. */
-  all(): readonly Timer[] {
-    return Object.values(this.#queues).flatMap((queue) => queue.keysArray())
-  }
-
-  /** Returns a copy, many times faster than the constructor would. */
-  copy(): Timers {
-    const copy = new Timers([], this.scheduled, this.stalledMs)
-    const { cluster, day, lease, postponed } = this.#queues
-    copy.#byKey.copyFrom(this.#byKey)
-    copy.#queues = {
-      cluster: cluster.clone(),
-      day: day.clone(),
-      lease: lease.clone(),
-      postponed: postponed.clone(),
-    }
-    copy.#watches = this.#watches.clone()
-    for (const key of this.#searches) copy.#searches.add(key)
-    return copy
-  }
-
-  fingerprint(): unknown {
-    return this.#byKey.fingerprint()
-  }
-
-  /** Returns up to `max` cron timers whose list of next times must be extended. */
-  searches(max: number): readonly CronTimer[] {
-    const timers: CronTimer[] = []
-    for (const key of this.#searches) {
-      if (timers.length === max) break
-      timers.push(this.#byKey.get(key) as CronTimer)
-    }
-    return timers
-  }
-
   get(key: string): Timer | undefined {
     return this.#byKey.get(key)
   }
 
-  /** Returns the known next times of a timer, as times of day; none if it is not scheduled. */
-  timesOf(key: string, offsetMs: number): readonly number[] {
-    const timer = this.#byKey.get(key)
-    if (timer === undefined) return []
-    return timer.cron?.times ?? [this.timeOfDayOf(timer, offsetMs)]
-  }
-
-  /** Returns when a timer is due: as a time of day if `isTimeOfDay`, and otherwise as cluster time. */
-  dueMsOf({ atMs, ttlMs }: Timer): number {
-    return ttlMs === null ? atMs : atMs + this.stalledMs
-  }
-
-  timeOfDayOf(timer: Timer, offsetMs: number): number {
-    return this.dueMsOf(timer) + (timer.isTimeOfDay ? 0 : offsetMs)
-  }
-
-  /** Schedules a timer. It replaces the one with the same key, but a renewal never shortens a lease. */
-  schedule(timer: Omit<Timer, 'sequence' | 'postponedMs'>): void {
-    const before = this.#byKey.get(timer.key)
-    const isRenewal = timer.ttlMs !== null && before?.ttlMs != null
-    const atMs = isRenewal ? Math.max(timer.atMs, before.atMs) : timer.atMs
-    this.#change(timer.key, { ...timer, atMs, sequence: this.scheduled + 1, postponedMs: null })
-    this.scheduled += 1
-  }
-
-  cancel(key: string): void {
-    if (this.#byKey.has(key)) this.#change(key, undefined)
+  /** Returns all timers, queue by queue. */
+  all(): readonly Timer[] {
+    return Object.values(this.#queues).flatMap((queue) => queue.keysArray())
   }
 
   /**
-   * Adds the times that a replica's search has found. Ignores an outdated result, for example if another
-   * replica has already submitted the same times.
-   */
-  addCronTimes({ key, sequence, searchedMs, times }: CronTimes): void {
-    const timer = this.#byKey.get(key)
-    if (timer?.cron?.searchedMs !== searchedMs || timer.sequence !== sequence) return
-    if (times.length === 0 && timer.cron.times.length === 0) this.#change(key, undefined)
-    else {
-      const known = [...timer.cron.times, ...times]
-      // If the search found nothing, no later time exists, and no further search is needed.
-      const searched = times.at(-1) ?? Number.POSITIVE_INFINITY
-      this.#change(key, withCron(timer, { ...timer.cron, times: known, searchedMs: searched }))
-    }
-  }
-
-  /**
-   * Starts all searches for cron times again, because the time of day was set back from `beforeMs` to
-   * `nowMs`.
-   */
-  restartCrons(beforeMs: number, nowMs: number): void {
-    const { day, postponed } = this.#queues
-    for (const timer of [...day.keys(), ...postponed.keys()]) {
-      if (timer.cron !== null) {
-        this.#change(timer.key, withCron(timer, restartCron(timer.cron, beforeMs, nowMs)))
-      }
-    }
-  }
-
-  /**
-   * Replaces a timer, or removes it if `next` is `undefined`. Returns false if `timer` is no longer
-   * scheduled.
-   */
-  replace(timer: Timer, next: Timer | undefined): boolean {
-    const isScheduled = this.#byKey.get(timer.key) === timer
-    if (isScheduled) this.#change(timer.key, next)
-    return isScheduled
-  }
-
-  /**
-   * Iterates over the postponed timers, and then the others in the order of firing. The caller must not
-   * change timers meanwhile.
+   * Yields the postponed timers, and then the others in firing order. Do not change timers while iterating.
    */
   *inOrder(offsetMs: number): Generator<Timer, undefined> {
     yield* this.#queues.postponed.keys()
     yield* this.#byDueTime(offsetMs)
   }
 
-  *#byDueTime(offsetMs: number): Generator<Timer, undefined> {
-    const timeOf = (timer: Timer): number => this.#clusterTimeOf(timer, offsetMs)
-    const isBefore = (a: Timer, b: Timer): boolean =>
-      timeOf(a) === timeOf(b) ? a.sequence < b.sequence : timeOf(a) < timeOf(b)
-    const { cluster, day, lease } = this.#queues
-    yield* merge(merge(cluster.keys(), day.keys(), isBefore), lease.keys(), isBefore)
-  }
-
-  /** Returns the first `max` timers that are due, in order, with postponed ones last. They stay scheduled. */
-  due(nowMs: number, offsetMs: number, max: number = Number.POSITIVE_INFINITY): readonly Timer[] {
+  /** Returns up to `limit` due timers in firing order, with postponed ones last. They stay scheduled. */
+  due(nowMs: number, offsetMs: number, limit: number = Number.POSITIVE_INFINITY): readonly Timer[] {
     const due: Timer[] = []
     for (const timer of this.#byDueTime(offsetMs)) {
-      if (this.dueMsOf(timer) > (timer.isTimeOfDay ? nowMs + offsetMs : nowMs) || due.length === max) break
+      const clockMs = timer.isTimeOfDay ? nowMs + offsetMs : nowMs
+      if (this.dueMsOf(timer) > clockMs || due.length === limit) break
       due.push(timer)
     }
+
     if (this.#nextRetryMs > nowMs) return due
-    const count = Math.min(max, due.length + retriesPerEntryMax)
+
+    const limitWithRetries = Math.min(limit, due.length + retriesPerEntryMax)
     for (const timer of this.#queues.postponed.keys()) {
-      if (due.length === count) break
+      if (due.length === limitWithRetries) break
       due.push(timer)
     }
     return due
   }
 
-  /** The time is rounded, so that a steady flow of newly postponed timers cannot put it off for ever. */
+  /** Returns the cluster time at which the next timer fires or is retried, or `Infinity`. */
+  nextMs(offsetMs: number): number {
+    return Math.min(this.nextDueMs(offsetMs), this.#nextRetryMs)
+  }
+
+  /** Like `nextMs`, but ignores postponed timers. */
+  nextDueMs(offsetMs: number): number {
+    const { cluster, timeOfDay, lease } = this.#queues
+    return Math.min(
+      this.#clusterTimeOf(cluster.minKey(), offsetMs),
+      this.#clusterTimeOf(timeOfDay.minKey(), offsetMs),
+      this.#clusterTimeOf(lease.minKey(), offsetMs),
+    )
+  }
+
+  /** Returns the cluster time at which the next pulse is expected, or `Infinity` if there are no leases. */
+  nextPulseMs(lastEntryMs: number): number {
+    const lease = this.#leasesByWatchStart.minKey()
+    if (lease === undefined) return Number.POSITIVE_INFINITY
+
+    return Math.max(watchStartOf(lease) + this.stalledMs, lastEntryMs + pulseIntervalMs)
+  }
+
+  /** Returns a timer's known upcoming times as times of day, or an empty list if it is not scheduled. */
+  timesOf(key: string, offsetMs: number): readonly number[] {
+    const timer = this.#byKey.get(key)
+    if (timer === undefined) return []
+
+    return timer.cron?.times ?? [this.timeOfDayOf(timer, offsetMs)]
+  }
+
+  /** Returns when a timer is due: as a time of day if `isTimeOfDay`, and otherwise as cluster time. */
+  dueMsOf(timer: Timer): number {
+    return isLease(timer) ? timer.atMs + this.stalledMs : timer.atMs
+  }
+
+  /** Returns the time of day at which a timer is due, whichever clock it runs on. */
+  timeOfDayOf(timer: Timer, offsetMs: number): number {
+    return this.dueMsOf(timer) + (timer.isTimeOfDay ? 0 : offsetMs)
+  }
+
+  /** Returns up to `limit` cron timers for which further times must be found. */
+  cronSearches(limit: number): readonly CronTimer[] {
+    const timers: CronTimer[] = []
+    for (const key of this.#cronSearchKeys) {
+      if (timers.length === limit) break
+      timers.push(this.#byKey.get(key) as CronTimer)
+    }
+    return timers
+  }
+
+  fingerprint(): unknown {
+    return this.#byKey.fingerprint()
+  }
+
+  /** Returns an independent copy. This is many times faster than passing `all()` to the constructor. */
+  copy(): Timers {
+    const copy = new Timers([], this.scheduled, this.stalledMs)
+    copy.#byKey.copyFrom(this.#byKey)
+
+    const { cluster, timeOfDay, lease, postponed } = this.#queues
+    copy.#queues = {
+      cluster: cluster.clone(),
+      timeOfDay: timeOfDay.clone(),
+      lease: lease.clone(),
+      postponed: postponed.clone(),
+    }
+    copy.#leasesByWatchStart = this.#leasesByWatchStart.clone()
+    for (const key of this.#cronSearchKeys) copy.#cronSearchKeys.add(key)
+
+    return copy
+  }
+
+  /** Schedules a timer, replacing any timer with the same key. A renewal never shortens a lease. */
+  schedule(timer: Omit<Timer, 'sequence' | 'postponedMs'>): void {
+    const previous = this.#byKey.get(timer.key)
+    const isRenewal = previous !== undefined && isLease(previous) && isLease(timer)
+    const atMs = isRenewal ? Math.max(timer.atMs, previous.atMs) : timer.atMs
+
+    this.#set(timer.key, { ...timer, atMs, sequence: this.scheduled + 1, postponedMs: null })
+    this.scheduled += 1
+  }
+
+  cancel(key: string): void {
+    if (this.#byKey.has(key)) this.#set(key, undefined)
+  }
+
+  /**
+   * Replaces a timer, or removes it if `next` is `undefined`. Does nothing and returns false if `timer` is no
+   * longer scheduled.
+   */
+  replace(timer: Timer, next: Timer | undefined): boolean {
+    if (this.#byKey.get(timer.key) !== timer) return false
+
+    this.#set(timer.key, next)
+    return true
+  }
+
+  /** Extends all leases if the group stalled between its last entry and the current one (R11.12). */
+  compensateForStall(lastEntryMs: number, nowMs: number, startsEpoch: boolean): void {
+    const expectedMs = this.nextPulseMs(lastEntryMs)
+    if (nowMs < expectedMs + stallThresholdMs) return
+
+    // Nothing counts if a new epoch ends the stall, or a series of failed epochs would use up the leases.
+    const countedMs = startsEpoch ? 0 : countedStallMs
+    const stallStartMs = expectedMs - pulseIntervalMs
+
+    const { stalledMs } = this
+    this.journal.note(() => {
+      this.stalledMs = stalledMs
+    })
+    this.stalledMs += nowMs - stallStartMs - countedMs
+  }
+
+  /**
+   * Adds the times that a replica's search found. An outdated result is ignored, for example if another
+   * replica has already submitted the same times.
+   */
+  addCronTimes({ key, sequence, searchedMs, times }: CronTimes): void {
+    const timer = this.#byKey.get(key)
+    if (timer?.cron?.searchedMs !== searchedMs || timer.sequence !== sequence) return
+
+    const knownTimes = [...timer.cron.times, ...times]
+    if (knownTimes.length === 0) {
+      this.#set(key, undefined)
+      return
+    }
+
+    // If the search found nothing, the expression has no later times and needs no further search.
+    const searchedUntilMs = times.at(-1) ?? Number.POSITIVE_INFINITY
+    this.#set(key, withCron(timer, { ...timer.cron, times: knownTimes, searchedMs: searchedUntilMs }))
+  }
+
+  /** Restarts the search for every cron timer after the time of day was set back. */
+  restartCrons(oldTimeOfDayMs: number, newTimeOfDayMs: number): void {
+    const { timeOfDay, postponed } = this.#queues
+
+    for (const timer of [...timeOfDay.keys(), ...postponed.keys()]) {
+      if (timer.cron === null) continue
+
+      const cron = restartCron(timer.cron, oldTimeOfDayMs, newTimeOfDayMs)
+      this.#set(timer.key, withCron(timer, cron))
+    }
+  }
+
+  /** Merges the queues of the three clocks into firing order. */
+  *#byDueTime(offsetMs: number): Generator<Timer, undefined> {
+    const isBefore = (a: Timer, b: Timer): boolean => {
+      const aMs = this.#clusterTimeOf(a, offsetMs)
+      const bMs = this.#clusterTimeOf(b, offsetMs)
+      return aMs === bMs ? a.sequence < b.sequence : aMs < bMs
+    }
+
+    const { cluster, timeOfDay, lease } = this.#queues
+    const ordinaryTimers = mergeSorted(cluster.keys(), timeOfDay.keys(), isBefore)
+    yield* mergeSorted(ordinaryTimers, lease.keys(), isBefore)
+  }
+
+  /**
+   * Cluster time of the next retry. Retries happen at fixed times rather than after a delay, so that a steady
+   * flow of newly postponed timers cannot put them off forever.
+   */
   get #nextRetryMs(): number {
-    const lastMs = this.#queues.postponed.maxKey()?.postponedMs ?? Number.POSITIVE_INFINITY
-    return (Math.floor(lastMs / retryMs) + 1) * retryMs
+    const lastPostponedMs = this.#queues.postponed.maxKey()?.postponedMs ?? Number.POSITIVE_INFINITY
+    return (Math.floor(lastPostponedMs / retryIntervalMs) + 1) * retryIntervalMs
   }
 
   #clusterTimeOf(timer: Timer | undefined, offsetMs: number): number {
@@ -301,103 +326,42 @@ export class Timers {
     return this.dueMsOf(timer) - (timer.isTimeOfDay ? offsetMs : 0)
   }
 
-  #change(key: string, timer: Timer | undefined): void {
-    const before = this.#byKey.get(key)
-    const scheduled = this.scheduled
+  /** Stores or deletes a timer, and journals the change so that it can be undone. */
+  #set(key: string, timer: Timer | undefined): void {
+    const previous = this.#byKey.get(key)
+    const { scheduled } = this
     this.journal.note(() => {
-      this.#set(key, before)
+      this.#setUnjournaled(key, previous)
       this.scheduled = scheduled
     })
-    this.#set(key, timer)
+
+    this.#setUnjournaled(key, timer)
   }
 
-  #set(key: string, timer: Timer | undefined): void {
-    const before = this.#byKey.get(key)
-    if (before !== undefined) this.#queueOf(before).delete(before)
-    if (before?.ttlMs != null) this.#watches.delete(before)
+  #setUnjournaled(key: string, timer: Timer | undefined): void {
+    const previous = this.#byKey.get(key)
+    if (previous !== undefined) {
+      this.#queueOf(previous).delete(previous)
+      if (isLease(previous)) this.#leasesByWatchStart.delete(previous)
+    }
+
     this.#byKey.put(key, timer)
-    if (timer !== undefined) this.#queueOf(timer).set(timer, undefined)
-    if (timer?.ttlMs != null) this.#watches.set(timer, undefined)
-    if (timer?.cron != null && isSearchDue(timer.cron)) this.#searches.add(key)
-    else this.#searches.delete(key)
-  }
+    if (timer !== undefined) {
+      this.#queueOf(timer).set(timer, undefined)
+      if (isLease(timer)) this.#leasesByWatchStart.set(timer, undefined)
+    }
 
-  #queueOf({ isTimeOfDay, ttlMs, postponedMs }: Timer) {
-    if (postponedMs !== null) return this.#queues.postponed
-    if (ttlMs !== null) return this.#queues.lease
-    return isTimeOfDay ? this.#queues.day : this.#queues.cluster
-  }
-}
-
-/** The timers that fire in one entry, as commands. They can cancel and replace each other. */
-export class DueTimers implements CommandSource {
-  readonly #timers: Timers
-  #due: readonly Timer[]
-  readonly #nowMs: number
-  readonly #timeOfDay: number
-  name: string | null = null
-  input: unknown
-  dueMs: number | null = null
-  isByUser = false
-  mayPostpone = false
-  freedBytes = 0
-
-  constructor(timers: Timers, nowMs: number, offsetMs: number, max?: number) {
-    this.#timers = timers
-    this.#nowMs = nowMs
-    this.#timeOfDay = nowMs + offsetMs
-    this.#due = timers.due(nowMs, offsetMs, max)
-  }
-
-  get count(): number {
-    return this.#due.length
-  }
-
-  read(place: number): void {
-    const timer = this.#due[place] as Timer
-    this.name = null
-    const { dueMs, next } = this.#fire(timer)
-    const { bytes } = this.#timers
-    if (!this.#timers.replace(timer, next) || dueMs === null) return
-    const { name, input } = decodeTimer(timer)
-    this.name = name
-    this.input = input
-    this.dueMs = dueMs
-    this.isByUser = timer.isByUser
-    this.mayPostpone = timer.ttlMs === null
-    this.freedBytes = next === undefined ? bytes - this.#timers.bytes : 0
-  }
-
-  /**
-   * Postponed timers come last, and stop at their first rejection, so that only one runs in vain (R10.11).
-   */
-  noteRejection(place: number): void {
-    if (this.#due[place]?.postponedMs !== null) this.#due = this.#due.slice(0, place + 1)
-  }
-
-  encoded(): Uint8Array {
-    return Buffer.concat(this.#due.map(({ command }) => command))
-  }
-
-  /**
-   * If a timer's function fails, the rollback also undoes what `read` did to the timer. So this method
-   * removes or reschedules the timer again. It postpones a timer that was rejected.
-   */
-  finish(responses: readonly CommandResponse[]): void {
-    for (const [place, timer] of this.#due.entries()) {
-      const isPostponed = responses[place] instanceof RejectedResponse
-      this.#timers.replace(
-        timer,
-        isPostponed ? { ...timer, postponedMs: this.#nowMs } : this.#fire(timer).next,
-      )
+    if (timer?.cron && isSearchDue(timer.cron)) {
+      this.#cronSearchKeys.add(key)
+    } else {
+      this.#cronSearchKeys.delete(key)
     }
   }
 
-  #fire(timer: Timer): { dueMs: number | null; next: Timer | undefined } {
-    if (timer.cron === null) return { dueMs: this.#timers.dueMsOf(timer), next: undefined }
-    // The time of day may have gone back a little since the timer was postponed.
-    const { dueMs, next } = fireCron(timer.cron, Math.max(this.#timeOfDay, timer.atMs))
-    return { dueMs, next: next && withCron(timer, next) }
+  #queueOf(timer: Timer): TimerQueue {
+    if (timer.postponedMs !== null) return this.#queues.postponed
+    if (isLease(timer)) return this.#queues.lease
+    return timer.isTimeOfDay ? this.#queues.timeOfDay : this.#queues.cluster
   }
 }
 
@@ -408,43 +372,62 @@ export function decodeTimer({ command }: Timer): Pick<CommandSource, 'name' | 'i
   return batch
 }
 
-const withCron = (timer: Timer, cron: CronSchedule): Timer => ({
-  ...timer,
-  cron,
-  atMs: cron.times[0] ?? Number.POSITIVE_INFINITY,
-  postponedMs: null,
-})
-
-/** Returns the lease time from which a lease is watched. */
-const watchStartOf = ({ atMs, ttlMs }: Timer): number =>
-  atMs - Math.min(Math.floor((ttlMs ?? 0) / 2), watchMsMax)
-
-/** Merges two sorted sequences. */
-function* merge(
-  some: Iterable<Timer>,
-  others: IterableIterator<Timer>,
-  isBefore: (a: Timer, b: Timer) => boolean,
-): Generator<Timer, undefined> {
-  let { value: next }: { value?: Timer } = others.next()
-  for (const timer of some) {
-    for (; next !== undefined && isBefore(next, timer); next = others.next().value) yield next
-    yield timer
-  }
-  if (next !== undefined) yield next
-  yield* others
+/** Returns a copy of the timer that is due at the first known time of `cron`. */
+export function withCron(timer: Timer, cron: CronSchedule): Timer {
+  const atMs = cron.times[0] ?? Number.POSITIVE_INFINITY
+  return { ...timer, cron, atMs, postponedMs: null }
 }
 
-function compareTimers(a: Timer, b: Timer): number {
+function isLease({ ttlMs }: Pick<Timer, 'ttlMs'>): boolean {
+  return ttlMs !== null
+}
+
+/** Returns the lease time from which a lease is watched. */
+function watchStartOf({ atMs, ttlMs }: Timer): number {
+  const halfTtlMs = Math.floor((ttlMs ?? 0) / 2)
+  return atMs - Math.min(halfTtlMs, watchMsMax)
+}
+
+function createQueue(compare: (a: Timer, b: Timer) => number): TimerQueue {
+  return new BTree<Timer, undefined>(undefined, compare)
+}
+
+function* mergeSorted(
+  left: Iterable<Timer>,
+  right: IterableIterator<Timer>,
+  isBefore: (a: Timer, b: Timer) => boolean,
+): Generator<Timer, undefined> {
+  let rightTimer: Timer | undefined = right.next().value
+
+  for (const leftTimer of left) {
+    while (rightTimer !== undefined && isBefore(rightTimer, leftTimer)) {
+      yield rightTimer
+      rightTimer = right.next().value
+    }
+    yield leftTimer
+  }
+
+  if (rightTimer !== undefined) yield rightTimer
+  yield* right
+}
+
+function compareDueTimes(a: Timer, b: Timer): number {
   // Do not subtract equal times: if both are infinite, the difference is NaN.
   return a.atMs === b.atMs ? a.sequence - b.sequence : a.atMs - b.atMs
 }
 
-/** A timer that is postponed again goes to the end, so that it does not block those that need less room. */
+function compareWatchStarts(a: Timer, b: Timer): number {
+  return watchStartOf(a) - watchStartOf(b) || a.sequence - b.sequence
+}
+
+/**
+ * A timer that is postponed again moves to the back, so that it does not block timers that need less room.
+ */
 function comparePostponed(a: Timer, b: Timer): number {
   return (a.postponedMs as number) - (b.postponedMs as number) || a.sequence - b.sequence
 }
 
-/** An array, because there may be 100,000 timers, and objects would repeat the names of the properties. */
+/** A timer in a snapshot. It is a tuple, because 100,000 objects would each repeat their property names. */
 export type SavedTimer = readonly [
   key: string,
   atMs: number,

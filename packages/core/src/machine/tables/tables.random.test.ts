@@ -18,6 +18,7 @@ import { encode } from '../data/encode.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import type { ReadonlyState } from '../define/machine.ts'
 import type { Immutable } from '../define/mutability.ts'
+import type { Context } from '../define/reducer-context.ts'
 import { History, HistoryLog } from '../history/history.ts'
 import { MachineView } from '../history/machine-view.ts'
 import {
@@ -28,7 +29,6 @@ import {
   tick,
   view,
 } from '../machine.test-support.ts'
-import type { Context } from '../run/context.ts'
 import type { CommandOutcome } from '../run/responses.ts'
 import {
   Bug,

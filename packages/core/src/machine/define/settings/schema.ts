@@ -1,4 +1,8 @@
-// The schema of a machine's settings: which settings there are, and which of their values fit together.
+// Wraps the Standard Schema with which a machine declares its settings. The schema determines which settings
+// exist, what their defaults are, and which values are valid.
+//
+// A schema may contain cross-field rules such as `low <= high`, so a setting is never validated in isolation.
+// Every change is combined with the values of the other settings, and the schema sees the complete object.
 
 import { inspect, isDeepStrictEqual, types } from 'node:util'
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
@@ -15,10 +19,13 @@ export type SettingValues = Readonly<Record<string, SettingValue>>
 export interface SettingField {
   readonly type: 'integer' | 'number' | 'boolean' | 'string'
   readonly default: SettingValue
+
   /** The values of an enum; empty for other settings. */
   readonly choices: readonly SettingValue[]
-  /** Empty if the schema has none. */
+
+  /** The description from the schema, or an empty string. */
   readonly description: string
+
   /** True if the JSON Schema has `advanced: true`, which zod's `.meta()` can add. */
   readonly isAdvanced: boolean
 }
@@ -27,6 +34,7 @@ export interface SettingField {
 export interface MergedSettings {
   /** A valid value for each setting; frozen, and sorted by name. */
   readonly values: SettingValues
+
   /** The changes that were left out, each with the reason. */
   readonly rejected: ReadonlyMap<string, string>
 }
@@ -34,8 +42,9 @@ export interface MergedSettings {
 type Fields = Readonly<Record<string, unknown>>
 
 interface Issue {
-  /** `null` if the issue concerns no single setting. */
+  /** The setting at fault, or `null` if the issue concerns the object as a whole. */
   readonly name: string | null
+
   readonly message: string
 }
 
@@ -43,197 +52,263 @@ type Validation =
   | { readonly values: SettingValues; readonly issues?: undefined }
   | { readonly issues: readonly Issue[] }
 
-/** A setting that has returned to its default, because a new version does not accept its value. */
+/** A setting that was reset to its default because a new version does not accept its value. */
 export interface ResetSetting {
   /** `NAME`, or `PART.NAME` in a combined machine. */
   readonly name: string
+
   readonly before: SettingValue
   readonly value: SettingValue
-  /** The message of the new schema. */
+
+  /** The message with which the new schema rejected the old value. */
   readonly reason: string
+}
+
+/** The JSON Schema keywords that we read from the description of one setting. */
+interface JsonSchemaProperty {
+  readonly type?: unknown
+  readonly description?: string
+  readonly advanced?: unknown
+  readonly enum?: SettingValue[]
+}
+
+const settingNamePattern = /^[A-Za-z]\w*$/
+
+const notAnObjectMessage =
+  'settings must be a Standard Schema of an object, such as z.object({ step: z.int().default(1) })'
+
+const unstableValueMessage =
+  'the schema changes the value each time it validates it. Remove the transform, and convert the value where you use it'
+
+const schemaFailure: Validation = {
+  issues: [{ name: null, message: 'the schema is asynchronous, or has thrown an error' }],
 }
 
 /** The `settings` of one version of a machine. */
 export class SettingsSchema {
-  /** The schema that the machine has declared. */
+  /** The schema that the machine declared. */
   readonly standard: Schema
+
   /** The settings, sorted by name. */
   readonly fields: ReadonlyMap<string, SettingField>
+
   readonly defaults: SettingValues
 
-  /** @throws {QuorateError} `BadOption`: the schema cannot describe settings; the message says why */
+  /** @throws {QuorateError} `BadOption` if the schema is not suitable for settings */
   constructor(standard: Schema) {
-    if (typeof standard?.['~standard']?.validate !== 'function') badOption(notAnObject)
+    if (typeof standard?.['~standard']?.validate !== 'function') badOption(notAnObjectMessage)
+
     this.standard = standard
     this.fields = listFields(standard)
-    this.defaults = this.#collect((name) => this.fields.get(name)?.default)
-    const again = validate(standard, this.defaults)
-    if (again.issues !== undefined) {
-      badOption(`the defaults of settings are not valid: ${describeIssues(again.issues)}`)
+    this.defaults = this.#buildValues((name) => this.fields.get(name)?.default)
+
+    const revalidated = validate(standard, this.defaults)
+    if (revalidated.issues !== undefined) {
+      badOption(`the defaults of settings are not valid: ${describeIssues(revalidated.issues)}`)
     }
-    const converted = this.#findDifferent(this.defaults, again.values)
-    if (converted !== undefined) badOption(`settings.${converted}: ${convertsAgain}`)
+
+    const unstableName = this.#findDifference(this.defaults, revalidated.values)
+    if (unstableName !== undefined) badOption(`settings.${unstableName}: ${unstableValueMessage}`)
   }
 
   /**
-   * Applies changes to valid values, and leaves out those that the schema rejects. If the remaining changes
-   * break a rule that spans several settings, all are left out.
+   * Applies changes to a valid set of values, leaving out the changes that the schema rejects. If the
+   * remaining changes together break a cross-field rule, all of them are left out.
    *
-   * @param changes `undefined` stands for the default
+   * @param changes the new values, where `undefined` restores the default
    */
   merge(before: SettingValues, changes: Fields): MergedSettings {
     const rejected = new Map<string, string>()
     for (const name of Object.keys(changes)) {
       if (!this.fields.has(name)) rejected.set(name, 'there is no such setting')
     }
-    const validateWith = (names: readonly string[]): Validation =>
-      this.#validate(this.#collect((name) => (names.includes(name) ? changes : before)[name]))
+
+    const validateChanges = (names: readonly string[]): Validation => {
+      const values = this.#buildValues((name) => (names.includes(name) ? changes[name] : before[name]))
+      return this.#validate(values)
+    }
+
+    // Each pass either succeeds or rejects at least one more change.
     for (;;) {
-      const names = Object.keys(changes).filter((name) => !rejected.has(name))
-      if (names.length === 0) return { values: before, rejected }
-      const result = validateWith(names)
+      const remaining = Object.keys(changes).filter((name) => !rejected.has(name))
+      if (remaining.length === 0) return { values: before, rejected }
+
+      const result = validateChanges(remaining)
       if (result.issues === undefined) return { values: result.values, rejected }
+
+      // A cross-field rule may report its issue on a setting whose change would be valid on its own.
       const { issues } = result
-      // A rule that spans several settings may name one of them, although its value is valid alone.
-      const blamed = names.filter(
-        (name) => issues.some((issue) => issue.name === name) && validateWith([name]).issues,
-      )
-      for (const name of blamed.length > 0 ? blamed : names) {
-        rejected.set(name, issues.find((issue) => issue.name === name)?.message ?? describeIssues(issues))
+      const invalidAlone = remaining
+        .filter((name) => findIssue(issues, name) !== undefined)
+        .filter((name) => validateChanges([name]).issues !== undefined)
+
+      const culprits = invalidAlone.length > 0 ? invalidAlone : remaining
+      for (const name of culprits) {
+        rejected.set(name, findIssue(issues, name)?.message ?? describeIssues(issues))
       }
     }
   }
 
   /** Keeps as many values of another version as this one accepts. All other settings get their defaults. */
   carryOver(old: Fields): MergedSettings {
-    const known = Object.entries(old).filter(([name]) => this.fields.has(name))
-    const together = this.merge(this.defaults, Object.fromEntries(known))
-    // One broken rule, such as `low <= high`, must not reset unrelated settings. So the values return one by
-    // one. A value may fit only after another one has returned, which is why this repeats.
-    let { values } = together
-    const rejected = new Map(together.rejected)
-    for (let count = Number.POSITIVE_INFINITY; rejected.size < count; ) {
-      count = rejected.size
+    const knownEntries = Object.entries(old).filter(([name]) => this.fields.has(name))
+    const merged = this.merge(this.defaults, Object.fromEntries(knownEntries))
+    const rejected = new Map(merged.rejected)
+    let { values } = merged
+
+    // One broken cross-field rule must not reset unrelated settings, so retry the rejected values one at a
+    // time. Restoring one value can make another valid, which is why we repeat until a pass restores nothing.
+    for (;;) {
+      const rejectedBefore = rejected.size
       for (const name of rejected.keys()) {
-        const single = this.merge(values, { [name]: old[name] })
-        values = single.values
-        if (single.rejected.size === 0) rejected.delete(name)
+        const retry = this.merge(values, { [name]: old[name] })
+        values = retry.values
+        if (retry.rejected.size === 0) rejected.delete(name)
       }
+
+      if (rejected.size === rejectedBefore) return { values, rejected }
     }
-    return { values, rejected }
   }
 
-  /** Returns the values of another version in this one's shape, without validating them. */
+  /**
+   * Converts another version's values to this version's shape without validating them. A setting gets its
+   * default if the old value is missing or has a different type.
+   */
   fitShape(old: Fields): SettingValues {
-    return this.#collect((name) => (typeof old[name] === typeof this.defaults[name] ? old[name] : undefined))
+    return this.#buildValues((name) => {
+      const hasSameType = typeof old[name] === typeof this.defaults[name]
+      return hasSameType ? old[name] : undefined
+    })
   }
 
-  /** Each later change validates the stored values again. So the schema must return these as they are. */
-  #validate(given: SettingValues): Validation {
-    const result = validate(this.standard, given)
+  /** Runs the schema, and checks that its output is safe to store. */
+  #validate(values: SettingValues): Validation {
+    const result = validate(this.standard, values)
     if (result.issues !== undefined) return result
+
     for (const [name, field] of this.fields) {
-      if (!isValue(result.values[name]) || typeof result.values[name] !== typeof field.default) {
+      const value = result.values[name]
+      if (!isSettingValue(value) || typeof value !== typeof field.default) {
         return { issues: [{ name, message: `it must be a ${typeof field.default}` }] }
       }
     }
-    const again = validate(this.standard, result.values)
-    if (again.issues !== undefined) return again
-    const converted = this.#findDifferent(result.values, again.values)
-    if (converted !== undefined) return { issues: [{ name: converted, message: convertsAgain }] }
-    return { values: this.#collect((name) => result.values[name]) }
+
+    // Every later change validates the stored values again, so the schema must leave its own output
+    // unchanged.
+    const revalidated = validate(this.standard, result.values)
+    if (revalidated.issues !== undefined) return revalidated
+
+    const unstableName = this.#findDifference(result.values, revalidated.values)
+    if (unstableName !== undefined) return { issues: [{ name: unstableName, message: unstableValueMessage }] }
+
+    return { values: this.#buildValues((name) => result.values[name]) }
   }
 
-  #findDifferent(one: Fields, other: Fields): string | undefined {
-    return [...this.fields.keys()].find((name) => !isDeepStrictEqual(one[name], other[name]))
+  /** Returns the name of the first setting whose values differ. */
+  #findDifference(a: Fields, b: Fields): string | undefined {
+    return [...this.fields.keys()].find((name) => !isDeepStrictEqual(a[name], b[name]))
   }
 
-  /** Builds may list the settings in different orders, but equal states need the same order. */
-  #collect(find: (name: string) => unknown): SettingValues {
-    const entries = [...this.fields].map(([name, field]) => [
-      name,
-      find(name) === undefined ? field.default : find(name),
-    ])
+  /**
+   * Builds a frozen object with every setting, using the default where `lookUp` returns `undefined`. The keys
+   * are sorted, because states must be identical even if builds declare their settings in different orders.
+   */
+  #buildValues(lookUp: (name: string) => unknown): SettingValues {
+    const entries = [...this.fields].map(([name, field]) => {
+      const value = lookUp(name)
+      return [name, value === undefined ? field.default : value]
+    })
     return Object.freeze(Object.fromEntries(entries))
   }
 }
 
-const notAnObject =
-  'settings must be a Standard Schema of an object, such as z.object({ step: z.int().default(1) })'
-
-const convertsAgain =
-  'the schema changes the value each time it validates it. Remove the transform, and convert the value where you use it'
-
-const isValue = (value: unknown): value is SettingValue =>
-  typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
-
-const describeIssues = (issues: readonly Issue[]): string =>
-  issues.map(({ name, message }) => (name === null ? message : `${name}: ${message}`)).join('; ')
-
-function validate(schema: Schema, given: Fields): Validation {
-  const failed = { issues: [{ name: null, message: 'the schema is asynchronous, or has thrown an error' }] }
-  let result: ReturnType<StandardSchemaV1.Props['validate']>
-  try {
-    result = schema['~standard'].validate({ ...given })
-  } catch (error) {
-    if (!isDeterministic(error)) throw error
-    return failed
-  }
-  if (types.isPromise(result)) {
-    // zod returns a rejected promise if a check throws. Without this handler, a value could stop the process.
-    result.catch(() => {})
-    return failed
-  }
-  if (result.issues === undefined) return { values: result.value as SettingValues }
-  const issues = result.issues.map(({ message, path: [first] = [] }) => ({
-    name: first === undefined ? null : String(typeof first === 'object' ? first.key : first),
-    message,
-  }))
-  return { issues }
+function isSettingValue(value: unknown): value is SettingValue {
+  return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
 }
 
+function findIssue(issues: readonly Issue[], name: string): Issue | undefined {
+  return issues.find((issue) => issue.name === name)
+}
+
+function describeIssues(issues: readonly Issue[]): string {
+  return issues.map(({ name, message }) => (name === null ? message : `${name}: ${message}`)).join('; ')
+}
+
+/** Runs a schema. An exception becomes an issue, unless other replicas might not get the same exception. */
+function validate(schema: Schema, values: Fields): Validation {
+  let result: ReturnType<StandardSchemaV1.Props['validate']>
+  try {
+    result = schema['~standard'].validate({ ...values })
+  } catch (error) {
+    if (!isDeterministic(error)) throw error
+    return schemaFailure
+  }
+
+  if (types.isPromise(result)) {
+    // zod returns a rejected promise if a check throws. Left unhandled, it would crash the process.
+    result.catch(() => {})
+    return schemaFailure
+  }
+
+  if (result.issues !== undefined) return { issues: result.issues.map(toIssue) }
+  return { values: result.value as SettingValues }
+}
+
+function toIssue({ message, path = [] }: StandardSchemaV1.Issue): Issue {
+  const [segment] = path
+  if (segment === undefined) return { name: null, message }
+
+  const key = typeof segment === 'object' ? segment.key : segment
+  return { name: String(key), message }
+}
+
+/** Discovers a schema's settings by validating an empty object, which yields their defaults. */
 function listFields(schema: Schema): Map<string, SettingField> {
-  const needsDefault = (name: string): never =>
-    badOption(`settings.${name} needs a valid default, as in z.int().default(5)`)
   const defaults = validate(schema, {})
   if (defaults.issues !== undefined) {
-    const [{ name, message }] = defaults.issues as [Issue]
-    return name === null ? badOption(`${notAnObject}, and accept {}: ${message}`) : needsDefault(name)
+    const { name, message } = defaults.issues[0] as Issue
+    if (name === null) badOption(`${notAnObjectMessage}, and accept {}: ${message}`)
+    throwMissingDefault(name)
   }
-  const properties = describeProperties(schema)
+
+  const properties = readJsonSchema(schema)
   const names = Object.keys({ ...properties, ...defaults.values }).sort()
   return new Map(
-    names.map((name) => {
-      const initial = defaults.values[name]
-      const { type, description = '', advanced, enum: choices = [] } = properties[name] ?? {}
-      if (!/^[A-Za-z]\w*$/.test(name)) {
-        badOption(`settings.${name} needs a name of letters, digits and underscores, with a letter in front`)
-      }
-      if (initial === undefined) needsDefault(name)
-      if (!isValue(initial)) {
-        badOption(`settings.${name} must be a number, a boolean or a string (got ${inspect(initial)})`)
-      }
-      const exactType = (type === 'integer' ? type : typeof initial) as SettingField['type']
-      return [
-        name,
-        { type: exactType, default: initial, choices, description, isAdvanced: advanced === true },
-      ]
-    }),
+    names.map((name) => [name, createField(name, defaults.values[name], properties[name] ?? {})]),
   )
 }
 
-type Properties = Record<
-  string,
-  { type?: unknown; description?: string; advanced?: unknown; enum?: SettingValue[] }
->
+function createField(name: string, defaultValue: unknown, property: JsonSchemaProperty): SettingField {
+  if (!settingNamePattern.test(name)) {
+    badOption(`settings.${name} needs a name of letters, digits and underscores, with a letter in front`)
+  }
+  if (defaultValue === undefined) throwMissingDefault(name)
+  if (!isSettingValue(defaultValue)) {
+    badOption(`settings.${name} must be a number, a boolean or a string (got ${inspect(defaultValue)})`)
+  }
 
-/** A library without JSON Schema works, too: the defaults then tell the names and types. */
-function describeProperties(schema: Schema): Properties {
+  const { description = '', advanced, enum: choices = [] } = property
+  const type = property.type === 'integer' ? 'integer' : (typeof defaultValue as SettingField['type'])
+  return { type, default: defaultValue, choices, description, isAdvanced: advanced === true }
+}
+
+function throwMissingDefault(name: string): never {
+  badOption(`settings.${name} needs a valid default, as in z.int().default(5)`)
+}
+
+/**
+ * Returns the JSON Schema of each setting. The result is empty if the library cannot generate JSON Schema, in
+ * which case the names and types are inferred from the defaults alone.
+ */
+function readJsonSchema(schema: Schema): Record<string, JsonSchemaProperty> {
   const standard: StandardSchemaV1.Props & Partial<StandardJSONSchemaV1.Props> = schema['~standard']
   const options = { target: 'draft-2020-12', libraryOptions: { unrepresentable: 'any' } }
+
   try {
-    return (standard.jsonSchema?.input(options)['properties'] ?? {}) as Properties
+    const properties = standard.jsonSchema?.input(options)['properties'] ?? {}
+    return properties as Record<string, JsonSchemaProperty>
   } catch {
-    return {} // Some libraries cannot describe a schema that has a custom check.
+    // Some libraries cannot describe a schema that has a custom check.
+    return {}
   }
 }

@@ -1,0 +1,70 @@
+// Validates the `when` argument of `ctx.schedule` and converts it into a timer's due time. Each form of
+// `when` uses one of the three clocks that ../state/timers.ts describes.
+
+import { inspect } from 'node:util'
+import { badOption } from '../../errors.ts'
+import { isDate } from '../../realms.ts'
+import { newCron } from '../cron/cron.ts'
+import type { Context, CronWhen, When } from '../define/reducer-context.ts'
+import type { Timer } from '../state/timers.ts'
+
+type Timing = Pick<Timer, 'atMs' | 'isTimeOfDay' | 'ttlMs' | 'cron'>
+
+/** The fields that tell the forms of `When` apart. */
+interface WhenFields {
+  readonly afterMs?: number
+  readonly ttlMs?: number
+  readonly at?: Date | number
+  readonly cron?: string
+}
+
+/**
+ * Returns the fields of a timer that determine when it fires.
+ *
+ * @param key the timer's key, for error messages
+ * @param stalledMs how far lease time lags behind cluster time
+ * @throws {QuorateError} `BadOption` if `when` is invalid
+ */
+export function resolveWhen(
+  key: string,
+  when: When,
+  { now, timeOfDay }: Pick<Context, 'now' | 'timeOfDay'>,
+  stalledMs: number,
+): Timing {
+  const { afterMs, ttlMs, at, cron }: WhenFields = when ?? {}
+  if (typeof cron === 'string') return resolveCron(key, when as CronWhen, timeOfDay)
+  if (ttlMs !== undefined) return resolveLease(key, ttlMs, now - stalledMs)
+
+  const isTimeOfDay = afterMs === undefined
+  const atMs = isTimeOfDay ? toMs(at) : now + toMs(afterMs)
+  if (!Number.isFinite(atMs)) {
+    badOption(
+      `schedule('${key}', ${inspect(when)}, …): pass { afterMs: 1000 }, { at: date } or { cron: '0 2 * * *' }`,
+    )
+  }
+  return { atMs, isTimeOfDay, ttlMs: null, cron: null }
+}
+
+function resolveCron(key: string, when: CronWhen, timeOfDay: number): Timing {
+  const { cron: expression, timeZone = 'UTC', missed = 'once', after = timeOfDay } = when
+  const fromMs = toMs(after)
+  if (!Number.isFinite(fromMs)) {
+    badOption(`schedule('${key}', …): after must be a Date or milliseconds (got ${inspect(after)})`)
+  }
+
+  // The timer cannot fire until a replica has computed the expression's next times and submitted them.
+  const cron = newCron({ expression, timeZone, missed }, fromMs, timeOfDay)
+  return { atMs: Number.POSITIVE_INFINITY, isTimeOfDay: true, ttlMs: null, cron }
+}
+
+function resolveLease(key: string, ttlMs: number, leaseTimeMs: number): Timing {
+  if (!Number.isFinite(ttlMs) || ttlMs < 0) {
+    badOption(`schedule('${key}', …): ttlMs must be a number of at least 0 (got ${inspect(ttlMs)})`)
+  }
+  return { atMs: leaseTimeMs + ttlMs, isTimeOfDay: false, ttlMs, cron: null }
+}
+
+/** Converts a number or Date, and returns NaN otherwise. `Number` alone would accept `null` and `''` as 0. */
+function toMs(time: unknown): number {
+  return typeof time === 'number' || isDate(time) ? Number(time) : Number.NaN
+}
