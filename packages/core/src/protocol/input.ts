@@ -1,4 +1,6 @@
-// The inputs of the engine: everything that can happen to it.
+// The inputs of the protocol engine (engine.ts). The engine performs no I/O, so its driver turns everything
+// that happens into one of these values. Some inputs report the completion of work that the engine requested
+// with an output (output.ts).
 
 import type { Index, Position } from '../model/entry.ts'
 import type { VoterSet } from '../model/group.ts'
@@ -8,11 +10,13 @@ import type { StoredDigest } from '../model/storage-record.ts'
 import type { TimeOfDay } from '../model/time-of-day.ts'
 import type { Received } from '../wire/messages.ts'
 
-export type Input =
-  /**
-   * The transport reports a new view (`ports/transport.ts`). `nodeids` are all nodes of `ring`, including
-   * those without a member.
-   */
+export type Input = TransportInput | StorageInput | MachineInput | ClientInput | OperatorInput | DriverInput
+
+export type InputOf<Type extends Input['type']> = Extract<Input, { readonly type: Type }>
+
+/** Events from the transport (ports/transport.ts). */
+type TransportInput =
+  /** The membership has changed. `nodeids` lists all nodes in `ring`, including those without a member. */
   | {
       readonly type: 'view'
       readonly members: readonly Member[]
@@ -20,28 +24,31 @@ export type Input =
       readonly ring: RingId
       readonly nodeids: readonly number[]
     }
-  /** Corosync's quorum service says whether `ring` is quorate. */
+  /** Corosync's quorum service reports whether `ring` is quorate. */
   | { readonly type: 'quorum'; readonly ring: RingId; readonly quorate: boolean }
+  /** The ring delivered a multicast message. */
   | { readonly type: 'message'; readonly received: Received }
-  /** A message of the direct channel. */
+  /** A message arrived on the direct channel. */
   | { readonly type: 'direct'; readonly received: Received }
-  /** The direct channel has connections to these members now. */
+  /** The direct channel is now connected to these members. */
   | { readonly type: 'connections'; readonly members: readonly Member[] }
-  /** The process has become a member: for the first time, or again after `down`. */
+  /** The process has joined the group, either for the first time or after `down`. */
   | { readonly type: 'up'; readonly self: Member }
-  /** The membership has ended because the local Corosync daemon died. */
+  /** The process is no longer a member, because the local Corosync daemon died. */
   | { readonly type: 'down' }
-  /** The write with this token and all earlier ones are on disk. */
+
+type StorageInput =
+  /** The write with this token, and all earlier writes, are on disk. */
   | { readonly type: 'stored'; readonly token: number }
-  /**
-   * The storage has all chunks of this replica's own snapshot at `at`. The next write makes it current
-   * (R9.7).
-   */
+  /** The storage has all chunks of a local snapshot, which can now become the current one (R9.7). */
   | { readonly type: 'compact'; readonly at: Position }
+
+/** Results from the state machine. */
+type MachineInput =
   | AppliedInput
-  /** Responds to the output `take-snapshot`: the machine now keeps its state at `index` for joiners. */
+  /** The result of `take-snapshot`: the machine has captured its state at `index` for joiners. */
   | { readonly type: 'snapshot'; readonly index: Index }
-  /** The next chunk of the snapshot at `index`. It has the requested length, unless it is the last one. */
+  /** The result of `encode-chunk`. The chunk has the requested length, unless it is the last one. */
   | {
       readonly type: 'encoded-chunk'
       readonly index: Index
@@ -49,87 +56,95 @@ export type Input =
       readonly bytes: Uint8Array
       readonly last: boolean
     }
-  /**
-   * Digest of the machine's state after the entry at `index`. Required wherever `isDigestIndex` returns true.
-   */
+  /** The digest of the state after the entry at `index`. Required wherever `isDigestIndex` is true. */
   | { readonly type: 'digest'; readonly index: Index; readonly digest: number }
-  /**
-   * The application submits a command. `request` identifies it until the output `numbered` assigns a number.
-   */
+  /** The result of `try-migration`: the state at `index` can be migrated up to `version`. */
+  | { readonly type: 'trial'; readonly index: Index; readonly version: number; readonly hasFailed: boolean }
+
+/** Requests from the application. */
+type ClientInput =
+  /** Submits a command. `request` identifies it until the `numbered` output assigns it a number. */
   | { readonly type: 'submit'; readonly request: number; readonly command: Uint8Array }
-  /** The application cancels a command. This has no effect once the command has a number. */
+  /** Cancels a command, unless it already has a number. */
   | { readonly type: 'withdraw'; readonly request: number }
   /**
-   * The application requests a linearizable read. The output `readable` names it by this number. With
-   * `viaRing`, only a PROBE serves it (R12.9).
+   * Starts a linearizable read, which the `readable` output will identify by `read`. With `viaRing`, only a
+   * PROBE can confirm it (R12.9).
    */
   | { readonly type: 'read'; readonly read: number; readonly viaRing?: boolean }
-  /** A fencing report: all processes that ran on node `nodeid` until `agoMs` ago have ended (R5.22). */
+
+/** Orders and reports from an operator or a cluster manager. */
+type OperatorInput =
+  /** Reports that all processes that ran on the node until `agoMs` ago have stopped (R5.22). */
   | { readonly type: 'fenced'; readonly nodeid: number; readonly agoMs: number }
-  /** The process is about to stop. With policy `votequorum`, it hands over to the other voters (R5.44). */
-  | { readonly type: 'leave' }
+  /** Forces a round that the usual rules would reject (R5.30). */
   | { readonly type: 'force'; readonly force: Force }
-  /**
-   * An order to change the voters. It replaces the previous order. `null` only withdraws that one (R5.39).
-   */
+  /** Changes the voters. This replaces any earlier order, and `null` just withdraws it (R5.39). */
   | { readonly type: 'change'; readonly change: VoterChange | null }
-  /**
-   * The node's wall clock in ms since 1970, minus monotonic time. The driver reads both once a second
-   * (R11.4).
-   */
-  | { readonly type: 'wall'; readonly offsetMs: number }
-  /** The limits or timeouts have changed. `chunkBytesMax` and `chunksInFlightMax` cannot change. */
+  /** Replaces the limits and timeouts. `chunkBytesMax` and `chunksInFlightMax` must stay the same. */
   | ({ readonly type: 'tune' } & ReplicaBounds)
-  /** The result of the output `try-migration`: the state at `index` can be migrated up to `version`. */
-  | { readonly type: 'trial'; readonly index: Index; readonly version: number; readonly hasFailed: boolean }
-  /** The engine's deadline has been reached. */
+
+/** Events that originate in the driver itself. */
+type DriverInput =
+  /** The process is about to stop. Under `votequorum`, it first hands over to the other voters (R5.44). */
+  | { readonly type: 'leave' }
+  /** The wall clock, in milliseconds since 1970, minus monotonic time. Sent once a second (R11.4). */
+  | { readonly type: 'wall'; readonly offsetMs: number }
+  /** `Engine.deadlineMs` has been reached. */
   | { readonly type: 'time' }
-  /** No further input is waiting, so the engine sends and stores what it has collected. */
+  /** No further input is waiting, so the engine should send and store what it has accumulated. */
   | { readonly type: 'flush' }
-  /** The storage must learn `commit` now, and the digest of the applied state if there is one (R13.6). */
+  /** Writes `commit` to disk now, along with the digest of the applied state if one is given (R13.6). */
   | { readonly type: 'save'; readonly digest?: StoredDigest | null }
 
-export type InputOf<Type extends Input['type']> = Extract<Input, { readonly type: Type }>
-
-/**
- * Facts about the machine's state after each output `apply`, `restore` and `archive`, and after a restart.
- */
+/** Describes the machine's state after a restart, and after each `apply`, `restore` or `archive` output. */
 export interface AppliedInput {
   readonly type: 'applied'
   readonly index: Index
+
   /** Index of the VIEW entry that opened this process's session, or 0 if it has none. */
   readonly session: Index
-  /** Numbers of this process's commands whose outcome has become known. */
+
+  /** Numbers of this process's commands whose outcome is now known. */
   readonly completed: readonly number[]
+
   /**
-   * Number of this process's first command that was passed over since the last `applied`; 0 if none was. A
-   * command that is passed over has no effect, and must be sent again (R10.5).
+   * The number of the first command from this process that the machine passed over since the last `applied`,
+   * or 0 if there is none. Such a command has no effect and must be resent (R10.5).
    */
   readonly firstPassedOver: number
+
   /** While command `n` is open, the machine passes over command `n + openCommandsMax` and all later ones. */
   readonly openCommandsMax: number
-  /** Cluster time in milliseconds. */
+
+  /** The machine's two clocks: cluster time and the time of day. */
   readonly timeMs: number
+  readonly timeOfDay: TimeOfDay
+
   /** When the next timer is due, in cluster time. */
   readonly nextTimerMs: number | null
-  readonly timeOfDay: TimeOfDay
-  /** Whether an operator keeps the group from raising its versions (R5.49). */
+
+  /** Whether an operator has put upgrades on hold (R5.49). */
   readonly isUpgradeHeld: boolean
 }
 
-/** An order to change the voters (R5.39). Both lists are ascending and not empty. */
+/**
+ * An order to change the voters, which has no effect unless `from` matches the current ones (R5.39). Both
+ * lists of node ids are non-empty and in ascending order.
+ */
 export interface VoterChange {
-  /** The current voters. The order has no effect if the group has others. */
   readonly from: readonly number[]
   readonly to: readonly number[]
 }
 
 /** An operator's order to force a round (R5.30). */
 export interface Force {
-  /** Node ids of the voters that are lost. The round does not wait for them. */
+  /** Node ids of the lost voters, which the round does not wait for. */
   readonly missing: readonly number[]
-  /** Node whose log to take. `null` leaves the choice to the protocol. */
+
+  /** The node whose log to continue, or `null` to leave the choice to the protocol. */
   readonly logOf: number | null
-  /** New voter set, or `null` to keep the current one. A joint set leaves its new voters. */
+
+  /** The new voter set, or `null` to keep the current one. During a change, `null` keeps the new voters. */
   readonly voters: VoterSet | null
 }
