@@ -16,24 +16,24 @@ export const faultsInVoters = {
     rule: 'R5.37',
     fault: 'In a joint epoch, a majority of the new voters commits.',
     file: 'protocol/counting.ts',
-    text: 'return reachedByEnough(install,',
-    becomes: `return reachedByEnough(
+    text: 'return reachedByQuorum(install,',
+    becomes: `return reachedByQuorum(
     { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } },`,
   },
   'commit-by-old-voters': {
     rule: 'R5.37',
     fault: 'In a joint epoch, a majority of the old voters commits.',
     file: 'protocol/counting.ts',
-    text: 'return reachedByEnough(install,',
+    text: 'return reachedByQuorum(install,',
     becomes:
-      'return reachedByEnough({ ...install, voters: { ...install.voters, next: install.voters.nodeids } },',
+      'return reachedByQuorum({ ...install, voters: { ...install.voters, next: install.voters.nodeids } },',
   },
   'read-by-new-voters': {
     rule: 'R5.37',
     fault: 'In a joint epoch, a majority of the new voters confirms a read.',
     file: 'protocol/reads.ts',
-    text: 'reachedByEnough(install,',
-    becomes: `reachedByEnough(
+    text: 'reachedByQuorum(install,',
+    becomes: `reachedByQuorum(
     { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } },`,
   },
   'round-of-old-voters': {
@@ -53,18 +53,23 @@ export const faultsInVoters = {
   'round-of-own-voters': {
     rule: 'R5.37',
     fault: 'A coordinator that has missed a change counts the voters that it knows.',
-    file: 'protocol/round/coordinator.ts',
-    text: 'votersOf(state, group, responses)',
+    file: 'protocol/round/decide.ts',
+    text: 'findRoundVoters(state, group, responses)',
     becomes: 'state.voters',
   },
   'missed-change-estranges': {
     rule: 'R5.28',
     fault: 'A member that has missed a change of the voters is a stranger to its group.',
     file: 'protocol/round/strangers.ts',
-    text: 'return group.random !== own.group.random',
-    becomes: `return group.random !== own.group.random ||
-    (!isLater({ group, voters }, own) && !isLater(own, { group, voters }) &&
-      !voters.next && !own.voters.next && !sameVoters(voters, own.voters))`,
+    text: 'return theirs.group.random !== ours.group.random',
+    becomes: `return theirs.group.random !== ours.group.random ||
+    (!claimsLaterGeneration(theirs, ours) && !claimsLaterGeneration(ours, theirs) &&
+      !theirs.voters.next && !ours.voters.next && !sameVoters(theirs.voters, ours.voters))`,
+    also: {
+      file: 'protocol/round/strangers.ts',
+      text: "from './siblings.ts'",
+      becomes: "from './siblings.ts'; import { claimsLaterGeneration } from './generations.ts'",
+    },
   },
   'no-joint-epoch': {
     rule: 'R5.39',
@@ -98,13 +103,13 @@ export const faultsInVoters = {
     rule: 'R5.40',
     fault: 'If the coordinator of a joint epoch hangs, nobody ends the change.',
     file: 'protocol/round/takeover.ts',
-    text: ' || mayEndChange(state)',
+    text: ' || mayCompleteChange(state)',
   },
   'forgotten-voters-not-awaited': {
     rule: 'R5.41',
     fault: 'The old voters report lost data and advise `force`, although absent new voters have that data.',
     file: 'protocol/round/primary.ts',
-    text: 'missing.length > 0 ? missing : absentListed(all)',
+    text: 'missing.length > 0 ? missing : listForgottenVoters(all)',
     becomes: 'missing',
   },
   'log-of-standby-suffices': {

@@ -1,41 +1,48 @@
 // Appends proposals to the log, which is the first step in committing a command. Corosync delivers PROPOSE
 // messages to all members in the same order, so no leader has to assign indexes: each replica checks that a
-// proposal belongs to its current epoch and appends it as the next entry. Appending commits nothing, because
-// that order does not survive failures. The entry still has to be written to disk (disk.ts) and acked by a
-// majority of the voters (epoch.ts). See "In the epoch" in docs/protocol.
+// proposal belongs to its current epoch and appends it as the next entry.
+//
+// Appending commits nothing, because that order does not survive failures. The entry still has to be written
+// to disk (disk.ts) and acked by a majority of the voters (epoch.ts). See "In the epoch" in docs/protocol.
 
 import { sameBallot } from '../model/ballot.ts'
 import type { Participant, ProposedBody } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
 import type { Propose } from '../wire/messages.ts'
-import { participantOf } from './counting.ts'
-import { enqueue } from './joiner.ts'
-import { noteAppended } from './proposals.ts'
+import { findParticipant } from './counting.ts'
+import { queueProposal } from './joiner.ts'
+import { trackAppended } from './proposals.ts'
 import type { State } from './state.ts'
-import { acceptTime } from './time.ts'
+import { isTooFarAhead, recordEntryTime } from './time.ts'
 
 /** Appends a proposal of the current epoch, or queues it while this replica catches up (R5.18, R8.1). */
 export function onPropose(state: State, from: Process, propose: Propose): void {
   const { body, payload } = propose
-  if (!belongs(state, from, propose) || !acceptTime(state, body.timeMs)) return
+  if (!belongsToEpoch(state, from, propose) || isTooFarAhead(state, body.timeMs)) return
+
+  recordEntryTime(state, body.timeMs)
+
   if (state.joiner !== null) {
-    enqueue(state, state.joiner, { body, payload })
+    queueProposal(state, state.joiner, { body, payload })
     return
   }
   if (!state.active) return
+
   state.log.append(body, payload)
   state.unsaved = true
-  noteAppended(state, body)
+  trackAppended(state, body)
 }
 
 /**
  * Whether a proposal was sent in the installed epoch, by a participant that may propose it. The ballot must
  * match because a message that was sent in one view can be delivered in the next (R5.18).
  */
-function belongs({ installed }: State, from: Process, { ballot, body }: Propose): boolean {
+function belongsToEpoch({ installed }: State, from: Process, { ballot, body }: Propose): boolean {
   if (installed === null) return false
-  const participant = participantOf(installed, from)
+
+  const participant = findParticipant(installed, from)
   if (participant === undefined || !mayPropose(participant, body)) return false
+
   return sameBallot(installed.install.ballot, ballot)
 }
 
@@ -44,6 +51,7 @@ function belongs({ installed }: State, from: Process, { ballot, body }: Propose)
  * sender's own, and a CLOCK must come from a voter and report that voter's own clock (R4.8, cases 4 and 5).
  */
 function mayPropose({ incarnation, role, nodeid }: Participant, body: ProposedBody): boolean {
+  if (body.type === 'tick') return true
   if (body.type === 'commands') return body.origin === incarnation
-  return body.type === 'tick' || (role === 'voter' && body.nodeid === nodeid)
+  return role === 'voter' && body.nodeid === nodeid
 }

@@ -1,84 +1,69 @@
-// Comparing the states of replicas (docs/protocol/invariants.md). A difference reveals a machine that is not
-// deterministic, or memory that does not return what was written.
+// Detects replicas whose states have diverged. Equal logs should produce equal states, but a nondeterministic
+// state machine or faulty memory can break that without the protocol noticing.
+//
+// After certain entries, every replica therefore multicasts a digest (a hash) of its state. A replica stops
+// if a majority of the voters agrees on a different digest than its own. If there is no majority, nobody can
+// tell which state is right, so the replicas only warn the operator. See docs/protocol/invariants.md.
 
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
 import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
 import { type Incarnation, type Process, sameProcess } from '../model/identity.ts'
 import { digestFormat } from '../model/storage-record.ts'
 import type { DigestMessage } from '../wire/messages.ts'
+import { votersIn } from './counting.ts'
 import type { InputOf } from './input.ts'
 import { notify, send, stop } from './output.ts'
 import type { ReportedDigest, State } from './state.ts'
 
-// States are compared after this many entries, and at least once in a minute: a group with few commands could
-// otherwise take a week until the next comparison.
+/** States are compared whenever the index is a multiple of this. */
 const digestIntervalEntries = 16_384
-const digestIntervalMs = 60_000
-/** Number of indexes whose digests are kept, for members that lag (R13.3). */
-const keptIndexesMax = 16
 
-/**
- * True if replicas compare their states after this entry. It advanced cluster time from `fromMs` to `toMs`
- * (R13.1).
- */
-export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toMs: number): boolean {
-  const isLater = Math.floor(toMs / digestIntervalMs) > Math.floor(fromMs / digestIntervalMs)
-  return body.type === 'view' || index % digestIntervalEntries === 0 || isLater
+/** They are also compared every minute, since a quiet group may take a week to reach the next multiple. */
+const digestIntervalMs = 60_000
+
+/** Number of indexes whose digests are retained, so that lagging replicas can be compared too (R13.3). */
+const retainedIndexesMax = 16
+
+interface VoterReport extends ReportedDigest {
+  readonly nodeid: number
 }
 
-/** Whether this replica takes part in an epoch, and has not sent its digest at `index` (R13.1). */
-export const owesDigest = ({ active, installed, digests, self }: State, index: Index): boolean =>
-  active && installed !== null && index > installed.install.base && !digests.get(index)?.has(self.incarnation)
+/** Whether states are compared after this entry, which moved cluster time from `fromMs` to `toMs` (R13.1). */
+export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toMs: number): boolean {
+  const startsInterval = Math.floor(toMs / digestIntervalMs) > Math.floor(fromMs / digestIntervalMs)
+  return body.type === 'view' || index % digestIntervalEntries === 0 || startsInterval
+}
 
+/** Whether `index` belongs to the current epoch, and this replica has not sent a digest for it (R13.1). */
+export function owesDigest({ active, installed, digests, self }: State, index: Index): boolean {
+  const isInEpoch = active && installed !== null && index > installed.install.base
+  return isInEpoch && !digests.get(index)?.has(self.incarnation)
+}
+
+/** Handles a digest that the local state machine has computed. */
 export function onOwnDigest(state: State, { index, digest }: InputOf<'digest'>): void {
   if (state.group === null) return
-  note(state, index, state.self.incarnation, { digest, source: state.source })
+
+  recordDigest(state, index, state.self.incarnation, { digest, source: state.source })
   sendDigest(state, index, digest)
-  compare(state, index)
+  checkDigests(state, index)
 }
 
+/** Handles a digest from another member. */
 export function onDigest(state: State, from: Process, message: DigestMessage): void {
-  const { group, index, digest, source } = message
+  const { group, index, format, digest, source } = message
   if (state.group === null || sameProcess(from, state.self)) return
-  if (message.format !== digestFormat) return // R13.7
-  // After a forced round, other members may be in another generation (R13.2).
-  if (!sameGroup(group, state.group)) return
-  respond(state, index, digest)
-  if (!voterParticipants(state).some((participant) => sameProcess(participant, from))) return
-  note(state, index, from.incarnation, { digest, source })
-  compare(state, index)
-}
 
-function sendDigest(state: State, index: Index, digest: number): void {
-  const { group, view, source } = state
-  if (group !== null && view !== null) {
-    send(state, { type: 'digest', group, index, format: digestFormat, digest, source })
-  }
-}
+  // Digests are comparable only within one format (R13.7) and one generation of the group (R13.2).
+  if (format !== digestFormat || !sameGroup(group, state.group)) return
 
-/**
- * Repeats this replica's digest once when a different one arrives: its sender may have missed ours (R13.1).
- */
-function respond(state: State, index: Index, digest: number): void {
-  const own = state.digests.get(index)?.get(state.self.incarnation)?.digest
-  if (own === undefined || own === digest || state.digestsRepeated.has(index)) return
-  state.digestsRepeated.add(index)
-  sendDigest(state, index, own)
-}
+  repeatIfDifferent(state, index, digest)
 
-function note(
-  { digests, digestsRepeated }: State,
-  index: Index,
-  sender: Incarnation,
-  reported: ReportedDigest,
-): void {
-  const atIndex = digests.get(index) ?? new Map<Incarnation, ReportedDigest>()
-  atIndex.set(sender, reported)
-  digests.set(index, atIndex)
-  if (digests.size <= keptIndexesMax) return
-  const oldest = Math.min(...digests.keys())
-  digests.delete(oldest)
-  digestsRepeated.delete(oldest)
+  const isFromVoter = listCountedVoters(state).some((voter) => sameProcess(voter, from))
+  if (!isFromVoter) return
+
+  recordDigest(state, index, from.incarnation, { digest, source })
+  checkDigests(state, index)
 }
 
 export function forgetDigests({ digests, digestsRepeated }: State): void {
@@ -86,72 +71,112 @@ export function forgetDigests({ digests, digestsRepeated }: State): void {
   digestsRepeated.clear()
 }
 
-/**
- * Compares the digests at `index`. If a majority of the voters report the same digest, that digest is right
- * (R13.2). Voters whose states come from the same store count as one (R13.5).
- */
-function compare(state: State, index: Index): void {
-  const atIndex = state.digests.get(index)
-  const own = atIndex?.get(state.self.incarnation)
-  if (atIndex === undefined || own === undefined) return
-  const participants = voterParticipants(state)
-  const reports = participants.flatMap(({ nodeid, incarnation }) => {
-    const reported = atIndex.get(incarnation)
-    return reported === undefined ? [] : [{ nodeid, ...reported }]
+function sendDigest(state: State, index: Index, digest: number): void {
+  const { group, view, source } = state
+  if (group === null || view === null) return
+
+  send(state, { type: 'digest', group, index, format: digestFormat, digest, source })
+}
+
+/** Repeats this replica's digest once if a different one arrives, in case its sender missed ours (R13.1). */
+function repeatIfDifferent(state: State, index: Index, receivedDigest: number): void {
+  const localDigest = state.digests.get(index)?.get(state.self.incarnation)?.digest
+  if (localDigest === undefined || localDigest === receivedDigest) return
+  if (state.digestsRepeated.has(index)) return
+
+  state.digestsRepeated.add(index)
+  sendDigest(state, index, localDigest)
+}
+
+function recordDigest(state: State, index: Index, sender: Incarnation, report: ReportedDigest): void {
+  const { digests, digestsRepeated } = state
+
+  const bySender = digests.get(index) ?? new Map<Incarnation, ReportedDigest>()
+  bySender.set(sender, report)
+  digests.set(index, bySender)
+
+  if (digests.size > retainedIndexesMax) {
+    const oldest = Math.min(...digests.keys())
+    digests.delete(oldest)
+    digestsRepeated.delete(oldest)
+  }
+}
+
+/** Compares the local digest at `index` with the voters', and acts once the result is conclusive (R13.2). */
+function checkDigests(state: State, index: Index): void {
+  const bySender = state.digests.get(index)
+  const local = bySender?.get(state.self.incarnation)
+  if (bySender === undefined || local === undefined) return
+
+  const countedVoters = listCountedVoters(state)
+  const reports = countedVoters.flatMap(({ nodeid, incarnation }) => {
+    const report = bySender.get(incarnation)
+    return report === undefined ? [] : [{ nodeid, ...report }]
   })
-  const { voters } = state.installed?.install ?? state
-  const right = reports.find(({ digest }) => isConfirmed(voters, reports, digest))
-  const isDisputed = reports.some(({ digest }) => digest !== own.digest)
-  const allReported = reports.length === allVoters(voters).length
-  if (right !== undefined && right.digest !== own.digest) diverge(state, index)
-  else if (right !== undefined || (allReported && !isDisputed)) confirm(state, index)
-  else if (isDisputed && reports.length === participants.length) reportDifference(state, index, reports)
+
+  const voterSet = state.installed?.install.voters ?? state.voters
+  const majority = reports.find(({ digest }) => hasMajority(voterSet, reports, digest))
+  const isDisputed = reports.some(({ digest }) => digest !== local.digest)
+  const isUnanimous = !isDisputed && reports.length === allVoters(voterSet).length
+
+  if (majority !== undefined && majority.digest !== local.digest) {
+    stopAsDiverged(state, index)
+  } else if (majority !== undefined || isUnanimous) {
+    recordAgreement(state, index)
+  } else if (isDisputed && reports.length === countedVoters.length) {
+    reportDifference(state, index, reports)
+  }
 }
 
-interface NodeReport extends ReportedDigest {
-  readonly nodeid: number
+/** Returns the processes whose digests count, which are the voters in the latest INSTALL (R13.2). */
+function listCountedVoters({ installed, epoch }: State): readonly Participant[] {
+  return votersIn(installed?.install ?? epoch)
 }
 
-/** Whether a quorum of different stores has this digest (R13.5, R5.37). */
-function isConfirmed(voters: VoterSet, reports: readonly NodeReport[], digest: number): boolean {
+/**
+ * Whether a majority of the voters reports this digest (R5.37). States that came from the same store count
+ * only once, or a wrong state and its copy could outvote the right one (R13.5).
+ */
+function hasMajority(voters: VoterSet, reports: readonly VoterReport[], digest: number): boolean {
   return electorates(voters).every((electorate) => {
-    const agreeing = reports.filter((each) => each.digest === digest && electorate.includes(each.nodeid))
-    return new Set(agreeing.map(({ source }) => source)).size >= majorityOf(electorate)
+    const agreeing = reports.filter(
+      (report) => report.digest === digest && electorate.includes(report.nodeid),
+    )
+    const stores = new Set(agreeing.map(({ source }) => source))
+    return stores.size >= majorityOf(electorate)
   })
 }
 
-/**
- * Notes that others have confirmed this replica's state. If the state came from a donor, it now counts as
- * this replica's own (R13.5).
- */
-function confirm(state: State, index: Index): void {
+function recordAgreement(state: State, index: Index): void {
   state.agreedIndex = Math.max(state.agreedIndex, index)
   state.statesDiffer = false
-  if (state.source === state.storeId) return
-  state.source = state.storeId
-  state.unsaved = true
+
+  // Once confirmed, a state that was copied from a donor counts as this replica's own (R13.5).
+  if (state.source !== state.storeId) {
+    state.source = state.storeId
+    state.unsaved = true
+  }
 }
 
-/** Reports once that the states differ, and that nothing tells which one is right (R13.2). */
-function reportDifference(state: State, index: Index, reports: readonly NodeReport[]): void {
+/** Warns, once, that the states differ and that none of them has a majority (R13.2). */
+function reportDifference(state: State, index: Index, reports: readonly VoterReport[]): void {
   if (state.statesDiffer) return
   state.statesDiffer = true
-  const digests = [...new Set(reports.map(({ digest }) => digest))]
-  const nodeids = digests.map((digest) =>
+
+  const distinctDigests = [...new Set(reports.map(({ digest }) => digest))]
+  const nodeids = distinctDigests.map((digest) =>
     reports.filter((report) => report.digest === digest).map((report) => report.nodeid),
   )
   notify(state, { notice: 'states-differ', after: state.agreedIndex, index, nodeids })
 }
 
-/** Returns the processes whose digests count (R13.2). */
-function voterParticipants({ installed, epoch }: State): readonly Participant[] {
-  const { participants } = installed?.install ?? epoch
-  return participants.filter(({ role }) => role === 'voter')
-}
-
-function diverge(state: State, index: Index): void {
+function stopAsDiverged(state: State, index: Index): void {
   const after = state.agreedIndex
   notify(state, { notice: 'diverged', after, index })
-  const text = `This replica's state at index ${index} differs from that of a majority of the voters. The last index at which the states are known to agree is ${after}. Check that the machine handles the entries from ${after + 1} to ${index} deterministically.`
-  stop(state, 'diverged', text)
+
+  const message =
+    `This replica's state at index ${index} differs from that of a majority of the voters. ` +
+    `The last index at which the states are known to agree is ${after}. ` +
+    `Check that the machine handles the entries from ${after + 1} to ${index} deterministically.`
+  stop(state, 'diverged', message)
 }

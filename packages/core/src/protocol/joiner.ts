@@ -1,42 +1,51 @@
 // The receiving side of catching up. A replica becomes a joiner when it accepts an INSTALL but lacks the
-// base, the last entry of the log that the round chose. It sends FETCH to a donor (donor.ts), which responds
-// with chunks of entries, preceded by a snapshot if necessary, and it moves on to the next donor if the
-// transfer stalls. The group keeps running in the meantime, so the joiner queues new proposals until it
-// reaches the base and can adopt the epoch (epoch.ts). Committed entries and snapshots take effect as soon as
-// they arrive, so that a membership change does not undo the progress made so far. See "Catching up" in
-// docs/protocol.
+// base, the last entry of the log that the round chose. It sends FETCH to a donor (joiner-fetch.ts), which
+// responds with chunks of entries, preceded by a snapshot if necessary (donor.ts).
+//
+// The group keeps running in the meantime, so the joiner queues new proposals until it reaches the base and
+// can adopt the epoch (epoch.ts). Committed entries and snapshots take effect as soon as they arrive, so that
+// a membership change does not undo the progress made so far. See "Catching up" in docs/protocol.
 
-import { RunningDigest } from '../digest.ts'
-import { sameBallot } from '../model/ballot.ts'
-import { beginning, type Chain, chainAfter, type Index, type Position, samePosition } from '../model/entry.ts'
-import type { Incarnation, Process } from '../model/identity.ts'
-import type { EntriesMessage, Fetch, Install, Mismatch, SnapshotMessage } from '../wire/messages.ts'
-import { participantOf } from './counting.ts'
+import { type Ballot, sameBallot } from '../model/ballot.ts'
+import {
+  beginning,
+  type Chain,
+  chainAfter,
+  type Index,
+  type Position,
+  type Unchained,
+} from '../model/entry.ts'
+import type { Process } from '../model/identity.ts'
+import type { EntriesMessage, Install, Mismatch, SnapshotMessage } from '../wire/messages.ts'
+import { isParticipant } from './counting.ts'
 import { forgetDigests } from './digests.ts'
-import { isConnected, isResponsive, sendTo } from './direct.ts'
-import { mustPauseFetching, persist, persistChunk } from './disk.ts'
-import { stallCollectionsMax } from './donor.ts'
-import { adopt, commitUpTo, leadsTo } from './epoch.ts'
+import { persist } from './disk.ts'
+import { adopt, canAdoptAt, commitUpTo } from './epoch.ts'
+import type { InstalledState } from './epoch-state.ts'
+import { chooseFirstDonor, fetchNext, restartStallTimer, stopExpectingChunks } from './joiner-fetch.ts'
+import { addSnapshotChunk, selectSnapshot } from './joiner-snapshot.ts'
 import { Log } from './log.ts'
-import { chooseDataAdvice, notify, send, stop } from './output.ts'
-import { archiveIfEarlier, isOfLaterGeneration } from './round/force.ts'
+import { chooseDataAdvice, notify, stop } from './output.ts'
+import { archiveIfEarlier, isOfLaterGeneration } from './round/archive.ts'
 import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
-import { dropPartial } from './round/view.ts'
-import type { InstalledState, JoinerState, PartialState, QueuedProposal, State } from './state.ts'
+import { dropInstall, dropPartialSnapshot } from './round/view.ts'
+import type { State } from './state.ts'
+import type { JoinerState, PartialState, QueuedProposal } from './transfer-state.ts'
 import { advanceCommit, enterGroup, expectVoters, limitAckBounds } from './transitions.ts'
 
 /** Starts fetching the part of the chosen log that this replica lacks. */
-export function beginJoining(state: State): void {
+export function startJoining(state: State): void {
   const { install } = state.installed as InstalledState
+
   state.joiner = {
     install,
     queue: [],
     queuedBytes: 0,
     overflowed: false,
     tail: [],
-    at: startOf(state, install),
-    donorTurn: firstDonor(state, install),
+    at: findFetchStart(state, install),
+    donorTurn: chooseFirstDonor(state, install),
     asked: null,
     isDirect: false,
     askAgainAtMs: 0,
@@ -45,6 +54,7 @@ export function beginJoining(state: State): void {
     creditMax: state.partial?.creditMax ?? state.limits.chunksInFlightMax,
     credit: 0,
   }
+
   reportProgress(state, state.joiner, install.base)
   fetchNext(state, state.joiner)
 }
@@ -54,176 +64,98 @@ export function beginJoining(state: State): void {
  * later generation, an operator has forced a log that may lack entries committed here, so everything is
  * fetched (R5.31).
  */
-function startOf(state: State, install: Install): Position {
-  const { commit, log } = state
+function findFetchStart(state: State, install: Install): Position {
   if (isOfLaterGeneration(state, install)) return beginning
+
+  const { commit, log } = state
   return { index: commit, chain: log.chainAt(commit) as Chain }
 }
 
-function reportProgress(state: State, { at }: JoinerState, to: Index): void {
-  if (at.index >= to) return
-  notify(state, { notice: 'catching-up', from: at.index, to, bytes: state.partial?.bytes ?? 0 })
-}
-
-/**
- * Returns the list index of the first donor to ask. The k-th joiner normally asks the k-th donor, which
- * spreads the load (R8.8). A joiner that has part of a snapshot returns to the donor that sent the last
- * chunk, because another donor may have a different snapshot (R8.12).
- */
-function firstDonor(state: State, install: Install): number {
-  const { partial, self } = state
-  const before = partial === null ? -1 : donorsFor(state, install).indexOf(partial.donor)
-  if (before !== -1) return before
-  const { participants, donors } = install
-  const joiners = participants.filter(({ incarnation }) => !donors.includes(incarnation))
-  return joiners.findIndex(({ incarnation }) => incarnation === self.incarnation)
-}
-
-/** Requests the next chunks, or waits until the disk has caught up (R9.6). */
-function fetchNext(state: State, joiner: JoinerState): void {
-  joiner.waitsForDisk = mustPauseFetching(state)
-  if (joiner.waitsForDisk) expectNoChunk(joiner)
-  else fetch(state, joiner)
-}
-
-function expectNoChunk(joiner: JoinerState): void {
-  joiner.askAgainAtMs = Number.POSITIVE_INFINITY
-  joiner.isDirect = false
-}
-
-/** Resends a FETCH through the ring if the direct connection that carried it has closed (R8.13). */
-export function refetchIfDisconnected(state: State): void {
-  const { joiner } = state
-  if (joiner?.isDirect && !isConnected(state, joiner.asked as Process)) fetchNext(state, joiner)
-}
-
-/** Resumes a transfer that was paused for the disk, once the write backlog has shrunk enough (R9.6). */
-export function continueFetching(state: State): void {
-  const { joiner } = state
-  if (joiner === null || !joiner.waitsForDisk || mustPauseFetching(state)) return
-  resetTakeover(state)
-  fetchNext(state, joiner)
-}
-
-/** Sends FETCH to the donor whose turn it is. */
-function fetch(state: State, joiner: JoinerState): void {
-  const { install } = joiner
-  const donors = donorsFor(state, install)
-  const turn = donors[joiner.donorTurn % donors.length]
-  const donor = install.participants.find(({ incarnation }) => incarnation === turn)
-  joiner.askAgainAtMs = askAgainAtMs(state, joiner)
-  if (donor === undefined) return
-  joiner.asked = donor
-  joiner.isDirect = isResponsive(state, donor)
-  joiner.credit = joiner.creditMax
-  const request: Fetch = {
-    type: 'fetch',
-    ballot: install.ballot,
-    donor: donor.incarnation,
-    ...joiner.at,
-    upTo: joiner.overflowed ? Number.MAX_SAFE_INTEGER : install.base,
-    credit: joiner.credit,
-    partial: state.partial === null ? null : { ...state.partial.at, bytes: state.partial.bytes },
-    machineVersionMin: state.machineVersions.lowest,
-  }
-  // The direct channel may silently drop the request, so leave enough time to retry through the ring before
-  // this replica takes over and starts a new round (R8.13).
-  if (joiner.isDirect) resetTakeover(state)
-  if (joiner.isDirect) sendTo(state, donor, request)
-  else send(state, request)
-}
-
-/**
- * Returns the time at which to ask again if no chunk arrives. The wait grows with the collection timeout and
- * doubles with each stall, so that on a slow network several donors do not end up sending the same data
- * (R8.8).
- */
-function askAgainAtMs(state: State, { stalls }: JoinerState): number {
-  const { nowMs, collectionMs, timeouts } = state
-  const slowness = Math.max(1, collectionMs / timeouts.collectionMs) * 2 ** stalls
-  return nowMs + Math.min(slowness * timeouts.stallMs, stallCollectionsMax * collectionMs)
-}
-
-const donorsFor = ({ self }: State, { donors }: Install): readonly Incarnation[] =>
-  donors.filter((donor) => donor !== self.incarnation)
-
-/**
- * Repeats the FETCH because the next chunk is overdue, normally to the next donor. The same donor is asked
- * again if it has just sent part of a snapshot (R8.12), or if a direct FETCH brought nothing, in which case
- * the retry goes through the ring (R8.13). If only some of the requested chunks arrived, the donor may allow
- * fewer in flight, so later requests ask for only that many (R8.10).
- */
-export function onStall(state: State, joiner: JoinerState): void {
-  const { partial } = state
-  const sent = joiner.creditMax - joiner.credit
-  if (sent > 0) joiner.creditMax = sent
-  if (partial !== null) partial.creditMax = joiner.creditMax
-  joiner.stalls += 1
-  if (joiner.isDirect && sent === 0) {
-    state.installed?.silent.add((joiner.asked as Process).incarnation)
-    resetTakeover(state)
-  } else if (partial === null || sent === 0) {
-    joiner.donorTurn += 1
-    if (partial !== null) partial.stalls += 1
-  }
-  fetchNext(state, joiner)
-}
-
-/**
- * Queues a proposal until the log has been fetched up to the base (R8.1). If the queue outgrows its limit,
- * the joiner gives up on this epoch (R8.9).
- */
-export function enqueue(state: State, joiner: JoinerState, proposal: QueuedProposal): void {
+/** Queues a proposal until the log has been fetched up to the base (R8.1). */
+export function queueProposal(state: State, joiner: JoinerState, proposal: QueuedProposal): void {
   if (joiner.overflowed) return
+
   joiner.queue.push(proposal)
   joiner.queuedBytes += proposal.payload.length
-  if (joiner.queuedBytes > state.limits.queuedBytesMax) overflow(state, joiner)
-  else if (joiner.at.index > joiner.install.base) complete(state, joiner)
+
+  if (joiner.queuedBytes > state.limits.queuedBytesMax) {
+    onQueueOverflow(state, joiner)
+  } else if (joiner.at.index > joiner.install.base) {
+    // A snapshot overtook the queue, and this may be the last proposal that was missing (R8.14).
+    tryAdopt(state, joiner)
+  }
 }
 
 /**
  * Gives up on adopting this epoch, but keeps fetching committed entries, so that little is left to fetch
  * after the next round (R8.9).
  */
-function overflow(state: State, joiner: JoinerState): void {
+function onQueueOverflow(state: State, joiner: JoinerState): void {
   joiner.overflowed = true
   joiner.queue.length = 0
   joiner.tail.length = 0
-  joiner.at = startOf(state, joiner.install)
+  joiner.at = findFetchStart(state, joiner.install)
+
   fetchNext(state, joiner)
 }
 
+// Responses from donors
+
 export function onEntries(state: State, from: Process, chunk: EntriesMessage): void {
-  const joiner = joinerFor(state, from, chunk)
-  if (joiner === null) return
-  const fresh = freshEntries(joiner, chunk)
-  if (fresh === null) return
-  for (const { payload, body } of fresh) {
-    countFetched(state, from, payload)
+  const { joiner } = state
+  if (joiner === null || !isFromDonor(state, from, chunk.ballot)) return
+
+  const newEntries = findNewEntries(joiner, chunk)
+  if (newEntries === null) return
+
+  for (const { payload, body } of newEntries) {
+    recordFetched(state, from, payload)
     joiner.tail.push({ body, payload })
     joiner.at = { index: joiner.at.index + 1, chain: chainAfter(joiner.at.chain, payload) }
   }
-  takeCommitted(state, joiner, chunk.commit)
-  continueJoining(state, joiner, chunk.commit, fresh.length > 0)
+  commitFetched(state, joiner, chunk.commit)
+
+  if (newEntries.length > 0) {
+    continueAfterChunk(state, joiner, chunk.commit)
+  } else if (hasFetchedEnough(joiner, chunk.commit)) {
+    finishFetching(state, joiner)
+  }
 }
 
-function countFetched({ fetched }: State, { nodeid }: Process, { length }: Uint8Array): void {
-  fetched.bytes += length
-  fetched.donor = nodeid
+export function onSnapshotChunk(state: State, from: Process, chunk: SnapshotMessage): void {
+  const { joiner } = state
+  if (joiner === null || !isFromDonor(state, from, chunk.ballot)) return
+  if (chunk.snapshot.index <= joiner.at.index) return
+
+  const partial = selectSnapshot(state, joiner, from, chunk)
+  if (partial === null) return
+
+  addSnapshotChunk(state, partial, from, chunk)
+  recordFetched(state, from, chunk.bytes)
+
+  // Only the last chunk carries a digest (R8.11).
+  if (chunk.digest !== null) restoreSnapshot(state, joiner, partial, chunk.digest)
+  continueAfterChunk(state, joiner, chunk.commit)
+
+  // Make a completed snapshot current on disk now, before the chunks of another can overwrite it (R9.7).
+  if (state.unsavedSnapshot !== null) persist(state)
 }
 
-/**
- * Returns the joiner's state if the message comes from a donor of the epoch being joined, or else `null`
- * (R4.8).
- */
-function joinerFor(
-  { joiner, installed }: State,
-  from: Process,
-  { ballot }: { readonly ballot: Install['ballot'] },
-): JoinerState | null {
-  if (joiner === null || installed === null || !sameBallot(installed.install.ballot, ballot)) return null
-  const isDonor = installed.install.donors.includes(from.incarnation)
-  return isDonor && participantOf(installed, from) !== undefined ? joiner : null
+/** Stops this replica, because its committed entries differ from a donor's (R8.4). */
+export function onMismatch(state: State, from: Process, { ballot, joiner, index }: Mismatch): void {
+  if (joiner !== state.self.incarnation) return
+  if (state.joiner === null || !isFromDonor(state, from, ballot)) return
+
+  const message =
+    `The committed entries of this replica up to index ${index} differ from those of the group. ` +
+    `This replica keeps its state. ${chooseDataAdvice}`
+  stop(state, 'mismatch', message)
+}
+
+/** Whether a message belongs to the installed epoch, and comes from one of its donors (R4.8). */
+function isFromDonor({ installed }: State, from: Process, ballot: Ballot): boolean {
+  if (installed === null || !sameBallot(installed.install.ballot, ballot)) return false
+  return installed.install.donors.includes(from.incarnation) && isParticipant(installed, from)
 }
 
 /**
@@ -231,43 +163,94 @@ function joinerFor(
  * it has fetched. A chunk may overlap or start too late, because joiners also receive chunks meant for others
  * (R8.10).
  */
-function freshEntries(
+function findNewEntries(
   { install, at, overflowed }: JoinerState,
   { from, entries, commit }: EntriesMessage,
-): EntriesMessage['entries'] | null {
-  const known = at.index - from.index
-  if (known < 0 || known > entries.length) return null
+): readonly Unchained[] | null {
+  const overlap = at.index - from.index
+  if (overlap < 0 || overlap > entries.length) return null
+
   let { chain } = from
-  for (const { payload } of entries.slice(0, known)) chain = chainAfter(chain, payload)
+  for (const { payload } of entries.slice(0, overlap)) {
+    chain = chainAfter(chain, payload)
+  }
   if (chain !== at.chain) return null
+
   // Stop at the base, because later entries come from the queue. After an overflow there is no queue, so take
   // everything that the donor has committed.
   const end = overflowed ? commit : install.base
-  return entries.slice(known, Math.max(known, end - from.index))
+  return entries.slice(overlap, Math.max(overlap, end - from.index))
 }
+
+// Committed data
 
 /**
  * Appends and applies the fetched entries that the donor has already committed. They remain valid even if
  * this epoch is never adopted, so a replica that is far behind makes progress even when views change often
  * (R8.2).
  */
-function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): void {
-  const { install } = joiner
-  const first = joiner.at.index - joiner.tail.length
-  const end = Math.min(donorCommit, joiner.at.index)
-  if (end <= first) return
+function commitFetched(state: State, joiner: JoinerState, donorCommit: Index): void {
+  const { install, at, tail } = joiner
+  const beforeTail = at.index - tail.length
+  const end = Math.min(donorCommit, at.index)
+  if (end <= beforeTail) return
+
   archiveIfEarlier(state, install)
-  const entries = joiner.tail.splice(0, end - first)
-  for (const [i, { body, payload }] of entries.entries()) {
-    const index = first + i + 1
+
+  const committed = tail.splice(0, end - beforeTail)
+  for (const [offset, { body, payload }] of committed.entries()) {
+    const index = beforeTail + offset + 1
     const chain = chainAfter(state.log.chainAt(index - 1) as Chain, payload)
     if (state.log.chainAt(index) === chain) continue
-    cutDeadTail(state, index)
+
+    truncateConflicting(state, index)
     state.log.append(body, payload)
   }
+
   joinGroup(state, install)
   state.unsaved = true
   commitUpTo(state, end)
+}
+
+/**
+ * Restores the state from a fully received snapshot. The replica's `epoch` does not change until adoption,
+ * because it must not claim an epoch whose entries it may still lack (R8.5).
+ */
+function restoreSnapshot(state: State, joiner: JoinerState, partial: PartialState, digest: number): void {
+  // A wrong digest means that the chunks came from donors with different states, so start over (R8.12).
+  const receivedDigest = partial.digest.finish()
+  if (receivedDigest !== digest) {
+    dropPartialSnapshot(state)
+    return
+  }
+
+  const { install } = joiner
+  state.partial = null
+  archiveIfEarlier(state, install)
+
+  // The log can stay only if it contains the snapshot's last entry.
+  const { index, chain } = partial.at
+  if (state.log.chainAt(index) !== chain) {
+    truncateConflicting(state, index)
+    state.log = new Log({ index, chain, versions: partial.versions })
+    state.unsavedBegin = { index, chain }
+    state.written = index
+  }
+
+  advanceCommit(state, index)
+  state.source = partial.source
+  forgetDigests(state)
+  joinGroup(state, install)
+  state.unsaved = true
+  state.unsavedSnapshot = partial.at
+
+  // The donor sends nothing after the last chunk, so any further entries need a new FETCH.
+  joiner.tail.length = 0
+  joiner.at = { index, chain }
+  joiner.credit = 0
+
+  notify(state, { notice: 'restored', index })
+  state.outputs.push({ type: 'restore', index })
 }
 
 /**
@@ -279,165 +262,88 @@ function joinGroup(state: State, { group, voters }: Install): void {
   if (state.blank) expectVoters(state, voters)
 }
 
-/**
- * Removes the entries from `index` on, because they conflict with entries that the group has committed
- * (R8.3).
- */
-function cutDeadTail(state: State, index: Index): void {
+/** Removes any entries from `index` on, because they conflict with what the group has committed (R8.3). */
+function truncateConflicting(state: State, index: Index): void {
   if (index > state.log.last) return
+
   state.log.truncate(index - 1)
   state.written = Math.min(state.written, index - 1)
   limitAckBounds(state)
 }
 
-/**
- * Decides what to do after a chunk: adopt the epoch if the base has been reached, or request more chunks if
- * all the requested ones have arrived. A joiner whose queue overflowed instead continues until it has
- * everything that the donor has committed, and then asks for a new round (R8.9).
- */
-function continueJoining(state: State, joiner: JoinerState, donorCommit: Index, isFresh: boolean): void {
-  const { install } = joiner
-  if (isFresh) {
-    reportProgress(state, joiner, Math.max(install.base, donorCommit))
-    resetTakeover(state)
-    joiner.askAgainAtMs = askAgainAtMs(state, joiner)
-    joiner.credit -= 1
+// Progress and completion
+
+/** Accounts for a chunk that brought new data, and then finishes the transfer or keeps it going. */
+function continueAfterChunk(state: State, joiner: JoinerState, donorCommit: Index): void {
+  reportProgress(state, joiner, Math.max(joiner.install.base, donorCommit))
+  resetTakeover(state)
+  restartStallTimer(state, joiner)
+  joiner.credit -= 1
+
+  if (hasFetchedEnough(joiner, donorCommit)) {
+    finishFetching(state, joiner)
+  } else if (joiner.credit <= 0) {
+    fetchNext(state, joiner)
   }
-  if (joiner.overflowed && joiner.at.index >= donorCommit) endJoining(state, install, 'room')
-  else if (!joiner.overflowed && joiner.at.index >= install.base) complete(state, joiner)
-  else if (isFresh && joiner.credit <= 0) fetchNext(state, joiner)
 }
 
-/** Stops catching up for this epoch, and asks for a new round. */
-function endJoining(state: State, { ballot }: Install, reason: 'room' | 'lost'): void {
-  state.joiner = null
-  state.installed = null
-  refuse(state, ballot, reason)
+/** Whether the joiner has reached the base or, if its queue overflowed, the donor's `commit` (R8.9). */
+function hasFetchedEnough({ at, install, overflowed }: JoinerState, donorCommit: Index): boolean {
+  const target = overflowed ? donorCommit : install.base
+  return at.index >= target
 }
 
-/**
- * Adopts the epoch with the fetched entries, or asks for a new round if their chain shows that a message was
- * lost (R8.6). A snapshot on the direct channel can cover proposals that the ring has not delivered here yet.
- * The joiner then waits for them first, because it would otherwise append them a second time (R8.14).
- */
-function complete(state: State, joiner: JoinerState): void {
+function finishFetching(state: State, joiner: JoinerState): void {
+  if (joiner.overflowed) {
+    abandonEpoch(state, joiner.install, 'room')
+  } else {
+    tryAdopt(state, joiner)
+  }
+}
+
+/** Adopts the epoch with the fetched entries, unless their chain shows that a message was lost (R8.6). */
+function tryAdopt(state: State, joiner: JoinerState): void {
   const { install, queue, tail, at } = joiner
-  if (at.index > install.base + 1 + queue.length) {
-    expectNoChunk(joiner)
+
+  // A snapshot on the direct channel can cover proposals that the ring has not delivered here yet. Wait for
+  // them, because they would otherwise be appended a second time (R8.14).
+  const viewEntryIndex = install.base + 1
+  const isAheadOfQueue = at.index > viewEntryIndex + queue.length
+  if (isAheadOfQueue) {
+    stopExpectingChunks(joiner)
     return
   }
-  if (!leadsTo(install, queue, at)) {
-    endJoining(state, install, 'lost')
+
+  if (!canAdoptAt(install, queue, at)) {
+    abandonEpoch(state, install, 'lost')
     return
   }
+
   state.joiner = null
   archiveIfEarlier(state, install)
+
+  // Replace this replica's uncommitted entries with those of the chosen log.
   state.log.truncate(state.commit)
   state.written = Math.min(state.written, state.commit)
-  for (const { body, payload } of tail) state.log.append(body, payload)
+  for (const { body, payload } of tail) {
+    state.log.append(body, payload)
+  }
+
   adopt(state, queue)
 }
 
-/** Stops this replica, because its committed entries differ from a donor's (R8.4). */
-export function onMismatch(state: State, from: Process, mismatch: Mismatch): void {
-  const { joiner, index } = mismatch
-  if (joiner !== state.self.incarnation || joinerFor(state, from, mismatch) === null) return
-  const text = `The committed entries of this replica up to index ${index} differ from those of the group. This replica keeps its state. ${chooseDataAdvice}`
-  stop(state, 'mismatch', text)
+/** Stops catching up for this epoch, and asks for a new round. */
+function abandonEpoch(state: State, { ballot }: Install, reason: 'room' | 'lost'): void {
+  dropInstall(state)
+  refuse(state, ballot, reason)
 }
 
-// Snapshots, which arrive in chunks (R8.11, R8.12)
-
-export function onSnapshotChunk(state: State, from: Process, chunk: SnapshotMessage): void {
-  const joiner = joinerFor(state, from, chunk)
-  if (joiner === null || chunk.snapshot.index <= joiner.at.index) return
-  const partial = continuePartial(state, joiner, from, chunk)
-  if (partial === null) return
-  countFetched(state, from, chunk.bytes)
-  if (chunk.digest !== null) restore(state, joiner, partial, chunk.digest)
-  continueJoining(state, joiner, chunk.commit, true)
-  // Make a completed snapshot the current one on disk now, before the chunks of another can overwrite it
-  // (R9.7).
-  if (state.unsavedSnapshot !== null) persist(state)
+function recordFetched({ fetched }: State, donor: Process, data: Uint8Array): void {
+  fetched.bytes += data.length
+  fetched.donor = donor.nodeid
 }
 
-/**
- * Adds a chunk to the snapshot being received, or starts a new snapshot with it. Returns `null` if the chunk
- * can do neither.
- */
-function continuePartial(
-  state: State,
-  joiner: JoinerState,
-  from: Process,
-  { snapshot, versions, source, offset, bytes }: SnapshotMessage,
-): PartialState | null {
-  const { partial } = state
-  const same = partial !== null && samePosition(partial.at, snapshot)
-  const continues = same && offset === partial.bytes
-  if (!continues && !mayStart(state, joiner, from, { offset, same })) return null
-  const donor = from.incarnation
-  const current: PartialState = continues
-    ? partial
-    : { at: snapshot, versions, source, donor, bytes: 0, digest: new RunningDigest(), stalls: 0 }
-  current.donor = donor
-  persistChunk(state, offset, bytes)
-  current.bytes += bytes.length
-  current.digest.add(bytes)
-  current.stalls = 0
-  state.partial = current
-  return current
-}
-
-/**
- * Whether a chunk may start a new snapshot, which discards any partly received one. The chunk may have been
- * meant for another joiner, so a partial snapshot is abandoned only if no donor can continue it and the chunk
- * looks like the response to this joiner's own FETCH (R8.12).
- */
-function mayStart(
-  state: State,
-  { install, asked, credit, creditMax }: JoinerState,
-  from: Process,
-  { offset, same }: { readonly offset: number; readonly same: boolean },
-): boolean {
-  const { partial } = state
-  if (offset !== 0) return false
-  if (partial === null) return true
-  const donors = donorsFor(state, install)
-  const isStuck = !donors.includes(partial.donor) || partial.stalls >= donors.length
-  const isFirstSinceFetch = credit === creditMax
-  return isStuck && from.incarnation === asked?.incarnation && (!same || isFirstSinceFetch)
-}
-
-/**
- * Restores the state from a fully received snapshot. The replica's `epoch` does not change until adoption,
- * because it must not claim an epoch whose entries it may still lack (R8.5). A wrong digest means that the
- * chunks came from donors with different states, and the transfer starts over.
- */
-function restore(state: State, joiner: JoinerState, partial: PartialState, digest: number): void {
-  if (partial.digest.finish() !== digest) {
-    dropPartial(state)
-    return
-  }
-  state.partial = null
-  const { install } = joiner
-  archiveIfEarlier(state, install)
-  const { at, versions, source } = partial
-  const { index, chain } = at
-  if (state.log.chainAt(index) !== chain) {
-    cutDeadTail(state, index)
-    state.log = new Log({ index, chain, versions })
-    state.unsavedBegin = { index, chain }
-    state.written = index
-  }
-  advanceCommit(state, index)
-  state.source = source
-  forgetDigests(state)
-  joinGroup(state, install)
-  state.unsaved = true
-  state.unsavedSnapshot = at
-  joiner.tail.length = 0
-  joiner.at = { index, chain }
-  joiner.credit = 0
-  notify(state, { notice: 'restored', index })
-  state.outputs.push({ type: 'restore', index })
+function reportProgress(state: State, { at }: JoinerState, target: Index): void {
+  if (at.index >= target) return
+  notify(state, { notice: 'catching-up', from: at.index, to: target, bytes: state.partial?.bytes ?? 0 })
 }

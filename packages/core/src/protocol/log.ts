@@ -1,4 +1,9 @@
-// The log in memory, which keeps only the last entries.
+// The in-memory log. It retains only the most recent entries, from `start` + 1 to `last`, and an entry keeps
+// its index when older ones are dropped.
+//
+// Each entry has a payload, which is its encoded form, and a chain, which is a running hash of all payloads
+// so far. Two logs with the same chain at an index are therefore identical up to that index. The log also
+// tracks the protocol and machine versions that the group has agreed on, which are recorded in VIEW entries.
 
 import { Fifo } from '../fifo.ts'
 import {
@@ -14,46 +19,52 @@ import {
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import { isView } from '../wire/entry-bytes.ts'
 
-/** The position after which the kept entries start. */
+/** The position just before the first retained entry. */
 export interface LogStart extends Position {
-  /** Versions agreed at this position. */
+  /** The versions in effect at this position. */
   readonly versions: AgreedVersions
 }
 
 export const emptyLogStart: LogStart = { ...beginning, versions: noVersions }
 
-/** Size of the blocks into which short payloads are copied. */
+/** Size of the blocks that short payloads are copied into. */
 const blockBytes = 32 * 1024
-/** Longer payloads are not copied, because the end of a block would often stay unused. */
+
+/** Longer payloads are not copied, because they would often leave the end of a block unused. */
 const copiedBytesMax = blockBytes / 8
 
 export class Log {
   #start: LogStart
-  /** The kept entries. An entry's position in the queue is its index. */
+
+  /** The retained entries. An entry's position in the queue is its index. */
   readonly #entries: Fifo<Entry>
   #bytes: number
-  /** The versions in the kept VIEW entries. */
-  readonly #agreed: { readonly index: Index; readonly versions: AgreedVersions }[] = []
-  /** The block that receives the next short payload, and how much of it is taken. */
-  #block = new Uint8Array(0)
-  #blockUsed = 0
 
-  /** @param entries the entries that follow `start` */
+  /** The versions in each retained VIEW entry, oldest first. */
+  readonly #views: { readonly index: Index; readonly versions: AgreedVersions }[] = []
+
+  /** The block that receives the next short payload, and the offset of its free space. */
+  #block = new Uint8Array(0)
+  #blockOffset = 0
+
+  /** Creates a log in which `entries` follow `start`. */
   constructor(start: LogStart = emptyLogStart, entries: readonly Entry[] = []) {
     this.#start = start
     this.#entries = new Fifo(start.index + 1)
-    this.#bytes = bytesOf(entries)
+    this.#bytes = sumPayloadBytes(entries)
+
     for (const entry of entries) {
       this.#entries.push(entry)
-      if (isView(entry.payload)) this.#noteView(entry.body as ViewBody)
+      if (isView(entry.payload)) this.#recordView(entry.body as ViewBody)
     }
   }
 
-  /** Index before the first kept entry. */
+  /** The index just before the first retained entry. */
   get start(): Index {
     return this.#start.index
   }
 
+  /** The index of the last entry, which equals `start` if no entries are retained. */
   get last(): Index {
     return this.#entries.end - 1
   }
@@ -62,78 +73,104 @@ export class Log {
     return this.#entries.last?.chain ?? this.#start.chain
   }
 
-  /** Total size of the kept payloads. */
+  /** Total size of the retained payloads. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** Returns `undefined` before `start` and after the end of the log. */
+  /** Returns the chain at `index`, or `undefined` if that is before `start` or after `last`. */
   chainAt(index: Index): Chain | undefined {
     if (index === this.start) return this.#start.chain
-    return index < this.start || index > this.last ? undefined : this.entry(index).chain
+    if (index < this.start || index > this.last) return undefined
+    return this.entry(index).chain
   }
 
-  /** Returns the entry at `index`, which must be kept. */
+  /** Returns the entry at `index`, which must be retained. */
   entry(index: Index): Entry {
     return this.#entries.at(index)
   }
 
-  /** Returns the entries from `after` + 1 to `upTo`. */
+  /** Returns the entries from `after` + 1 to `upTo`, inclusive. */
   slice(after: Index, upTo: Index): Entry[] {
     return this.#entries.slice(after + 1, upTo + 1)
   }
 
+  /** Returns the versions in the last VIEW entry at or before `index`. */
+  versionsAt(index: Index): AgreedVersions {
+    const lastView = this.#views.findLast((view) => view.index <= index)
+    return lastView?.versions ?? this.#start.versions
+  }
+
   append(body: EntryBody, payload: Uint8Array): void {
     const chain = chainAfter(this.lastChain, payload)
-    // A short message shares its buffer, such as Node's pool, with data that soon is garbage. Each entry
-    // would keep kilobytes of that alive, which no limit counts.
-    const isCopied = payload.length <= copiedBytesMax && payload.buffer.byteLength > 2 * payload.length
-    this.#entries.push(isCopied ? this.#copy(body, payload, chain) : { body, payload, chain })
+    const entry = shouldCopy(payload) ? this.#copyEntry(body, payload, chain) : { body, payload, chain }
+
+    this.#entries.push(entry)
     this.#bytes += payload.length
-    if (body.type === 'view') this.#noteView(body)
+    if (body.type === 'view') this.#recordView(body)
   }
 
   /** Deletes the entries after `index`. */
   truncate(index: Index): void {
     if (index >= this.last) return
-    this.#bytes -= bytesOf(this.slice(index, this.last))
+
+    this.#bytes -= sumPayloadBytes(this.slice(index, this.last))
     this.#entries.dropFrom(index + 1)
-    while ((this.#agreed.at(-1)?.index ?? 0) > index) this.#agreed.pop()
+
+    while ((this.#views.at(-1)?.index ?? 0) > index) {
+      this.#views.pop()
+    }
   }
 
-  /** Forgets the entries up to `index`, which must be in the log. */
+  /** Drops the entries up to and including `index`, which must not be after `last`. */
   forget(index: Index): void {
     if (index <= this.start) return
+
     const versions = this.versionsAt(index)
-    this.#bytes -= bytesOf(this.slice(this.start, index))
+    this.#bytes -= sumPayloadBytes(this.slice(this.start, index))
     this.#start = { index, chain: this.chainAt(index) as Chain, versions }
-    while ((this.#agreed[0]?.index ?? Number.POSITIVE_INFINITY) <= index) this.#agreed.shift()
     this.#entries.dropBefore(index + 1)
-  }
 
-  /** Returns the versions in the last VIEW entry up to `index`. */
-  versionsAt(index: Index): AgreedVersions {
-    return this.#agreed.findLast((agreed) => agreed.index <= index)?.versions ?? this.#start.versions
-  }
-
-  #copy(body: EntryBody, original: Uint8Array, chain: Chain): Entry {
-    const { length } = original
-    if (this.#blockUsed + length > this.#block.length) {
-      this.#block = new Uint8Array(blockBytes)
-      this.#blockUsed = 0
+    while (this.#views[0] !== undefined && this.#views[0].index <= index) {
+      this.#views.shift()
     }
-    const payload = this.#block.subarray(this.#blockUsed, this.#blockUsed + length)
-    payload.set(original)
-    this.#blockUsed += length
-    if (body.type !== 'commands') return { body, payload, chain }
-    // The commands are the end of the payload.
-    return { body: { ...body, commands: payload.subarray(length - body.commands.length) }, payload, chain }
   }
 
-  #noteView({ versions }: ViewBody): void {
-    this.#agreed.push({ index: this.last, versions })
+  /** Builds an entry that holds no reference to the original payload's buffer. */
+  #copyEntry(body: EntryBody, original: Uint8Array, chain: Chain): Entry {
+    const payload = this.#allocate(original.length)
+    payload.set(original)
+    if (body.type !== 'commands') return { body, payload, chain }
+
+    // `body.commands` is the last part of the payload, so it must point into the copy as well.
+    const commands = payload.subarray(payload.length - body.commands.length)
+    return { body: { ...body, commands }, payload, chain }
+  }
+
+  #allocate(length: number): Uint8Array {
+    if (this.#blockOffset + length > this.#block.length) {
+      this.#block = new Uint8Array(blockBytes)
+      this.#blockOffset = 0
+    }
+
+    const bytes = this.#block.subarray(this.#blockOffset, this.#blockOffset + length)
+    this.#blockOffset += length
+    return bytes
+  }
+
+  #recordView({ versions }: ViewBody): void {
+    this.#views.push({ index: this.last, versions })
   }
 }
 
-export const bytesOf = (entries: readonly Entry[]): number =>
-  entries.reduce((sum, { payload }) => sum + payload.length, 0)
+/**
+ * Whether a payload is a short slice of a much larger buffer, such as Node's buffer pool. Retaining it as it
+ * is would keep kilobytes of garbage alive, which no memory limit accounts for.
+ */
+function shouldCopy(payload: Uint8Array): boolean {
+  return payload.length <= copiedBytesMax && payload.buffer.byteLength > 2 * payload.length
+}
+
+export function sumPayloadBytes(entries: readonly Entry[]): number {
+  return entries.reduce((sum, { payload }) => sum + payload.length, 0)
+}

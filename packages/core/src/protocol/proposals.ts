@@ -1,12 +1,24 @@
-// The proposals of this replica: its clients' commands, TICKs and CLOCKs (docs/protocol/sessions.md).
+// Proposes entries for the log. There is no leader, so each replica multicasts its own PROPOSE messages. A
+// proposal holds a batch of commands (batches.ts), a TICK that advances cluster time so that a timer can
+// fire, or a CLOCK that reports a change in this node's wall clock (time.ts).
+//
+// A proposal is in flight until the ring delivers it back, and then uncommitted until a quorum has acked it.
+// This file tracks both stages in order to limit them (R5.19). A command stays open until its outcome is
+// known, and is resent if it gets lost with its epoch. The process's session ensures that it is still applied
+// only once. See docs/protocol/sessions.md.
 
 import type { CommandsBody, Entry, EntryBody, Index, ProposedBody } from '../model/entry.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
+import { dequeueBatch } from './batches.ts'
+import type { InstalledState } from './epoch-state.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { send } from './output.ts'
 import { isTrialEpoch } from './round/upgrade.ts'
-import type { InstalledState, OpenCommand, State } from './state.ts'
-import { estimateTime, isTimely, mayTick, reportClock, toMessageTime } from './time.ts'
+import type { State } from './state.ts'
+import { buildClockBody, chargeClockReport, clusterTimestamp, isEstimateAcceptable, mayTick } from './time.ts'
+
+/** A replica stops proposing once entries have been waiting this long without any commit (R11.14). */
+const commitWaitMsMax = 500
 
 export function onSubmit(state: State, { request, command }: InputOf<'submit'>): void {
   state.waiting.set(request, command)
@@ -16,237 +28,191 @@ export function onWithdraw(state: State, { request }: InputOf<'withdraw'>): void
   state.waiting.delete(request)
 }
 
-/**
- * Schedules the open commands to be sent again, except those that are in the log (R5.19). Called when this
- * replica adopts an epoch.
- */
-export function scheduleOpenCommands(state: State): void {
-  const { log, applied } = state
-  const inLog = new Set<number>()
-  for (const { body } of log.slice(Math.max(applied, log.start), log.last)) {
-    if (isOwn(state, body)) for (let i = 0; i < body.count; i++) inLog.add(body.first + i)
-  }
-  state.proposalsInFlight = 0
-  state.unsent = [...state.open.keys()].filter((number) => !inLog.has(number))
-  state.tickDue = false
-  state.clockDue = false
-  state.tickInFlight = false
+/** Whether anything is waiting to be proposed. */
+export function hasProposals(state: State): boolean {
+  return state.tickDue || state.clockDue || state.waiting.size > 0 || state.unsent.length > 0
 }
 
-const isOwn = ({ self }: State, body: EntryBody): body is CommandsBody =>
-  body.type === 'commands' && body.origin === self.incarnation
-
-/** Whether this origin may propose more commands (R5.19). */
-const hasRoom = ({ uncommittedOwn, proposalsInFlight, limits }: State): boolean =>
-  uncommittedOwn + proposalsInFlight < limits.uncommittedEntriesMax
-
-export const hasProposals = (state: State): boolean =>
-  state.tickDue || state.clockDue || state.waiting.size > 0 || state.unsent.length > 0
-
-/**
- * If nothing was committed for this long although entries wait, an origin holds its proposals back (R11.14).
- */
-const commitWaitMsMax = 500
-
-const isStalled = ({ commit, nowMs }: State, { commitWait }: InstalledState): boolean =>
-  commitWait?.commit === commit && nowMs - commitWait.sinceMs > commitWaitMsMax
-
-function noteCommitWait({ commit, log, proposalsInFlight, nowMs }: State, installed: InstalledState): void {
-  if (commit === log.last && proposalsInFlight === 0) installed.commitWait = null
-  else if (installed.commitWait?.commit !== commit) installed.commitWait = { commit, sinceMs: nowMs }
-}
-
-/**
- * Sends a due TICK, a due CLOCK, and commands, unless they must wait (R11.9, R11.14). Called at each flush.
- */
+/** Sends the proposals that are ready, unless they have to wait (R11.9, R11.14). Called at each flush. */
 export function sendProposals(state: State): void {
-  if (!state.active || state.installed === null) return
-  if (isTrialEpoch(state.installed)) return // R5.43
-  const { installed } = state
-  if (isTimely(state, installed) && !isStalled(state, installed)) sendDue(state, installed)
-  noteCommitWait(state, installed)
-}
+  const { active, installed } = state
+  if (!active || installed === null) return
 
-function sendDue(state: State, installed: InstalledState): void {
-  if (state.tickDue) sendTick(state, installed)
-  if (state.clockDue && mayTick(state)) sendClock(state, installed)
-  while (state.proposalsInFlight < state.limits.proposalsInFlightMax && hasRoom(state)) {
-    const batch = nextToResend(state) ?? nextNew(state)
-    if (batch === null) return
-    state.proposalsInFlight += 1
-    propose(state, installed, commandsBody(state, batch))
+  // The log must not grow while the members try out a migration of the state (R5.43).
+  if (isTrialEpoch(installed)) return
+
+  if (isEstimateAcceptable(state, installed) && !isStalled(state, installed)) {
+    if (state.tickDue) sendTick(state, installed)
+    if (state.clockDue && mayTick(state)) sendClock(state, installed)
+    sendCommands(state, installed)
   }
+
+  updateCommitWait(state, installed)
 }
 
 function sendTick(state: State, installed: InstalledState): void {
   state.tickDue = false
   state.tickInFlight = true
-  propose(state, installed, { type: 'tick', timeMs: toMessageTime(estimateTime(state)) })
+  propose(state, installed, { type: 'tick', timeMs: clusterTimestamp(state) })
 }
 
 function sendClock(state: State, installed: InstalledState): void {
   state.clockDue = false
   state.tickInFlight = true
-  propose(state, installed, reportClock(state))
+  chargeClockReport(state)
+  propose(state, installed, buildClockBody(state))
+}
+
+function sendCommands(state: State, installed: InstalledState): void {
+  while (hasRoomForBatch(state)) {
+    const batch = dequeueBatch(state)
+    if (batch === null) return
+
+    state.proposalsInFlight += 1
+    propose(state, installed, batch)
+  }
 }
 
 function propose(state: State, { install }: InstalledState, body: ProposedBody): void {
   send(state, { type: 'propose', ballot: install.ballot, body, payload: encodeBody(body) })
 }
 
-/** Returns the first command number that is too high for the session table (R10.5). */
-const windowEnd = ({ open, nextNumber, openCommandsMax }: State): number =>
-  (open.keys().next().value ?? nextNumber) + openCommandsMax
-
-/**
- * Returns the next batch of commands with consecutive numbers that must be sent again; `null` if there is
- * none.
- */
-function nextToResend(state: State): OpenCommand[] | null {
-  const batch: OpenCommand[] = []
-  let bytes = 0
-  let taken = 0
-  const end = windowEnd(state)
-  for (const number of state.unsent) {
-    if (number >= end) break
-    const command = state.open.get(number)
-    if (command !== undefined) {
-      const [first] = batch
-      if (first !== undefined && number !== first.number + batch.length) break
-      if (first !== undefined && isFull(state, batch.length, bytes + command.command.length)) break
-      batch.push(command)
-      bytes += command.command.length
-    }
-    taken += 1
-  }
-  state.unsent.splice(0, taken)
-  return batch.length > 0 ? batch : null
+function hasRoomForBatch({ uncommittedOwn, proposalsInFlight, limits }: State): boolean {
+  return (
+    proposalsInFlight < limits.proposalsInFlightMax &&
+    uncommittedOwn + proposalsInFlight < limits.uncommittedEntriesMax
+  )
 }
 
 /**
- * An entry with this many bytes is worth its messages and its disk write, however few commands it contains.
+ * Whether commits have stalled. The machine recognizes a stall by the gap between the times of two entries,
+ * and extends leases to make up for it, so further proposals must not fill that gap (R11.14).
  */
-const worthwhileBytes = 16 * 1024
-
-/**
- * True if the waiting commands are worth an entry: they are large, fill a batch, or are at least as many as
- * those in flight (R10.3).
- */
-function isWorthwhile({ waiting, open, limits }: State): boolean {
-  if (waiting.size >= Math.min(open.size, limits.batchCommandsMax)) return true
-  let bytes = 0
-  for (const command of waiting.values()) {
-    bytes += command.length
-    if (bytes >= worthwhileBytes) return true
-  }
-  return false
+function isStalled({ commit, nowMs }: State, { commitWait }: InstalledState): boolean {
+  return commitWait?.commit === commit && nowMs - commitWait.sinceMs > commitWaitMsMax
 }
 
-/**
- * Assigns numbers to commands that were never sent, and returns them as the next batch. Returns `null` if
- * there are none, or all must wait (R10.2, R10.3, R10.5).
- */
-function nextNew(state: State): OpenCommand[] | null {
-  const { waiting, session } = state
-  if (waiting.size === 0 || session === 0 || !isWorthwhile(state)) return null
-  const first = state.nextNumber
-  const requests: number[] = []
-  const batch: OpenCommand[] = []
-  let bytes = 0
-  const end = windowEnd(state)
-  for (const [request, command] of waiting) {
-    if (first + batch.length >= end) break
-    if (batch.length > 0 && isFull(state, batch.length, bytes + command.length)) break
-    const open = { number: first + batch.length, command, session }
-    batch.push(open)
-    requests.push(request)
-    waiting.delete(request)
-    state.open.set(open.number, open)
-    bytes += command.length
-  }
-  if (batch.length === 0) return null
-  state.nextNumber += batch.length
-  state.outputs.push({ type: 'numbered', first, requests })
-  return batch
-}
+function updateCommitWait({ commit, log, proposalsInFlight, nowMs }: State, installed: InstalledState): void {
+  const isIdle = commit === log.last && proposalsInFlight === 0
 
-const isFull = ({ limits }: State, count: number, bytes: number): boolean =>
-  count >= limits.batchCommandsMax || bytes > limits.batchBytesMax
-
-function commandsBody(state: State, batch: readonly OpenCommand[]): CommandsBody {
-  const [{ number: first, session }] = batch as [OpenCommand]
-  const commands = batch.map(({ command }) => command)
-  return {
-    type: 'commands',
-    origin: state.self.incarnation,
-    session,
-    first,
-    count: batch.length,
-    lowest: state.open.keys().next().value as number,
-    timeMs: toMessageTime(estimateTime(state)),
-    commands: commands.length === 1 ? (commands[0] as Uint8Array) : Buffer.concat(commands),
+  if (isIdle) {
+    installed.commitWait = null
+  } else if (installed.commitWait?.commit !== commit) {
+    installed.commitWait = { commit, sinceMs: nowMs }
   }
 }
 
-export function noteAppended(state: State, body: EntryBody): void {
+// Tracking proposals through the log
+
+/** Updates the counters after any member's proposal was appended to the log. */
+export function trackAppended(state: State, body: EntryBody): void {
+  // Another member's TICK or CLOCK fires the due timers just as well. Ours may still be in flight, but an
+  // extra TICK does no harm.
   if (isTickOrClock(body)) {
     state.tickIndex = state.log.last
     state.tickDue = false
-    // Another member's TICK also clears this flag, although our own may still be in flight. One TICK too many
-    // does no harm.
     state.tickInFlight = false
   }
-  if (!isOwn(state, body)) return
-  state.uncommittedOwn += 1
-  state.proposalsInFlight -= 1
+
+  if (isOwnBatch(state, body)) {
+    state.uncommittedOwn += 1
+    state.proposalsInFlight -= 1
+  }
 }
 
-/** Whether an entry is a TICK or a CLOCK. Both let due timers fire. */
-const isTickOrClock = ({ type }: EntryBody): boolean => type === 'tick' || type === 'clock'
+export function trackCommitted(state: State, entries: readonly Entry[]): void {
+  for (const { body } of entries) {
+    if (state.uncommittedOwn > 0 && isOwnBatch(state, body)) state.uncommittedOwn -= 1
+  }
+}
 
-/** At adoption, counts this origin's uncommitted entries, and finds the last uncommitted TICK or CLOCK. */
-export function noteUncommitted(state: State): void {
+/** Recomputes the counters when an epoch is adopted, because the round may have changed the log's tail. */
+export function recountUncommitted(state: State): void {
   state.uncommittedOwn = 0
   state.tickIndex = 0
-  for (const [i, { body }] of state.log.slice(state.commit, state.log.last).entries()) {
-    if (isTickOrClock(body)) state.tickIndex = state.commit + i + 1
-    if (isOwn(state, body)) state.uncommittedOwn += 1
+
+  const uncommitted = state.log.slice(state.commit, state.log.last)
+  for (const [offset, { body }] of uncommitted.entries()) {
+    if (isTickOrClock(body)) state.tickIndex = state.commit + offset + 1
+    if (isOwnBatch(state, body)) state.uncommittedOwn += 1
   }
 }
 
-export function noteCommitted(state: State, entries: readonly Entry[]): void {
-  for (const { body } of entries) {
-    if (state.uncommittedOwn > 0 && isOwn(state, body)) state.uncommittedOwn -= 1
-  }
+function isTickOrClock({ type }: EntryBody): boolean {
+  return type === 'tick' || type === 'clock'
 }
 
-/** Learns from the machine which of this replica's commands have an outcome, and which session is open. */
-export function noteSession(state: State, applied: AppliedInput): void {
+function isOwnBatch({ self }: State, body: EntryBody): body is CommandsBody {
+  return body.type === 'commands' && body.origin === self.incarnation
+}
+
+// Resending and completing commands
+
+/** Schedules the open commands to be resent in a newly adopted epoch, unless they are in the log (R5.19). */
+export function scheduleOpenCommands(state: State): void {
+  const inLog = findUnappliedCommands(state)
+  state.unsent = [...state.open.keys()].filter((number) => !inLog.has(number))
+
+  // Anything that is still in flight carries the old ballot, and will be dropped on delivery (R5.18).
+  state.proposalsInFlight = 0
+  state.tickInFlight = false
+
+  state.tickDue = false
+  state.clockDue = false
+}
+
+/** Returns the numbers of this replica's commands that are in the log, but have not been applied yet. */
+function findUnappliedCommands(state: State): Set<number> {
+  const { log, applied } = state
+  const numbers = new Set<number>()
+
+  for (const { body } of log.slice(Math.max(applied, log.start), log.last)) {
+    if (!isOwnBatch(state, body)) continue
+
+    for (let offset = 0; offset < body.count; offset++) {
+      numbers.add(body.first + offset)
+    }
+  }
+  return numbers
+}
+
+/** Updates the session and its open commands from what the state machine has applied. */
+export function updateSession(state: State, applied: AppliedInput): void {
   const { session, completed, firstPassedOver } = applied
+
   state.openCommandsMax = applied.openCommandsMax
-  for (const number of completed) state.open.delete(number)
-  if (session !== state.session) endSession(state, session)
-  if (firstPassedOver > 0) sendFrom(state, firstPassedOver)
+  for (const number of completed) {
+    state.open.delete(number)
+  }
+
+  if (session !== state.session) switchSession(state, session)
+  if (firstPassedOver > 0) schedulePassedOver(state, firstPassedOver)
 }
 
 /**
- * Ends a session. Its open commands are never sent in another one, so their outcome remains unknown (R10.2).
+ * Switches to another session. The old session's open commands may or may not have been applied, so they
+ * cannot be resent, and their outcome remains unknown (R10.2).
  */
-function endSession(state: State, session: Index): void {
+function switchSession(state: State, session: Index): void {
   const expired = [...state.open.values()].filter((command) => command.session !== session)
   const numbers = expired.map(({ number }) => number)
-  for (const number of numbers) state.open.delete(number)
+
+  for (const number of numbers) {
+    state.open.delete(number)
+  }
   if (numbers.length > 0) state.outputs.push({ type: 'expired', numbers })
+
   state.session = session
 }
 
 /**
- * Schedules command `firstPassedOver` and all later ones to be sent again, at most once per epoch. The
- * machine did not apply that command, because an earlier one was missing (R10.5).
+ * Schedules the commands from `firstPassedOver` on to be resent, at most once per epoch. The machine skipped
+ * that command because an earlier one was missing (R10.5).
  */
-function sendFrom(state: State, firstPassedOver: number): void {
+function schedulePassedOver(state: State, firstPassedOver: number): void {
   if (!state.active || state.resentInAdoption === state.adoptions) return
   state.resentInAdoption = state.adoptions
+
   const unsent = new Set(state.unsent)
   state.unsent = [...state.open.keys()].filter((number) => number >= firstPassedOver || unsent.has(number))
 }

@@ -1,34 +1,56 @@
-// The engine's random numbers. Their seed is the replica's incarnation. Simulations choose it, so their runs
-// can be repeated. Two xorshift generators of 32 bits are fast in JavaScript, and good enough for ids and
-// timeouts.
+// The engine's pseudorandom numbers. The seed is the replica's incarnation, a random id for each process
+// start, which a simulation can choose in order to make its runs repeatable.
+//
+// The generator adds up two 32-bit xorshift sequences. That is fast in JavaScript and good enough for ids and
+// timeouts, but it is not cryptographically secure.
+
+const uint32Range = 2 ** 32
+
+/** A safe integer has 53 bits, so this many of two 32-bit draws are discarded. */
+const surplusBits = 64 - 53
+
+// These are mixed into the two halves of the seed, so that even a small seed sets many bits.
+const lowSeedMask = 0x9e3779b9
+const highSeedMask = 0x85ebca6b
 
 export class Random {
-  #a: number
-  #b: number
+  #stateA: number
+  #stateB: number
 
   constructor(seed: number) {
-    this.#a = (seed >>> 0) ^ 0x9e3779b9 || 1
-    this.#b = Math.floor(seed / 2 ** 32) ^ 0x85ebca6b || 1
+    const low = seed >>> 0
+    const high = Math.floor(seed / uint32Range)
+
+    // An xorshift sequence that starts at zero stays there.
+    this.#stateA = nonZero(low ^ lowSeedMask)
+    this.#stateB = nonZero(high ^ highSeedMask)
   }
 
   /** Returns a random number from 0 up to, but not including, 1. */
   fraction(): number {
-    return this.#next() / 2 ** 32
+    return this.#nextUint32() / uint32Range
   }
 
-  /** Returns 53 random bits, never 0. */
+  /** Returns a random 53-bit integer other than 0. */
   token(): number {
-    const high = this.#next() >>> 11
-    return high * 2 ** 32 + this.#next() || 1
+    const high = this.#nextUint32() >>> surplusBits
+    const low = this.#nextUint32()
+    return nonZero(high * uint32Range + low)
   }
 
-  #next(): number {
-    this.#a ^= this.#a << 13
-    this.#a ^= this.#a >>> 17
-    this.#a ^= this.#a << 5
-    this.#b ^= this.#b << 5
-    this.#b ^= this.#b >>> 13
-    this.#b ^= this.#b << 6
-    return (this.#a + this.#b) >>> 0
+  #nextUint32(): number {
+    this.#stateA ^= this.#stateA << 13
+    this.#stateA ^= this.#stateA >>> 17
+    this.#stateA ^= this.#stateA << 5
+
+    this.#stateB ^= this.#stateB << 5
+    this.#stateB ^= this.#stateB >>> 13
+    this.#stateB ^= this.#stateB << 6
+
+    return (this.#stateA + this.#stateB) >>> 0
   }
+}
+
+function nonZero(value: number): number {
+  return value === 0 ? 1 : value
 }

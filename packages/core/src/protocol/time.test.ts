@@ -545,16 +545,15 @@ testRule(
   'skew-ignored',
   (protocol) => {
     for (const ids of [participants, [1, 2]]) {
+      const pairs = ids.flatMap((drifting) => ids.map((holder) => ({ drifting, holder })))
       for (const driftMs of [-8640, -3000, 8640]) {
-        for (const drifting of ids) {
-          for (const holder of ids) {
-            const ensemble = withLearner(protocol)
-            for (const id of participants) if (!ids.includes(id)) ensemble.crash(id)
-            install(ensemble, ...ids)
-            ensemble.pass(dayMs)
-            drift(ensemble, drifting, driftMs)
-            assertNear(jumpMs(ensemble, holder, holder === 1 ? 2 : 1), 0)
-          }
+        for (const { drifting, holder } of pairs) {
+          const ensemble = withLearner(protocol)
+          for (const id of participants) if (!ids.includes(id)) ensemble.crash(id)
+          install(ensemble, ...ids)
+          ensemble.pass(dayMs)
+          drift(ensemble, drifting, driftMs)
+          assertNear(jumpMs(ensemble, holder, holder === 1 ? 2 : 1), 0)
         }
       }
     }

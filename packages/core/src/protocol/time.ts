@@ -1,215 +1,272 @@
-// Cluster time and the time of day (docs/protocol/time.md).
+// This member's part in maintaining the group's two clocks (docs/protocol/time.md).
+//
+// Cluster time measures durations such as leases, and never runs backward. Each member keeps an estimate of
+// it, which advances with the local monotonic clock, and stamps its proposals with that estimate. So that one
+// faulty clock cannot expire all leases, an entry is dropped if its time leaps too far ahead. Members compare
+// their estimates through the PROBE and SEEN messages that also confirm reads (reads.ts).
+//
+// The time of day is cluster time plus an offset, which follows the voters' wall clocks. A voter proposes a
+// CLOCK entry when its wall clock changes relative to cluster time.
 
 import type { ClockBody } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
 import { isConfirmed, timeOfDayAfter } from '../model/time-of-day.ts'
 import { timeMsMax } from '../wire/fields.ts'
 import type { Install, Probe, PromiseMessage, Seen } from '../wire/messages.ts'
-import { epochOfVoter, participantOf, reachedByEnough } from './counting.ts'
+import { findVoterEpoch, isVoter, reachedByQuorum } from './counting.ts'
+import type { InstalledState } from './epoch-state.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { notify } from './output.ts'
+import { isOpenRound } from './round/round-state.ts'
 import { rankOf } from './round/takeover.ts'
-import type { InstalledState, State } from './state.ts'
+import type { State } from './state.ts'
 
-// Cluster time
-
-/** An entry's time may be at most this far ahead of the time that the messages of its epoch show (R11.9). */
+/** How far an entry's time may be ahead of the time that the epoch's messages have established (R11.9). */
 export const leapMsMax = 5000
 
-/**
- * Returns this member's estimate of cluster time, which advances with its monotonic clock (R11.2). 0 if
- * unknown.
- */
+/** Estimates of cluster time that differ by more than this cause a round, which aligns them (R11.13). */
+const skewMsMax = 500
+
+/** Changes of the wall clock up to this size are ignored (R11.4). */
+const wallToleranceMs = 250
+
+// A voter may send a burst of CLOCK entries, but on average only one per interval (R11.4).
+const clockReportBurst = 5
+const clockReportIntervalMs = 10_000
+
+// A wall clock is reported if it is this far from the time of day for this many readings in a row (R11.10).
+const wrongMsMin = 60_000
+const wrongReadingsMin = 3
+
+const secondMs = 1000
+const dayMs = 86_400_000
+
+// Estimating cluster time
+
+/** Returns this member's estimate of cluster time, or 0 if it has none (R11.2). */
 export function estimateTime({ clusterOffsetMs, nowMs }: State): number {
-  // If the wall clock was set back by decades before a restart, the result lies before 1970 and means
-  // nothing.
-  return clusterOffsetMs === null ? 0 : Math.max(0, clusterOffsetMs + nowMs)
+  if (clusterOffsetMs === null) return 0
+
+  // The sum can be negative if the wall clock was set back by decades before a restart.
+  return Math.max(0, clusterOffsetMs + nowMs)
 }
 
-/** Rounds a time down, and limits it to what messages can contain. */
-export const toMessageTime = (timeMs: number): number => Math.floor(Math.min(timeMsMax, Math.max(0, timeMs)))
+/** Returns the estimate of cluster time, for use in a message. */
+export function clusterTimestamp(state: State): number {
+  return toMessageTime(estimateTime(state))
+}
 
-/** Continues from the time in INSTALL, even if this member's estimate is ahead of it (R11.6). */
-export function beginTime(state: State, { timeMs, roundMs }: Install): void {
+/** Rounds a time down, and clamps it to the range that messages can carry. */
+export function toMessageTime(timeMs: number): number {
+  return Math.floor(clamp(timeMs, 0, timeMsMax))
+}
+
+/** Continues from the time in an INSTALL, even if this member's estimate is ahead of it (R11.6). */
+export function resetEstimate(state: State, { timeMs, roundMs }: Install): void {
   const { nowMs, promise } = state
-  // `roundMs` is the time from the coordinator's PREPARE to its INSTALL. If more time has passed here since
-  // the PREPARE, INSTALL is late, and the difference is added to its time.
-  const waitedMs = Math.max(0, nowMs - (promise?.atMs ?? nowMs) - roundMs)
-  state.clusterOffsetMs = timeMs + waitedMs - nowMs
+
+  // The coordinator took `roundMs` from PREPARE to INSTALL. If more time has passed here, this member is
+  // reading the INSTALL late, and must add the delay.
+  const sincePrepareMs = promise === null ? 0 : nowMs - promise.atMs
+  const delayMs = Math.max(0, sincePrepareMs - roundMs)
+
+  state.clusterOffsetMs = timeMs + delayMs - nowMs
 }
 
-/** Returns the times that the machine will have once it has applied the whole log. */
-export function timesOfLog(state: State): Pick<PromiseMessage, 'logTimeMs' | 'timeOfDayOffsetMs'> {
-  const { log, applied, appliedTimeMs, timeOfDay } = state
-  const bodies = log.slice(Math.max(applied, log.start), log.last).map(({ body }) => body)
-  return {
-    logTimeMs: bodies.reduce((highest, { timeMs }) => Math.max(highest, timeMs), appliedTimeMs),
-    timeOfDayOffsetMs: bodies.reduce(timeOfDayAfter, timeOfDay).offsetMs,
-  }
-}
-
-export const promisedTime = (state: State): number => toMessageTime(estimateTime(state))
-
-/**
- * The estimate never goes back to a time that has come in a message, because this time is already past
- * (R11.2).
- */
+/** Raises the estimate to `timeMs`, but never lowers it, as a received time is already past (R11.2). */
 function raiseEstimate(state: State, timeMs: number): void {
-  state.clusterOffsetMs = Math.max(timeMs - state.nowMs, state.clusterOffsetMs ?? Number.NEGATIVE_INFINITY)
+  const offsetMs = timeMs - state.nowMs
+  state.clusterOffsetMs = Math.max(offsetMs, state.clusterOffsetMs ?? offsetMs)
 }
 
-export function noteAppliedTime(state: State, { timeMs, nextTimerMs, timeOfDay }: AppliedInput): void {
+export function recordAppliedTime(state: State, { timeMs, nextTimerMs, timeOfDay }: AppliedInput): void {
   raiseEstimate(state, timeMs)
   state.appliedTimeMs = timeMs
   state.nextTimerMs = nextTimerMs
   state.timeOfDay = timeOfDay
 }
 
-export function noteVoterTime(state: State, from: Process, { ballot, timeMs }: Probe | Seen): void {
-  const installed = epochOfVoter(state, from, ballot)
+/** Records a voter's estimate, and catches up with the time that a quorum has reached (R11.2). */
+export function recordVoterTime(state: State, from: Process, { ballot, timeMs }: Probe | Seen): void {
+  const installed = findVoterEpoch(state, from, ballot)
   if (installed === null) return
+
   const { install, voterTimes } = installed
-  voterTimes.set(from.nodeid, Math.max(timeMs, voterTimes.get(from.nodeid) ?? 0))
-  installed.votersMs = reachedByEnough(install, (nodeid) => voterTimes.get(nodeid) ?? 0)
+  const previousMs = voterTimes.get(from.nodeid) ?? 0
+  voterTimes.set(from.nodeid, Math.max(timeMs, previousMs))
+
+  installed.votersMs = reachedByQuorum(install, (nodeid) => voterTimes.get(nodeid) ?? 0)
   raiseEstimate(state, installed.votersMs)
 }
 
-/**
- * Returns the latest time that an entry may have now (R11.9). This limit depends only on messages of the
- * epoch, so that all participants accept the same entries.
- */
-const latestTime = ({ timeMs, votersMs }: InstalledState): number => Math.max(timeMs, votersMs) + leapMsMax
+/** Returns the times that the machine will have once it has applied the whole log. */
+export function timesAtEndOfLog(state: State): Pick<PromiseMessage, 'logTimeMs' | 'timeOfDayOffsetMs'> {
+  const { log, applied, appliedTimeMs, timeOfDay } = state
+  const unapplied = log.slice(Math.max(applied, log.start), log.last).map(({ body }) => body)
 
-/**
- * Notes the time of a new entry. Returns false if it is too far ahead, and the entry must be dropped (R11.9).
- */
-export function acceptTime(state: State, timeMs: number): boolean {
-  const { installed } = state
-  if (installed === null) return true
-  if (timeMs > latestTime(installed)) return false
-  installed.timeMs = Math.max(installed.timeMs, timeMs)
-  return true
+  return {
+    logTimeMs: unapplied.reduce((highest, { timeMs }) => Math.max(highest, timeMs), appliedTimeMs),
+    timeOfDayOffsetMs: unapplied.reduce(timeOfDayAfter, timeOfDay).offsetMs,
+  }
 }
 
+// Leaps and drift
+
 /**
- * Whether participants would accept an entry with this member's estimate. If not, it must send a PROBE
- * (R11.9).
+ * Returns the latest time that the next entry may have (R11.9). The limit depends only on the epoch's
+ * messages, and not on any local clock, so that all participants accept the same entries.
  */
-export const isTimely = (state: State, installed: InstalledState): boolean =>
-  toMessageTime(estimateTime(state)) <= latestTime(installed)
+function latestAllowedTime({ timeMs, votersMs }: InstalledState): number {
+  return Math.max(timeMs, votersMs) + leapMsMax
+}
 
-/** Whether the voters have not shown their time for so long that an origin must ask for it (R11.13). */
-export const isComparisonDue = (state: State, { install, votersMs }: InstalledState): boolean =>
-  estimateTime(state) > Math.max(install.timeMs, votersMs) + leapMsMax
+/** Whether a proposal with this time must be dropped (R11.9). */
+export function isTooFarAhead({ installed }: State, timeMs: number): boolean {
+  return installed !== null && timeMs > latestAllowedTime(installed)
+}
 
-/** Estimates of cluster time that differ by more than this cause a round (R11.13). */
-const skewMsMax = 500
+/** Records the time of an accepted proposal, which raises the limit for later ones. */
+export function recordEntryTime({ installed }: State, timeMs: number): void {
+  if (installed !== null) installed.timeMs = Math.max(installed.timeMs, timeMs)
+}
+
+/** Whether a proposal stamped now would be accepted. If not, a PROBE must first raise the limit (R11.9). */
+export function isEstimateAcceptable(state: State, installed: InstalledState): boolean {
+  return clusterTimestamp(state) <= latestAllowedTime(installed)
+}
+
+/** Whether the voters last reported their time so long ago that a proposer must ask again (R11.13). */
+export function isComparisonDue(state: State, { install, votersMs }: InstalledState): boolean {
+  return estimateTime(state) > Math.max(install.timeMs, votersMs) + leapMsMax
+}
 
 /**
  * Whether a voter's response to the last PROBE shows that its estimate differs from ours (R11.13). The voter
- * has read its clock between the PROBE and now, so no delay can look like a difference.
+ * read its clock at some point between the PROBE and now, so comparing it with that whole interval ensures
+ * that a network delay is never mistaken for skew.
  */
-export const isSkewed = (state: State, { timeMs }: Seen): boolean =>
-  timeMs > estimateTime(state) + skewMsMax || timeMs < state.lastProbeTimeMs - skewMsMax
-
-/** Whether this member must start a round to align the estimates, and has not done so yet (R11.13). */
-export const isAlignmentDue = ({ active, installed, round }: State): boolean =>
-  active && installed?.isSkewed === true && round?.install !== null
-
-/** Whether this member may propose a TICK or CLOCK (R5.19). */
-export const mayTick = ({ tickInFlight, tickIndex, commit }: State): boolean =>
-  !tickInFlight && tickIndex <= commit
-
-/** Returns when this member will propose a TICK, by its monotonic clock; `null` if it will not (R11.5). */
-export function tickDueMs(state: State): number | null {
-  const { active, nextTimerMs, tickDue, nowMs, timeouts } = state
-  if (!active || nextTimerMs === null || tickDue || !mayTick(state)) return null
-  const dueMs = nowMs + nextTimerMs - estimateTime(state)
-  return dueMs + rankOf(state) * timeouts.tickMs
+export function isSkewed(state: State, { timeMs }: Seen): boolean {
+  const isAhead = timeMs > estimateTime(state) + skewMsMax
+  const isBehind = timeMs < state.lastProbeTimeMs - skewMsMax
+  return isAhead || isBehind
 }
 
-// The time of day
-
-export const promisedWall = ({ wallOffsetMs, nowMs }: State): number => toMessageTime(wallOffsetMs + nowMs)
-
-/** Returns wall clock minus cluster time; `null` if cluster time is unknown. */
-export function wallAhead({ clusterOffsetMs, wallOffsetMs }: State): number | null {
-  if (clusterOffsetMs === null) return null
-  return Math.max(-timeMsMax, Math.min(timeMsMax, Math.round(wallOffsetMs - clusterOffsetMs)))
+/** Whether this member must start a round to align the estimates (R11.13). */
+export function isAlignmentDue({ active, installed, round }: State): boolean {
+  return active && installed?.isSkewed === true && !isOpenRound(round)
 }
 
-// Limits of a voter's CLOCK entries (R11.4)
+// Timers
 
-/** Largest change of the wall clock that causes no entry. */
-const ignoredMsMax = 250
-/** Shortest average time between two entries. */
-const reportMs = 10_000
-/** Number of entries that may be sent in a burst, after a time without any. */
-const reportsAtOnce = 5
-
-export function onWall(state: State, { offsetMs }: InputOf<'wall'>): void {
-  // If the wall clock was set, store its new difference from cluster time. With the old difference, this
-  // member would estimate a wrong cluster time after a restart (R11.8).
-  if (Math.abs(offsetMs - state.wallOffsetMs) > ignoredMsMax) state.unsaved = true
-  state.wallOffsetMs = offsetMs
-  const { active, installed, applied, timeOfDay } = state
-  const aheadMs = wallAhead(state)
-  // Until the VIEW entry of the epoch is applied, the known clocks are outdated (R11.4).
-  if (!active || installed === null || applied <= installed.install.base || aheadMs === null) return
-  state.clockDue = mayReport(state, installed) && isNews(state, aheadMs)
-  checkClock(state, aheadMs - timeOfDay.offsetMs)
+/** Whether this member may propose a TICK or CLOCK, which requires the last one to be committed (R5.19). */
+export function mayTick({ tickInFlight, tickIndex, commit }: State): boolean {
+  return !tickInFlight && tickIndex <= commit
 }
-
-const mayReport = ({ self, nowMs, reportDueMs }: State, installed: InstalledState): boolean =>
-  participantOf(installed, self)?.role === 'voter' && reportDueMs < nowMs + reportsAtOnce * reportMs
-
-function isNews({ self, timeOfDay }: State, aheadMs: number): boolean {
-  const known = timeOfDay.clocks.find(({ nodeid }) => nodeid === self.nodeid)
-  return known !== undefined && Math.abs(aheadMs - known.aheadMs) > ignoredMsMax
-}
-
-/** Returns a new CLOCK entry of this voter, and counts it towards the limit (R11.4). */
-export function reportClock(state: State): ClockBody {
-  state.reportDueMs = Math.max(state.reportDueMs, state.nowMs) + reportMs
-  const { nodeid } = state.self
-  const timeMs = toMessageTime(estimateTime(state))
-  return { type: 'clock', timeMs, nodeid, aheadMs: wallAhead(state) as number }
-}
-
-// A clock is wrong if `wrongReadingsMin` readings in a row are at least `wrongMsMin` from the time of day
-// (R11.10).
-const wrongMsMin = 60_000
-const wrongReadingsMin = 3
 
 /**
- * Judges this node's wall clock. `disputed`: it differs from a time of day that no quorum of the clocks
- * confirms.
+ * Returns the monotonic time at which this member will propose a TICK to fire the machine's next timer, or
+ * `null` if it will not. Members wait in order of rank, so that normally only the first sends one (R11.5).
+ */
+export function tickDueMs(state: State): number | null {
+  const { active, nextTimerMs, tickDue, nowMs, timeouts } = state
+  if (!active || nextTimerMs === null) return null
+  if (tickDue || !mayTick(state)) return null
+
+  const timerDueMs = nowMs + nextTimerMs - estimateTime(state)
+  return timerDueMs + rankOf(state) * timeouts.tickMs
+}
+
+// The wall clock
+
+/** Returns the wall clock's time, for use in a message. */
+export function wallTimestamp({ wallOffsetMs, nowMs }: State): number {
+  return toMessageTime(wallOffsetMs + nowMs)
+}
+
+/** Returns how many milliseconds the wall clock is ahead of cluster time, or `null` if that is unknown. */
+export function wallAhead({ clusterOffsetMs, wallOffsetMs }: State): number | null {
+  if (clusterOffsetMs === null) return null
+  return clamp(Math.round(wallOffsetMs - clusterOffsetMs), -timeMsMax, timeMsMax)
+}
+
+/** Handles the driver's periodic reading of the wall clock. */
+export function onWall(state: State, { offsetMs }: InputOf<'wall'>): void {
+  // If the wall clock was set, store its new distance from cluster time, or this member would misjudge
+  // cluster time after a restart (R11.8).
+  if (Math.abs(offsetMs - state.wallOffsetMs) > wallToleranceMs) state.unsaved = true
+  state.wallOffsetMs = offsetMs
+
+  const { active, installed, applied, timeOfDay } = state
+  const aheadMs = wallAhead(state)
+  if (!active || installed === null || aheadMs === null) return
+
+  // The clocks in `timeOfDay` are outdated until the epoch's VIEW entry is applied (R11.4).
+  if (applied <= installed.install.base) return
+
+  state.clockDue = mayReportClock(state, installed) && hasClockChanged(state, aheadMs)
+  trackClockError(state, aheadMs - timeOfDay.offsetMs)
+}
+
+function mayReportClock({ self, nowMs, reportDueMs }: State, installed: InstalledState): boolean {
+  const isWithinRateLimit = reportDueMs < nowMs + clockReportBurst * clockReportIntervalMs
+  return isVoter(installed, self) && isWithinRateLimit
+}
+
+/** Whether this node's wall clock differs from what the group has on record for it. */
+function hasClockChanged({ self, timeOfDay }: State, aheadMs: number): boolean {
+  const recorded = timeOfDay.clocks.find(({ nodeid }) => nodeid === self.nodeid)
+  return recorded !== undefined && Math.abs(aheadMs - recorded.aheadMs) > wallToleranceMs
+}
+
+/** Counts a CLOCK entry toward the rate limit (R11.4). */
+export function chargeClockReport(state: State): void {
+  state.reportDueMs = Math.max(state.reportDueMs, state.nowMs) + clockReportIntervalMs
+}
+
+export function buildClockBody(state: State): ClockBody {
+  return {
+    type: 'clock',
+    timeMs: clusterTimestamp(state),
+    nodeid: state.self.nodeid,
+    aheadMs: wallAhead(state) as number,
+  }
+}
+
+/**
+ * Classifies this node's wall clock. A clock that differs from the time of day is `wrong` only if a quorum of
+ * the clocks confirms that time. Otherwise it is `disputed`, because it may be the correct one (R11.10).
  */
 export function judgeClock({ wrongReadings, timeOfDay }: State): 'right' | 'wrong' | 'disputed' {
   if (wrongReadings < wrongReadingsMin) return 'right'
   return isConfirmed(timeOfDay, wrongMsMin) ? 'wrong' : 'disputed'
 }
 
-/**
- * Reports that this node's wall clock differs. Repeats the report only if the clock was right in the
- * meantime.
- */
-function checkClock(state: State, aheadMs: number): void {
-  state.wrongReadings = Math.abs(aheadMs) < wrongMsMin ? 0 : state.wrongReadings + 1
-  if (state.wrongReadings !== wrongReadingsMin) return
+/** Counts consecutive readings that are far from the time of day, and warns once for each such streak. */
+function trackClockError(state: State, aheadMs: number): void {
+  const isClose = Math.abs(aheadMs) < wrongMsMin
+  state.wrongReadings = isClose ? 0 : state.wrongReadings + 1
+
+  if (state.wrongReadings === wrongReadingsMin) warnAboutClock(state, aheadMs)
+}
+
+function warnAboutClock(state: State, aheadMs: number): void {
   const { nodeid } = state.self
+  const distance = formatDuration(Math.abs(aheadMs))
+  const direction = aheadMs > 0 ? 'ahead of' : 'behind'
   const advice =
     judgeClock(state) === 'wrong'
       ? 'Correct it, and synchronize it with NTP. If it is correct, most voters have a wrong clock: correct those.'
       : 'The voters disagree, so either may be wrong. Check the clocks of all hosts, and synchronize them with NTP.'
-  const text = `The clock of node ${nodeid} is ${distance(aheadMs)} the time of the group. ${advice}`
+
+  const text = `The clock of node ${nodeid} is ${distance} ${direction} the time of the group. ${advice}`
   notify(state, { notice: 'wrong-clock', nodeid, aheadMs, text })
 }
 
-const dayMs = 86_400_000
+function formatDuration(durationMs: number): string {
+  if (durationMs < 2 * dayMs) return `${Math.round(durationMs / secondMs)} s`
+  return `${Math.round(durationMs / dayMs)} days`
+}
 
-function distance(aheadMs: number): string {
-  const size = Math.abs(aheadMs)
-  const length = size < 2 * dayMs ? `${Math.round(size / 1000)} s` : `${Math.round(size / dayMs)} days`
-  return `${length} ${aheadMs > 0 ? 'ahead of' : 'behind'}`
+function clamp(value: number, min: number, max: number): number {
+  return Math.min(max, Math.max(min, value))
 }

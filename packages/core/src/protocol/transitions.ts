@@ -1,10 +1,13 @@
-// The only code that changes what this replica has promised, adopted and committed, and its ack bounds. After
-// a failure, each voter must say which of its acks were counted. It cannot know exactly what others received,
-// so it gives two bounds, `certain` and `possible` (docs/protocol, "Acks and commit").
+// The only code that may change what this replica has promised, adopted and committed.
 //
-// Each transition checks the invariants, in production too: `promised` and `epoch` never go back (I4), and
-// always `commit` ≤ `certain` ≤ `possible` (R7.6). Only `giveUpLog` resets `epoch`. A broken invariant means
-// a bug or damaged memory. The engine then stops, and drops the other outputs of the step.
+// It also maintains the ack bounds. After a failure, each voter must say which of its acks were counted, but
+// it cannot know exactly what the others received. It therefore reports two indexes: it has counted its own
+// acks up to `certain`, and nobody has counted any beyond `possible` (see "Acks and commit" in
+// docs/protocol).
+//
+// The transitions check the protocol's invariants, even in production: `promised` and `epoch` never decrease,
+// except that `giveUpLog` resets `epoch` (I4), and `commit` ≤ `certain` ≤ `possible` (R7.6). A violation
+// means a bug or corrupted memory, so the engine discards the step's outputs and stops.
 
 import { type Ballot, compareBallots, describeBallot, noBallot, sameBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
@@ -13,12 +16,11 @@ import type { Install } from '../wire/messages.ts'
 import { replaces } from './round/generations.ts'
 import type { State } from './state.ts'
 
-/** `Engine.step` catches this error, and stops the engine. */
+/** `Engine.step` catches this error and stops the engine. */
 export class BrokenInvariant extends Error {}
 
-/** Fields that are read-only everywhere else. */
-type Guarded = Pick<
-  State,
+/** The fields of `State` that are read-only outside this file. */
+type GuardedField =
   | 'group'
   | 'promised'
   | 'epoch'
@@ -30,75 +32,85 @@ type Guarded = Pick<
   | 'certain'
   | 'possible'
   | 'commit'
->
-type Writable = { -readonly [Field in keyof Guarded]: Guarded[Field] }
 
-/** Promises a ballot (R5.8). */
+type Writable = { -readonly [Field in GuardedField]: State[Field] }
+
+/** Promises a ballot, which must be higher than all earlier ones (R5.8). */
 export function promiseBallot(state: State, ballot: Ballot): void {
-  const writable: Writable = state
   if (compareBallots(ballot, state.promised) <= 0) {
-    broken(`ballot ${describeBallot(ballot)} is promised after ${describeBallot(state.promised)}`)
+    failInvariant(`ballot ${describeBallot(ballot)} is promised after ${describeBallot(state.promised)}`)
   }
+
+  const writable: Writable = state
   writable.promised = ballot
   state.unsaved = true
 }
 
 /**
- * Changes the group id. A generation gives way only to one that replaces it (I12). `null` leaves the group
- * (R5.27).
+ * Sets the group id, or leaves the group if `group` is `null` (R5.27). A replica may move to another
+ * generation only if that generation replaces its current one (I12).
  */
 export function enterGroup(state: State, group: GroupId | null): void {
-  const writable: Writable = state
-  const { group: own } = state
-  if (own !== null && group !== null && !sameGroup(own, group) && !replaces(group, own)) {
-    broken(
-      `generation ${describeBallot(group.generation)} does not replace ${describeBallot(own.generation)}`,
+  const current = state.group
+  const changesGeneration = current !== null && group !== null && !sameGroup(current, group)
+  if (changesGeneration && !replaces(group, current)) {
+    failInvariant(
+      `generation ${describeBallot(group.generation)} does not replace ${describeBallot(current.generation)}`,
     )
   }
+
+  const writable: Writable = state
   writable.group = group
   state.metSiblings = []
 }
 
-/**
- * Adopts an epoch with its voter set (R5.15, R5.36). Acks of earlier epochs do not count for its log (R7.4).
- */
+/** Adopts the epoch of the promised ballot, along with its voter set (R5.15, R5.36). */
 export function enterEpoch(state: State, { ballot, group, voters, participants, base }: Install): void {
-  const writable: Writable = state
   const { promised, epoch, commit } = state
   if (!sameBallot(ballot, promised) || compareBallots(ballot, epoch.ballot) < 0) {
-    broken(
-      `epoch ${describeBallot(ballot)} is adopted after epoch ${describeBallot(epoch.ballot)}, while ballot ${describeBallot(promised)} is promised`,
+    failInvariant(
+      `epoch ${describeBallot(ballot)} is adopted after epoch ${describeBallot(epoch.ballot)}, ` +
+        `while ballot ${describeBallot(promised)} is promised`,
     )
   }
+
   enterGroup(state, group)
+
+  const writable: Writable = state
   writable.epoch = { ballot, participants }
   writable.voters = voters
   writable.adoptedHere = ballot
-  state.epochKnownMs = state.nowMs
-  state.fenced.clear() // R5.22
   writable.blank = false
   writable.active = true
   writable.adoptions += 1
+
+  // A fencing report applies to a single epoch (R5.22).
+  state.epochKnownMs = state.nowMs
+  state.fenced.clear()
+
+  // Acks from earlier epochs say nothing about this epoch's log (R7.4).
   writable.certain = Math.max(base, commit)
   writable.possible = state.certain
+
   state.unsaved = true
   checkAckBounds(state)
 }
 
 /**
- * Ends the current epoch and sets the final bounds of the acks (R7.5).
+ * Ends the current epoch and sets the final ack bounds (R7.5).
  *
- * @param counted the highest index at which others may have counted an ack of this replica
+ * @param countedMax the highest index at which others may have counted an ack from this replica
  */
-export function endEpoch(state: State, counted: Index): void {
+export function endEpoch(state: State, countedMax: Index): void {
   const writable: Writable = state
   writable.active = false
-  writable.possible = Math.max(state.certain, counted)
+  writable.possible = Math.max(state.certain, countedMax)
+
   state.unsaved = true
   checkAckBounds(state)
 }
 
-/** Notes that an ack of this replica was delivered back to it in the epoch (R7.4). */
+/** Records that one of this replica's own acks was delivered back to it within the epoch (R7.4). */
 export function confirmAck(state: State, index: Index): void {
   const writable: Writable = state
   writable.certain = Math.max(state.certain, index)
@@ -106,17 +118,18 @@ export function confirmAck(state: State, index: Index): void {
   checkAckBounds(state)
 }
 
-/** Commits the log up to `index`. Nothing committed is ever taken back (R3.1). */
+/** Commits the log up to `index`. A commit is never undone (R3.1). */
 export function advanceCommit(state: State, index: Index): void {
+  if (index < state.commit) failInvariant(`commit goes back from ${state.commit} to ${index}`)
+
   const writable: Writable = state
-  if (index < state.commit) broken(`commit goes back from ${state.commit} to ${index}`)
   writable.commit = index
   writable.certain = Math.max(state.certain, index)
   writable.possible = Math.max(state.possible, state.certain)
   checkAckBounds(state)
 }
 
-/** Limits the ack bounds to `commit`, because the end of the log was cut (R8.3). */
+/** Lowers the ack bounds to `commit`, after the log was truncated (R8.3). */
 export function limitAckBounds(state: State): void {
   const writable: Writable = state
   writable.certain = state.commit
@@ -124,7 +137,7 @@ export function limitAckBounds(state: State): void {
   checkAckBounds(state)
 }
 
-/** Gives up this replica's log, because the group continues another one (R5.27, R5.31). The promise stays. */
+/** Makes this replica blank, because the group continues another log. It keeps `promised` (R5.27, R5.31). */
 export function giveUpLog(state: State): void {
   const writable: Writable = state
   writable.epoch = { ballot: noBallot, participants: [] }
@@ -136,23 +149,28 @@ export function giveUpLog(state: State): void {
 }
 
 /**
- * Gives a blank replica the voter set of the group that it joins. Other replicas keep that of their epoch
- * (R5.36).
+ * Gives a blank replica the voter set of the group that it is joining. Any other replica must keep the voter
+ * set of its epoch (R5.36).
  */
 export function expectVoters(state: State, voters: VoterSet): void {
+  if (!state.blank) failInvariant(`the voters change within epoch ${describeBallot(state.epoch.ballot)}`)
+
   const writable: Writable = state
-  if (!state.blank) broken(`the voters change within epoch ${describeBallot(state.epoch.ballot)}`)
   writable.voters = voters
   state.unsaved = true
 }
 
 function checkAckBounds({ commit, certain, possible, log }: State): void {
   if (commit <= certain && certain <= possible && commit <= log.last) return
-  broken(`commit is ${commit}, certain ${certain}, possible ${possible}, and the log ends at ${log.last}`)
+  failInvariant(
+    `commit is ${commit}, certain ${certain}, possible ${possible}, and the log ends at ${log.last}`,
+  )
 }
 
-function broken(what: string): never {
+function failInvariant(violation: string): never {
   throw new BrokenInvariant(
-    `An invariant of the protocol is broken: ${what}. To protect the group's data, this replica has stopped. Please report this as a bug, with the application's log messages. A restart continues from the disk.`,
+    `An invariant of the protocol is broken: ${violation}. ` +
+      "To protect the group's data, this replica has stopped. " +
+      "Please report this as a bug, with the application's log messages. A restart continues from the disk.",
   )
 }

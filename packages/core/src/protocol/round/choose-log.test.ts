@@ -17,9 +17,9 @@ import type { Incarnation, Role, StoreId } from '../../model/identity.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
-import { type Choice, chooseLog, endOf, type Promised } from './choose-log.ts'
-import { forcedBase } from './force.ts'
-import type { Attendance } from './primary.ts'
+import type { Attendance } from './attendance.ts'
+import { type Choice, chooseLog, endOf, type NodePromise } from './choose-log.ts'
+import { chooseForcedBase } from './force.ts'
 
 const test = suite('chooseLog')
 const set: VoterSet = { nodeids: [1, 2, 3], policy: 'majority' }
@@ -82,7 +82,7 @@ function promiseOf(
   voter: Voter,
   participants: readonly Participant[],
   role: Role = 'voter',
-): Promised {
+): NodePromise {
   const { log, commit, certain, possible } = voter
   const word = log ?? ''
   const chains = Array.from({ length: word.length - commit + 1 }, (_, i) =>
@@ -162,6 +162,11 @@ function describe(choice: Choice, words: ReadonlyMap<number, string>): string {
   return `${choice.choice === 'ambiguous' ? '?' : '!'}${choice.index}`
 }
 
+function classify(description: string): 'ambiguous' | 'broken' | 'logs' {
+  if (description.startsWith('?')) return 'ambiguous'
+  return description.startsWith('!') ? 'broken' : 'logs'
+}
+
 const words = new Map(logsUpTo(3).map((log) => [chainOf(log), log] as const))
 
 /** With logs of three entries there are 1.6 million cases, which take seconds. */
@@ -177,11 +182,11 @@ test(`chooseLog agrees with its twin for three voters and logs of at most ${all 
       for (let c = Math.max(b, 2); c < states.length; c++) {
         const indexes = [a, b, c]
         const voters = indexes.map((state) => states[state] as Voter)
-        const here = indexes.flatMap((state, i) => (state === 0 ? [] : [promises[i]?.[state] as Promised]))
+        const here = indexes.flatMap((state, i) => (state === 0 ? [] : [promises[i]?.[state] as NodePromise]))
         const chosen = describe(chooseLog(set, here, here), words)
         const expected = twin(voters, [true, true, true], null)
         if (chosen !== expected) assert.is(chosen, expected, JSON.stringify(voters))
-        counts[chosen.startsWith('?') ? 'ambiguous' : chosen.startsWith('!') ? 'broken' : 'logs'] += 1
+        counts[classify(chosen)] += 1
       }
     }
   }
@@ -201,21 +206,20 @@ unlessSample(test)(
     ]
     const participants = [participantOf(1), participantOf(2)]
     let cases = 0
-    for (const a of states) {
-      for (const b of states) {
-        for (const c of [absent, blankVoter]) {
-          if (a.log === null && b.log === null) continue
-          const voters = [a, b, c]
-          const here = voters.flatMap((voter, i) =>
-            voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
-          )
-          for (const learner of learners) {
-            const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
-            const chosen = describe(chooseLog(set, here, all), words)
-            const expected = twin(voters, [true, true, false], learner)
-            if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
-            cases += 1
-          }
+    const pairs = states.flatMap((a) => states.map((b) => ({ a, b })))
+    for (const { a, b } of pairs) {
+      if (a.log === null && b.log === null) continue
+      for (const c of [absent, blankVoter]) {
+        const voters = [a, b, c]
+        const here = voters.flatMap((voter, i) =>
+          voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
+        )
+        for (const learner of learners) {
+          const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
+          const chosen = describe(chooseLog(set, here, all), words)
+          const expected = twin(voters, [true, true, false], learner)
+          if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
+          cases += 1
         }
       }
     }
@@ -326,11 +330,11 @@ test('a voter that returns with an outdated disk does not count as intact', () =
 test('if an operator chooses a node with two logs of the same epoch, the longer one is taken', () => {
   const participants = [1, 2, 3].map(participantOf)
   const [voter, learner] = ['a', 'aab'].map((log) => promiseOf(1, { ...blankVoter, log }, participants)) as [
-    Promised,
-    Promised,
+    NodePromise,
+    NodePromise,
   ]
   const attendance = { set, voters: [voter], all: [voter, learner] } as unknown as Attendance
-  const base = forcedBase(attendance, { logOf: 1, missing: [2, 3], voters: null })
+  const base = chooseForcedBase(attendance, { logOf: 1, missing: [2, 3], voters: null })
   assert.equal(base, endOf(learner.promise))
 })
 

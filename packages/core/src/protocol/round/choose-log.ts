@@ -1,26 +1,32 @@
 // Chooses the log that the group continues after a round. The choice is a pure function of the members'
-// PROMISEs, and must keep every entry that may have been committed. As in Raft, only logs of the highest
-// epoch are candidates, and usually they differ only in length, so the longest one wins. Unlike in Raft, two
-// logs of the same epoch can also conflict, because Corosync may deliver different messages on the two sides
-// of a partition. `chooseLog` then counts how many voters could have acked each conflicting entry, and picks
-// the entry that may have been committed, or makes no choice if it cannot tell. Logs are compared by their
-// chains, the running hashes of all entries up to an index. docs/internals/safety.md works through an
-// example, and "Choosing the log" in docs/protocol has the rules.
+// PROMISEs, and must keep every entry that may have been committed. Logs are compared by their chains, the
+// running hashes of all entries up to an index, and the end of the chosen log is called the base.
+//
+// As in Raft, only logs of the highest epoch are candidates, and usually they differ only in length, so the
+// longest one wins. Unlike in Raft, two logs of the same epoch can also conflict, because Corosync may
+// deliver different messages on the two sides of a partition. `chooseLog` then counts how many voters could
+// have acked each conflicting entry, and picks the entry that may have been committed, or makes no choice if
+// it cannot tell.
+//
+// docs/internals/safety.md works through an example, and "Choosing the log" in docs/protocol has the rules.
 
 import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain, Index, Participant, Position } from '../../model/entry.ts'
-import { allVoters, electorates, majorityOf, type VoterSet } from '../../model/group.ts'
+import { electorates, majorityOf, type VoterSet } from '../../model/group.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
+import { votersIn } from '../counting.ts'
 import { mayNeverHaveStarted } from './strangers.ts'
 
-export interface Promised {
+/** A PROMISE, and the node that it came from. */
+export interface NodePromise {
   readonly nodeid: number
   readonly promise: PromiseMessage
 }
 
-export type Choice =
-  | { readonly choice: 'base'; readonly base: Position }
+export type Choice = { readonly choice: 'base'; readonly base: Position } | FailedChoice
+
+export type FailedChoice =
   /**
    * The PROMISEs do not show which of the conflicting entries at this index was committed, if any. Only
    * missing voters or an operator can decide.
@@ -32,34 +38,59 @@ export type Choice =
    */
   | { readonly choice: 'broken-order'; readonly index: Index }
 
-export const lastIndex = ({ commit, chains }: PromiseMessage): Index => commit + chains.length - 1
+/** The logs that have the same entry at some index. */
+interface Branch {
+  readonly chain: Chain
+  readonly logs: NodePromise[]
+}
 
-export const endOf = (promise: PromiseMessage): Position => ({
-  index: lastIndex(promise),
-  chain: promise.chains.at(-1) as Chain,
-})
-
-/** Returns the chain that a PROMISE shows at `index`, or `undefined` if it shows none. */
-export const shownChain = ({ commit, chains }: PromiseMessage, index: Index): Chain | undefined =>
-  chains[index - commit]
+/** Whether an entry may have been committed, given the nodes that may have acked it. */
+type MayBeCommitted = (ackers: readonly number[]) => boolean
 
 /**
- * Whether a participant of an epoch is among `voters` and still has the same store, so that it remembers its
- * acks.
+ * Returns the end of the chosen log, or the reason why no choice is safe.
+ *
+ * @param set the voter set of the candidates' epoch
+ * @param voters the PROMISEs of the voters that count (see `Attendance`)
+ * @param all the PROMISEs of all members that count, at least one of which must be a candidate
  */
-export const isHere = ({ nodeid, storeId }: Participant, voters: readonly Promised[]): boolean =>
-  voters.some((voter) => voter.nodeid === nodeid && voter.promise.storeId === storeId)
+export function chooseLog(
+  set: VoterSet,
+  voters: readonly NodePromise[],
+  all: readonly NodePromise[],
+): Choice {
+  const candidates = findCandidates(all)
 
-export const absentVoters = (set: VoterSet, voters: readonly Promised[]): number[] =>
-  allVoters(set).filter((nodeid) => !voters.some((voter) => voter.nodeid === nodeid))
+  const start = findHighestCommit(all)
+  if (start === null) return { choice: 'broken-order', index: highestCommitIndex(all) }
 
-/**
- * Returns the highest epoch that any of these members has adopted, or `undefined` if all of them are blank.
- */
-export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): EpochRecord | undefined {
+  // If too many voters have lost their stores, there may be no candidate with that entry (R6.2).
+  const logs = candidates.filter(({ promise }) => showsEntry(promise, start))
+  if (logs.length === 0) return { choice: 'base', base: start }
+
+  const epoch = highestEpoch(candidates) as EpochRecord
+  return followLogs(logs, start, (ackers) => mayBeQuorum(set, voters, epoch, ackers))
+}
+
+/** Returns the voters and standbys that adopted the highest epoch. Their logs are the candidates (R6.1). */
+export function findCandidates<T extends Pick<NodePromise, 'promise'>>(members: readonly T[]): T[] {
+  const eligible = members.filter(
+    ({ promise }) => promise.role !== 'learner' && !promise.blank && !mayNeverHaveStarted(promise),
+  )
+
+  const epoch = highestEpoch(eligible)
+  if (epoch === undefined) return []
+
+  return eligible.filter(({ promise }) => sameBallot(promise.epoch.ballot, epoch.ballot))
+}
+
+/** Returns the highest epoch that any of these members has adopted, or `undefined` if all are blank. */
+export function highestEpoch(members: readonly Pick<NodePromise, 'promise'>[]): EpochRecord | undefined {
   let highest: EpochRecord | undefined
+
   for (const { promise } of members) {
     if (promise.blank) continue
+
     if (highest === undefined || compareBallots(promise.epoch.ballot, highest.ballot) > 0) {
       highest = promise.epoch
     }
@@ -67,144 +98,140 @@ export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): Epo
   return highest
 }
 
-/** Returns the voters and standbys that show the highest epoch. Their logs are the candidates (R6.1). */
-export function candidatesOf<T extends Pick<Promised, 'promise'>>(all: readonly T[]): T[] {
-  const showing = all.filter(
-    ({ promise }) => promise.role !== 'learner' && !promise.blank && !mayNeverHaveStarted(promise),
-  )
-  const { ballot } = highestEpoch(showing) ?? {}
-  return showing.filter(({ promise }) => ballot !== undefined && sameBallot(promise.epoch.ballot, ballot))
-}
+/** Returns the last entry known to be committed, or `null` if the members disagree about it (R6.2). */
+function findHighestCommit(members: readonly NodePromise[]): Position | null {
+  const index = highestCommitIndex(members)
+  const chains = members
+    .filter(({ promise }) => promise.commit === index)
+    .map(({ promise }) => chainAt(promise, index))
 
-/**
- * Whether a voter remembers everything that it ever acked, judging by the store id that the candidates'
- * epoch, `highest`, lists for its node. A blank voter qualifies only if it is listed with its current store:
- * it took part in that round but never adopted the epoch, so it has no acks to forget (R2.2).
- */
-export function isIntact({ nodeid, promise }: Promised, highest: EpochRecord | undefined): boolean {
-  const listed = highest?.participants.find((each) => each.nodeid === nodeid && each.role === 'voter')
-  if (!promise.blank) return listed === undefined || listed.storeId === promise.storeId
-  return listed?.storeId === promise.storeId
-}
-
-/**
- * Returns the end of the chosen log.
- *
- * @param set the voter set of the candidates' epoch
- * @param voters PROMISEs of the voters that count (see `Attendance`)
- * @param all PROMISEs of all members that count. At least one is a candidate
- */
-export function chooseLog(set: VoterSet, voters: readonly Promised[], all: readonly Promised[]): Choice {
-  const candidates = candidatesOf(all)
-  const start = highestCommit(all)
-  if (start === null) {
-    return { choice: 'broken-order', index: Math.max(...all.map(({ promise }) => promise.commit)) }
-  }
-  const followers = candidates.filter(({ promise }) => shownChain(promise, start.index) === start.chain)
-  if (followers.length === 0) return { choice: 'base', base: start }
-  const { participants } = highestEpoch(candidates) as EpochRecord
-  return climb(followers, start, (ackers) => mayBeQuorum(set, voters, participants, ackers))
-}
-
-/**
- * Returns the highest `commit` that any member shows; `null` if two members show different entries there
- * (R6.2).
- */
-function highestCommit(all: readonly Promised[]): Position | null {
-  const index = Math.max(...all.map(({ promise }) => promise.commit))
-  const chains = all.filter(({ promise }) => promise.commit === index).map(({ promise }) => promise.chains[0])
   return new Set(chains).size === 1 ? { index, chain: chains[0] as Chain } : null
 }
 
+function highestCommitIndex(members: readonly NodePromise[]): Index {
+  return Math.max(...members.map(({ promise }) => promise.commit))
+}
+
 /**
- * Whether an entry may have been committed, given the nodes that may have acked it according to their
- * PROMISEs (R6.4). Voters of the epoch that are absent or have lost their stores cannot say what they acked,
- * so they are assumed to have acked the entry too.
+ * Walks the logs forward from `start`, one index at a time, and returns the position where the last of them
+ * ends. Where they conflict, it continues with only the winning branch, or gives up if there is no winner
+ * (R6.3 to R6.5).
  */
+function followLogs(logs: readonly NodePromise[], start: Position, mayBeCommitted: MayBeCommitted): Choice {
+  let remaining = logs
+  let base = start
+
+  while (true) {
+    const index = base.index + 1
+    const branches = findBranches(remaining, index)
+    if (branches.length === 0) return { choice: 'base', base }
+
+    const winner = chooseBranch(branches, index, mayBeCommitted)
+    if ('choice' in winner) return winner
+
+    remaining = winner.logs
+    base = { index, chain: winner.chain }
+  }
+}
+
+/** Groups the logs that reach `index` by their entry there. */
+function findBranches(logs: readonly NodePromise[], index: Index): Branch[] {
+  const branches = new Map<Chain, Branch>()
+
+  for (const log of logs) {
+    const chain = chainAt(log.promise, index)
+    if (chain === undefined) continue
+
+    const branch = branches.get(chain) ?? { chain, logs: [] }
+    branch.logs.push(log)
+    branches.set(chain, branch)
+  }
+  return [...branches.values()]
+}
+
+/** Picks the branch to follow at `index` (R6.4, R6.5). */
+function chooseBranch(
+  branches: readonly Branch[],
+  index: Index,
+  mayBeCommitted: MayBeCommitted,
+): Branch | FailedChoice {
+  if (branches.length === 1) return branches[0] as Branch
+
+  // If only one of the entries may be committed, it wins, and if none may be, any choice is safe.
+  const contenders = branches.filter((branch) => mayBeCommitted(listPossibleAckers(branch, index)))
+  if (contenders.length === 0) return findLongestBranch(branches)
+  if (contenders.length === 1) return contenders[0] as Branch
+
+  // Otherwise `certain` breaks the tie. A voter whose own ack came back within the epoch received its entry
+  // before any message was skipped, so the rival entries cannot be committed.
+  const certain = contenders.filter(({ logs }) => logs.some(({ promise }) => promise.certain >= index))
+  if (certain.length === 0) return { choice: 'ambiguous', index }
+  if (certain.length === 1) return certain[0] as Branch
+
+  return { choice: 'broken-order', index }
+}
+
+/** Returns the nodes on a branch whose ack for `index` somebody may have counted. */
+function listPossibleAckers({ logs }: Branch, index: Index): number[] {
+  return logs.filter(({ promise }) => promise.possible >= index).map(({ nodeid }) => nodeid)
+}
+
+/** Returns the branch with the longest log. The lowest chain breaks a tie. */
+function findLongestBranch(branches: readonly Branch[]): Branch {
+  const length = ({ logs }: Branch): Index => Math.max(...logs.map(({ promise }) => lastIndex(promise)))
+  const ranked = branches.toSorted((a, b) => length(b) - length(a) || a.chain - b.chain)
+  return ranked[0] as Branch
+}
+
+/** Whether a quorum may have acked an entry, given the `ackers` that say they may have (R6.4). */
 function mayBeQuorum(
   set: VoterSet,
-  voters: readonly Promised[],
-  participants: readonly Participant[],
+  voters: readonly NodePromise[],
+  epoch: EpochRecord,
   ackers: readonly number[],
 ): boolean {
-  const voting = participants.filter(({ role }) => role === 'voter')
-  const unknown = voting.filter((each) => !isHere(each, voters)).map(({ nodeid }) => nodeid)
+  // Voters that are absent or have lost their stores cannot say what they acked, so assume that they did.
+  const epochVoters = votersIn(epoch)
+  const unknown = epochVoters
+    .filter((voter) => !isPresentWithStore(voter, voters))
+    .map(({ nodeid }) => nodeid)
+
   // Under the `votequorum` policy, a node of the voter set may have been a standby in the epoch, in which
   // case its acks did not count (R5.44, R5.45).
-  const standbys = participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid)
-  const counted = ackers.filter((nodeid) => !standbys.includes(nodeid))
+  const standbys = epoch.participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid)
+  const votingAckers = ackers.filter((nodeid) => !standbys.includes(nodeid))
 
   return electorates(set).every((electorate) => {
     const count = (nodeids: readonly number[]): number =>
       electorate.filter((nodeid) => nodeids.includes(nodeid)).length
-    const needed = set.policy === 'majority' ? majorityOf(electorate) : voting.length
-    return count(counted) + count(unknown) >= needed
+
+    const needed = set.policy === 'majority' ? majorityOf(electorate) : epochVoters.length
+    return count(votingAckers) + count(unknown) >= needed
   })
 }
 
-/** Whether an entry may have been committed, given the nodes that may have acked it. */
-type MayBeCommitted = (ackers: readonly number[]) => boolean
-
-/**
- * Walks the logs forward from `at`, one index at a time, and returns the position where the last of them
- * ends. Where they conflict, it continues with only the logs that have the winning entry, or gives up if
- * there is no winner (R6.3 to R6.5).
- */
-function climb(logs: readonly Promised[], at: Position, mayBeCommitted: MayBeCommitted): Choice {
-  let followers = logs
-  let base = at
-  for (;;) {
-    const index = base.index + 1
-    const contents = contentsAt(followers, index)
-    if (contents.size === 0) return { choice: 'base', base }
-    const chosen = contents.size === 1 ? onlyKey(contents) : decide(contents, index, mayBeCommitted)
-    if (typeof chosen !== 'number') return chosen
-    followers = contents.get(chosen) as Promised[]
-    base = { index, chain: chosen }
-  }
+/** Whether an epoch's participant is among `voters` with the same store, and thus remembers its acks. */
+export function isPresentWithStore(
+  { nodeid, storeId }: Participant,
+  voters: readonly NodePromise[],
+): boolean {
+  return voters.some((voter) => voter.nodeid === nodeid && voter.promise.storeId === storeId)
 }
 
-/** Groups the logs that reach `index` by their chain there. */
-function contentsAt(logs: readonly Promised[], index: Index): Map<Chain, Promised[]> {
-  const contents = new Map<Chain, Promised[]>()
-  for (const log of logs) {
-    const chain = shownChain(log.promise, index)
-    if (chain === undefined) continue
-    contents.set(chain, [...(contents.get(chain) ?? []), log])
-  }
-  return contents
+// A PROMISE describes its sender's log by listing the chains from `commit` to the last entry.
+
+export function lastIndex({ commit, chains }: PromiseMessage): Index {
+  return commit + chains.length - 1
 }
 
-const onlyKey = (contents: ReadonlyMap<Chain, unknown>): Chain => contents.keys().next().value as Chain
-
-/**
- * Picks one of the conflicting entries at `index` (R6.4, R6.5). If only one of them may be committed, it
- * wins, and if none may be, any choice is safe. If several may be, `certain` breaks the tie: a voter whose
- * own ack came back within the epoch received its entry before any message was skipped, so the rival entries
- * cannot be committed.
- */
-function decide(
-  contents: ReadonlyMap<Chain, readonly Promised[]>,
-  index: Index,
-  mayBeCommitted: MayBeCommitted,
-): Chain | Choice {
-  const all = [...contents]
-  const possible = all.filter(([, logs]) =>
-    mayBeCommitted(logs.filter(({ promise }) => promise.possible >= index).map(({ nodeid }) => nodeid)),
-  )
-  if (possible.length === 0) return longest(all)
-  if (possible.length === 1) return (possible[0] as (typeof all)[0])[0]
-  const certain = possible.filter(([, logs]) => logs.some(({ promise }) => promise.certain >= index))
-  if (certain.length === 1) return (certain[0] as (typeof all)[0])[0]
-  return { choice: certain.length === 0 ? 'ambiguous' : 'broken-order', index }
+export function endOf(promise: PromiseMessage): Position {
+  return { index: lastIndex(promise), chain: promise.chains.at(-1) as Chain }
 }
 
-/** Returns the chain of the longest log, or the lowest chain among equally long ones. */
-function longest(contents: readonly (readonly [Chain, readonly Promised[]])[]): Chain {
-  const ranked = contents.map(([chain, logs]) => ({
-    chain,
-    last: Math.max(...logs.map(({ promise }) => lastIndex(promise))),
-  }))
-  ranked.sort((a, b) => b.last - a.last || a.chain - b.chain)
-  return (ranked[0] as (typeof ranked)[0]).chain
+export function showsEntry(promise: PromiseMessage, { index, chain }: Position): boolean {
+  return chainAt(promise, index) === chain
+}
+
+function chainAt({ commit, chains }: PromiseMessage, index: Index): Chain | undefined {
+  return chains[index - commit]
 }

@@ -5,8 +5,8 @@ import * as assert from 'uvu/assert'
 import type { VoterSet } from '../../model/group.ts'
 import type { Install } from '../../wire/messages.ts'
 import { Ensemble, type Protocol, runs } from '../ensemble.test-support.ts'
-import type { RoundState } from '../state.ts'
 import { testRule } from '../test-rule.test-support.ts'
+import type { RoundState } from './round-state.ts'
 
 const test = suite('force')
 

@@ -1,28 +1,24 @@
-// Forced rounds, which start a new generation of the group, and members that join this generation later
-// (docs/protocol/recovery.md).
+// The special rules for forced rounds. If a majority of the voters is lost for good, the group waits forever,
+// because continuing could lose confirmed commands. An operator can accept that loss by ordering one member
+// to force a round.
+//
+// The order either names the node whose log to continue, or lists the missing voters and leaves the choice of
+// the log to the protocol. In both cases, the round starts a new generation of the group (generations.ts).
+// See R5.30 in docs/protocol/recovery.md.
 
 import { compareBallots } from '../../model/ballot.ts'
-import { beginning, type Position } from '../../model/entry.ts'
+import type { Position } from '../../model/entry.ts'
 import { allVoters, unite } from '../../model/group.ts'
 import type { Member } from '../../model/identity.ts'
-import { noTimeOfDay } from '../../model/time-of-day.ts'
-import type { Install } from '../../wire/messages.ts'
-import { forgetDigests } from '../digests.ts'
-import { dropSnapshot } from '../donor.ts'
+import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Force } from '../input.ts'
-import { Log } from '../log.ts'
-import { notify, type Obstacle } from '../output.ts'
-import type { Claim, RoundState, State, ViewState } from '../state.ts'
-import { enterGroup, expectVoters, giveUpLog } from '../transitions.ts'
-import { absentVoters, candidatesOf, chooseLog, endOf, lastIndex, type Promised } from './choose-log.ts'
-import { type Attendance, absentListed } from './primary.ts'
-import { isLater } from './strangers.ts'
-import { dropInstall, dropPartial, leaveEpoch } from './view.ts'
+import type { Obstacle } from '../output.ts'
+import type { State } from '../state.ts'
+import { type Attendance, listAbsentVoters, listForgottenVoters } from './attendance.ts'
+import { chooseLog, endOf, findCandidates, lastIndex, type NodePromise } from './choose-log.ts'
+import { isOpenRound, type RoundState, type ViewState } from './round-state.ts'
 
-/**
- * Whether a forced round waits beyond its collection timeout, because it needs a node that is late (R5.30).
- * Each takeover doubles the timeout, so another node that hangs costs only some seconds.
- */
+/** Whether a forced round must wait beyond its collection timeout, because a node that it needs is late. */
 export function awaitsNeededNode(state: State, round: RoundState, { members }: ViewState): boolean {
   const { force, promises, refusals } = round
   if (force === null) return false
@@ -31,13 +27,17 @@ export function awaitsNeededNode(state: State, round: RoundState, { members }: V
   const responded = [...promises.values(), ...refusals.values()].map(({ from }) => from.nodeid)
   const isLate = ({ nodeid }: Member): boolean =>
     needed.includes(nodeid) && !force.missing.includes(nodeid) && !responded.includes(nodeid)
-  return state.collectionMs < state.timeouts.collectionMsMax ? members.some(isLate) : isLate(state.self)
+
+  // Each takeover doubles the timeout. Once it reaches its limit, the round waits only for this node, so that
+  // a hung peer delays the order by only a few seconds.
+  const canTimeoutGrow = state.collectionMs < state.timeouts.collectionMsMax
+  return canTimeoutGrow ? members.some(isLate) : isLate(state.self)
 }
 
 /**
- * Returns the nodes that an order without a chosen log needs. These are the voters, unless no PROMISE has
- * shown a log so far. The round would then start an empty group, although a standby or learner that is late
- * may have the data.
+ * Returns the nodes to wait for if the order does not name a log. These are normally the voters. But as long
+ * as no PROMISE has shown a log, the round waits for everybody, because it would otherwise start an empty
+ * group even though a late standby or learner may have the data.
  */
 function listNeededNodes(
   state: State,
@@ -49,89 +49,49 @@ function listNeededNodes(
 }
 
 /**
- * Whether a forced round has lost its order. The operator may know that it has failed, so it must stay undone
- * (R5.30).
+ * Whether a forced round is still open although its order is no longer pending. The operator may already have
+ * been told that the order failed, so a late PROMISE must not carry it out after all.
  */
-export function hasLapsed(state: State, round: RoundState): boolean {
-  return round.install === null && round.force !== null && state.force === null
+export function hasOrderLapsed(state: State, round: RoundState): boolean {
+  return isOpenRound(round) && round.force !== null && state.force === null
 }
 
-/** Returns the end of the log that a forced round takes, or why it fails (R5.30). */
-export function forcedBase(attendance: Attendance, force: Force): Position | Obstacle {
+/** Returns the end of the log that a forced round continues, or the reason why the order fails. */
+export function chooseForcedBase(attendance: Attendance, force: Force): Position | Obstacle {
   const { set, voters, all } = attendance
-  if (force.logOf !== null) return logOf(all, force.logOf)
+  if (force.logOf !== null) return chooseNodeLog(all, force.logOf)
 
-  const absent = unite(absentVoters(set, voters), absentListed(all))
-  const missing = absent.filter((nodeid) => !force.missing.includes(nodeid))
-  return missing.length > 0 ? { reason: 'no-quorum', missing } : bestOf(attendance)
+  // The operator must explicitly give up every absent node that may be a voter.
+  const absent = unite(listAbsentVoters(set, voters), listForgottenVoters(all))
+  const unaccounted = absent.filter((nodeid) => !force.missing.includes(nodeid))
+  if (unaccounted.length > 0) return { reason: 'no-quorum', missing: unaccounted }
+
+  return chooseBestLog(attendance)
 }
 
-function logOf(all: readonly Promised[], nodeid: number): Position | Obstacle {
-  // Several processes of the node may have responded: a voter and learners.
-  const ofNode = all.filter((promised) => promised.nodeid === nodeid)
-  return ofNode.length === 0 ? { reason: 'no-such-log', nodeid } : newestOf(ofNode)
+function chooseNodeLog(members: readonly NodePromise[], nodeid: number): Position | Obstacle {
+  // Several processes on the node may have responded, such as a voter and some learners.
+  const onNode = members.filter((member) => member.nodeid === nodeid)
+  if (onNode.length === 0) return { reason: 'no-such-log', nodeid }
+
+  return chooseNewestLog(onNode)
 }
 
-/** Returns the end of the log that `chooseLog` chooses. If it cannot decide, the newest log is taken. */
-function bestOf({ set, voters, all }: Attendance): Position {
-  if (candidatesOf(all).length > 0) {
+/** Chooses a log by the usual rules, and falls back to the newest one if they cannot decide. */
+function chooseBestLog({ set, voters, all }: Attendance): Position {
+  if (findCandidates(all).length > 0) {
     const choice = chooseLog(set, voters, all)
     if (choice.choice === 'base') return choice.base
   }
-  return newestOf(all)
+
+  return chooseNewestLog(all)
 }
 
-/** Returns the end of the longest log of the highest epoch. */
-function newestOf(promised: readonly Promised[]): Position {
-  const ranked = [...promised].sort(
-    ({ promise: a }, { promise: b }) =>
-      compareBallots(b.epoch.ballot, a.epoch.ballot) || lastIndex(b) - lastIndex(a),
-  )
-  return endOf((ranked[0] as Promised).promise)
-}
+/** Returns the end of the longest log in the highest epoch. `members` must not be empty. */
+function chooseNewestLog(members: readonly NodePromise[]): Position {
+  const newestFirst = members
+    .map(({ promise }) => promise)
+    .sort((a, b) => compareBallots(b.epoch.ballot, a.epoch.ballot) || lastIndex(b) - lastIndex(a))
 
-export function isOfLaterGeneration(state: State, install: Install): boolean {
-  return isLater(install, state)
-}
-
-/**
- * Archives the state of a member whose group may never have started. Called when the member's voters have
- * started another group (R5.27).
- */
-export function archiveState(state: State, claim: Claim): void {
-  leaveEpoch(state)
-  dropInstall(state)
-  // The pending PROMISE, and the responses of this replica's own round, describe the archived state.
-  if (state.promise !== null) state.promise.pending = null
-  if (state.round?.install === null) state.round = null
-  startOver(state, claim)
-}
-
-/** Archives the state of an earlier generation, right before data of the later one replaces it (R5.31). */
-export function archiveIfEarlier(state: State, install: Install): void {
-  if (isOfLaterGeneration(state, install)) startOver(state, install)
-}
-
-/** Archives the state, and starts over as a blank member of `group`, or without a group (R5.27, R5.31). */
-function startOver(state: State, { group, voters }: Claim): void {
-  state.unsavedSnapshot = null
-  enterGroup(state, group)
-  giveUpLog(state)
-  expectVoters(state, voters)
-  state.log = new Log()
-  state.unsavedBegin = beginning
-  state.written = 0
-  state.applied = 0
-  state.source = state.storeId
-  state.appliedTimeMs = 0
-  state.timeOfDay = noTimeOfDay
-  // A joiner keeps the time of the epoch that it joins (R11.6).
-  if (state.installed === null) state.clusterOffsetMs = null
-  dropPartial(state)
-  forgetDigests(state)
-  state.agreedIndex = 0
-  state.savedDigest = null
-  dropSnapshot(state)
-  state.outputs.push({ type: 'archive' })
-  notify(state, { notice: 'archived' })
+  return endOf(newestFirst[0] as PromiseMessage)
 }

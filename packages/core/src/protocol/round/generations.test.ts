@@ -7,8 +7,8 @@ import type { GroupId } from '../../model/group.ts'
 import { digestFormat } from '../../model/storage-record.ts'
 import type { Install, Message } from '../../wire/messages.ts'
 import { Ensemble } from '../ensemble.test-support.ts'
-import type { RoundState } from '../state.ts'
 import { testRule } from '../test-rule.test-support.ts'
+import type { RoundState } from './round-state.ts'
 
 const test = suite('generations')
 

@@ -1,5 +1,5 @@
-// When a view is primary (R5.20 to R5.23). The first part compares `judgeView` with a literal reading of the
-// rules. It tries all combinations of voter states that the rules distinguish.
+// When a view is primary (R5.20 to R5.23). The first part compares `evaluateView` with a literal reading of
+// the rules. It tries all combinations of voter states that the rules distinguish.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,8 +10,9 @@ import type { Incarnation, RingId, StoreId } from '../../model/identity.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
-import type { Promised } from './choose-log.ts'
-import { type Attendance, judgeView } from './primary.ts'
+import type { Attendance } from './attendance.ts'
+import type { NodePromise } from './choose-log.ts'
+import { evaluateView } from './primary.ts'
 import { fence, isPrimary, meet, pair, voters } from './votequorum.test-support.ts'
 
 const test = suite('primary view')
@@ -47,10 +48,10 @@ function promised(
   presence: Presence,
   participants: readonly Participant[],
   more: Partial<PromiseMessage> = {},
-): Promised[] {
+): NodePromise[] {
   if (presence === 'absent') return []
   const blank = presence === 'blank' || presence === 'listed'
-  const ballot = blank ? noBallot : presence === 'older' ? older : newest
+  const ballot = blank ? noBallot : { older, newest }[presence]
   const promise = {
     role: 'voter',
     blank,
@@ -68,7 +69,7 @@ function promised(
 function attendance(
   policy: QuorumPolicy,
   nodeids: readonly number[],
-  voters: readonly Promised[],
+  voters: readonly NodePromise[],
 ): Attendance {
   const here = voters.map(({ nodeid }) => nodeid)
   const set = { nodeids, policy }
@@ -81,7 +82,7 @@ test('policy majority: a view is primary exactly when R5.20 says so', () => {
   const participants = nodeids.map(participant)
   for (const list of listsOf(presences, 3)) {
     const voters = list.flatMap((presence, i) => promised(i + 1, presence, participants))
-    const { primary } = judgeView(attendance('majority', nodeids, voters))
+    const { primary } = evaluateView(attendance('majority', nodeids, voters))
     const everybody = !list.includes('absent')
     const isShown = list.includes('newest') || list.includes('older')
     const remember = list.filter((presence) => presence !== 'absent' && presence !== 'blank').length
@@ -95,7 +96,7 @@ test('a new group needs all voters, an answer of every member, and no sign of an
     for (const silent of [[], [4]]) {
       for (const groupKnown of [false, true]) {
         const voters = list.flatMap((presence, i) => promised(i + 1, presence, []))
-        const verdict = judgeView({ ...attendance('majority', [1, 2, 3], voters), silent, groupKnown })
+        const verdict = evaluateView({ ...attendance('majority', [1, 2, 3], voters), silent, groupKnown })
         const expected = !list.includes('absent') && silent.length === 0 && !groupKnown
         assert.is(
           verdict.primary === 'yes' && verdict.basis === 'bootstrap',
@@ -134,7 +135,7 @@ function allFacts(): VoterFacts[] {
   return [...states.filter((state) => !isAway(state)), ...states.filter(isAway).slice(0, 1)]
 }
 
-function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Participant[]): Promised[] {
+function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Participant[]): NodePromise[] {
   const { presence, quorate, ofThisRing, isLeaving, sawCommit, reportsFenced } = facts
   const other = 3 - nodeid
   return promised(nodeid, presence, participants, {
@@ -169,7 +170,7 @@ test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
       const pair = [first, second]
       const voters = pair.flatMap((facts, i) => promisedAs(i + 1, facts, participants))
       if (voters.length === 0) continue
-      const { primary } = judgeView(attendance('votequorum', [1, 2], voters))
+      const { primary } = evaluateView(attendance('votequorum', [1, 2], voters))
       const expected = isPrimaryPair(pair) ? 'yes' : 'no'
       if (primary !== expected) assert.is(primary, expected, JSON.stringify(pair))
     }
@@ -178,7 +179,8 @@ test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
 
 test('policy votequorum: only a restored backup waits for every voter node of its ring', () => {
   const judge = (participants: readonly Participant[], nodeids: readonly number[]): string =>
-    judgeView({ ...attendance('votequorum', [1, 2], promised(1, 'newest', participants)), nodeids }).primary
+    evaluateView({ ...attendance('votequorum', [1, 2], promised(1, 'newest', participants)), nodeids })
+      .primary
   assert.equal([judge([participant(1)], [1, 2]), judge([], [1]), judge([], [1, 2])], ['yes', 'yes', 'no'])
 })
 

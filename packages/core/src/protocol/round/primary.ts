@@ -1,91 +1,20 @@
-// Decides whether the responses of a round make the view primary (docs/protocol, "When a view is primary").
+// Decides whether a view is primary, which means that no committed entry can be missing from its members'
+// logs. Only a primary view may start an epoch.
+//
+// Under the default policy, that normally takes a majority of the voters, all of them intact: a voter is
+// intact if it remembers everything that it ever acked, so one that has lost its disk is not. The
+// `votequorum` policy relies on Corosync's quorum service and on fencing instead (votequorum.ts). Starting a
+// new group, which is called bootstrap, needs every voter. See "When a view is primary" in docs/protocol.
 
-import {
-  allVoters,
-  electorates,
-  type GroupId,
-  isMajority,
-  isQuorum,
-  roleUnder,
-  sameGroup,
-  sameVoters,
-  unite,
-  type VoterSet,
-} from '../../model/group.ts'
-import { type RingId, type Role, sameRing } from '../../model/identity.ts'
+import { allVoters, electorates, isMajority, isQuorum, sameVoters, type VoterSet } from '../../model/group.ts'
+import { sameRing } from '../../model/identity.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
-import type { PromiseMessage } from '../../wire/messages.ts'
+import { votersIn } from '../counting.ts'
 import type { Obstacle } from '../output.ts'
-import { memberKey, type PrepareResponse, type RoundResponses, type State, type ViewState } from '../state.ts'
-import { absentVoters, candidatesOf, highestEpoch, isIntact, type Promised } from './choose-log.ts'
-import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
-import { findEvidence, nobodyElseGoesOn, votersIn } from './votequorum.ts'
-
-/** Facts about the members, as the coordinator knows them when it decides. */
-export interface Attendance {
-  /** The voter set that the round uses (R5.37). */
-  readonly set: VoterSet
-  /** PROMISEs of the voters. Members that do not count, such as strangers (R5.25), are left out. */
-  readonly voters: readonly Promised[]
-  /** PROMISEs of all members that count, whatever their role. */
-  readonly all: readonly Promised[]
-  /** Node ids of the members that have not responded. */
-  readonly silent: readonly number[]
-  /** True if any response, even a stranger's, shows that a group exists (R5.23). */
-  readonly groupKnown: boolean
-  readonly ring: RingId
-  readonly nodeids: readonly number[]
-}
-
-/**
- * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own
- * (R5.37). If no epoch is shown, the round can only start a group, or be forced.
- */
-export function votersOf(
-  state: State,
-  group: GroupId | null,
-  responses: readonly PrepareResponse[],
-): VoterSet {
-  const ours = responses.filter(({ promise }) => group && promise.group && sameGroup(promise.group, group))
-  return (candidatesOf(ours)[0] ?? ours.find(namesGroup))?.promise.voters ?? state.voters
-}
-
-/** @param responses responses of the members that count */
-export function attendanceOf(
-  round: RoundResponses,
-  view: ViewState,
-  voters: VoterSet,
-  responses: readonly PrepareResponse[],
-): Attendance {
-  const promised = ({ from, promise }: PrepareResponse): Promised => ({ nodeid: from.nodeid, promise })
-  const silent = view.members.filter((member) => {
-    const key = memberKey(member)
-    return !round.promises.has(key) && !round.refusals.has(key)
-  })
-  const groupKnown =
-    [...round.promises.values()].some(({ promise }) => showsGroup(promise, voters)) ||
-    [...round.refusals.values()].some((refusal) => refusal.showsGroup)
-  return {
-    set: voters,
-    voters: votingIn(voters, responses).map(promised),
-    all: responses.map(promised),
-    silent: silent.map(({ nodeid }) => nodeid),
-    groupKnown,
-    ring: view.ring,
-    nodeids: view.nodeids,
-  }
-}
-
-/**
- * Whether a PROMISE forbids these voters to start a new group (R5.23). A group that may never have started
- * does not, if all of its voters must respond anyway (R5.26).
- */
-function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
-  if (promise.group === null) return promise.commit > 0
-  return (
-    !mayNeverHaveStarted(promise) || !allVoters(promise.voters).every((nodeid) => nodeids.includes(nodeid))
-  )
-}
+import { type Attendance, listAbsentVoters, listForgottenVoters } from './attendance.ts'
+import { findCandidates, highestEpoch, type NodePromise } from './choose-log.ts'
+import { mayNeverHaveStarted } from './strangers.ts'
+import { findEvidence, isOnlyContinuation } from './votequorum.ts'
 
 /**
  * Why a primary view may trust its logs.
@@ -96,127 +25,123 @@ function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
  */
 type Basis = 'bootstrap' | 'complete' | 'operator'
 
-type Primary =
+type Verdict =
   | { readonly primary: 'yes'; readonly basis: Basis }
   | { readonly primary: 'no'; readonly obstacle: Obstacle }
 
-const yes = (basis: Basis): Primary => ({ primary: 'yes', basis })
-
-const no = (obstacle: Obstacle): Primary => ({ primary: 'no', obstacle })
+const primary = (basis: Basis): Verdict => ({ primary: 'yes', basis })
+const blocked = (obstacle: Obstacle): Verdict => ({ primary: 'no', obstacle })
 
 /** Decides whether the view is primary (R5.20, R5.21). */
-export function judgeView(attendance: Attendance): Primary {
+export function evaluateView(attendance: Attendance): Verdict {
   const { set, voters, all } = attendance
-  const epoch = highestEpoch(candidatesOf(all))
-  const missing = absentVoters(set, voters)
-  if (epoch === undefined) return bootstrap(attendance, missing)
-  if (lacksCorosyncQuorum(attendance)) return noQuorum(attendance, epoch, missing)
+  const epoch = highestEpoch(findCandidates(all))
+  const missing = listAbsentVoters(set, voters)
 
-  const intact = intactVoters(attendance, epoch)
-  const enough = set.policy === 'majority' ? isQuorum(set, intact) : nobodyElseGoesOn(attendance, epoch)
-  if (enough) return yes('complete')
+  if (epoch === undefined) return evaluateBootstrap(attendance, missing)
+  if (lacksCorosyncQuorum(attendance)) return blocked(explainNoQuorum(attendance, epoch, missing))
 
-  const awaited = missing.length > 0 ? missing : absentListed(all)
-  if (awaited.length > 0) return noQuorum(attendance, epoch, awaited)
+  const intact = listIntactVoters(attendance, epoch)
+  const isComplete = set.policy === 'majority' ? isQuorum(set, intact) : isOnlyContinuation(attendance, epoch)
+  if (isComplete) return primary('complete')
 
-  return judgeLostData(attendance, epoch)
-}
+  // The data is not lost as long as an absent node may still have it (R5.41).
+  const awaited = missing.length > 0 ? missing : listForgottenVoters(all)
+  if (awaited.length > 0) return blocked(explainNoQuorum(attendance, epoch, awaited))
 
-/**
- * Decides about a view in which every voter is present, but too few are intact for the ordinary rule. If the
- * voters without data could have committed an entry on their own, the group waits. Their volumes may merely
- * be unmounted, and continuing would silently undo confirmed commands, for example by granting a lock for a
- * second time.
- */
-function judgeLostData(attendance: Attendance, epoch: EpochRecord): Primary {
-  const { set } = attendance
-  const lost = votersWithoutData(attendance, epoch)
-  const waiting = no({ reason: 'lost-data', nodeids: lost })
-
-  // With this policy, even a single voter may have continued alone (R5.21).
-  if (set.policy === 'votequorum') return waiting
-
-  // Exactly half of the voters, such as one of two, cannot have committed anything without the other half.
-  const mayLackEntries = electorates(set).some((electorate) => isMajority(electorate, lost))
-  if (!mayLackEntries) return yes('complete')
-
-  const hasIntactVoter = lost.length < allVoters(set).length
-  return hasIntactVoter && isChosenByOperator(set, epoch) ? yes('operator') : waiting
-}
-
-/** Only a forced round or a restore creates an epoch whose participants are no quorum (R5.30, R5.35). */
-function isChosenByOperator(set: VoterSet, epoch: EpochRecord): boolean {
-  const voting = votersIn(epoch).map(({ nodeid }) => nodeid)
-  return !isQuorum(set, voting)
-}
-
-/** Returns the nodes of the present voters that remember all their acks (R2.2). */
-function intactVoters({ voters }: Attendance, epoch: EpochRecord): number[] {
-  return voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
-}
-
-function votersWithoutData(attendance: Attendance, epoch: EpochRecord): number[] {
-  const intact = intactVoters(attendance, epoch)
-  return attendance.voters.map(({ nodeid }) => nodeid).filter((nodeid) => !intact.includes(nodeid))
-}
-
-function noQuorum(attendance: Attendance, epoch: EpochRecord, missing: readonly number[]): Primary {
-  if (missing.length === 0) return no({ reason: 'no-quorum', missing })
-
-  const withoutData = votersWithoutData(attendance, epoch)
-  return no({
-    reason: 'no-quorum',
-    missing,
-    ...(withoutData.length > 0 && { withoutData }),
-    ...(attendance.set.policy === 'votequorum' && { evidence: findEvidence(attendance, epoch, missing) }),
-  })
-}
-
-/**
- * Returns the absent nodes that blank members name as voters. Such a member may have forgotten a change that
- * made these nodes voters (R5.41).
- */
-export function absentListed(all: readonly Promised[]): number[] {
-  const listed = unite(...all.map(({ promise }) => (promise.blank ? allVoters(promise.voters) : [])))
-  const present = all.filter(({ promise }) => promise.role !== 'learner').map(({ nodeid }) => nodeid)
-  return listed.filter((nodeid) => !present.includes(nodeid))
+  return evaluateLostData(attendance, epoch)
 }
 
 /** Decides whether a new group may start (R5.23). */
-function bootstrap(attendance: Attendance, missing: readonly number[]): Primary {
+function evaluateBootstrap(attendance: Attendance, missing: readonly number[]): Verdict {
   const { set, voters, silent, groupKnown } = attendance
 
-  // A blank voter that waits for the others must not report a lost quorum, which would invite `force`.
-  if (missing.length > 0) return no({ reason: 'bootstrap', missing })
-  if (lacksCorosyncQuorum(attendance)) return no({ reason: 'no-quorum', missing: [] })
-  if (silent.length > 0) return no({ reason: 'bootstrap', missing: silent })
-  if (groupKnown) return no({ reason: 'bootstrap', missing: [] })
+  // Missing voters come first, because reporting a lost quorum would tempt the operator to force a round.
+  if (missing.length > 0) return blocked({ reason: 'bootstrap', missing })
+  if (lacksCorosyncQuorum(attendance)) return blocked({ reason: 'no-quorum', missing: [] })
+  if (silent.length > 0) return blocked({ reason: 'bootstrap', missing: silent })
+  if (groupKnown) return blocked({ reason: 'bootstrap', missing: [] })
 
-  // The standby of an ignored group names that group's voters, and not its configuration (R5.26).
+  // All voters must be configured alike. A standby of a group that may never have started is exempt, because
+  // it reports that group's voters instead of its configuration (R5.26).
   const dissenting = voters.filter(
     ({ promise }) => !mayNeverHaveStarted(promise) && !sameVoters(promise.voters, set),
   )
   if (dissenting.length > 0) {
-    return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid), data: 'none' })
+    return blocked({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid), data: 'none' })
   }
-  return yes('bootstrap')
+
+  return primary('bootstrap')
 }
 
-const lacksCorosyncQuorum = (attendance: Attendance): boolean =>
-  attendance.set.policy === 'votequorum' && !servicesAgree(attendance)
+/**
+ * Evaluates a view in which every voter is present, but too few are intact for the ordinary rule. If the
+ * voters without data could have committed an entry on their own, the group waits. Their volumes may merely
+ * be unmounted, and continuing would silently undo confirmed commands, for example by granting a lock for a
+ * second time.
+ */
+function evaluateLostData(attendance: Attendance, epoch: EpochRecord): Verdict {
+  const { set } = attendance
+  const withoutData = listVotersWithoutData(attendance, epoch)
+  const waiting = blocked({ reason: 'lost-data', nodeids: withoutData })
 
-/** Whether condition 1 of R5.21 holds. */
-function servicesAgree({ voters, ring }: Attendance): boolean {
-  const quorate = voters.every(({ promise: { quorum } }) => quorum?.quorate === true)
-  const ofThisRing = voters.every(({ promise: { quorum } }) => quorum !== null && sameRing(quorum.ring, ring))
-  return quorate && ofThisRing
+  // Under this policy, even a single voter may have continued alone (R5.21).
+  if (set.policy === 'votequorum') return waiting
+
+  // Exactly half of the voters, such as one of two, cannot have committed anything without the other half.
+  const mayLackEntries = electorates(set).some((electorate) => isMajority(electorate, withoutData))
+  if (!mayLackEntries) return primary('complete')
+
+  const hasIntactVoter = withoutData.length < allVoters(set).length
+  return hasIntactVoter && isChosenByOperator(set, epoch) ? primary('operator') : waiting
 }
 
-/** Returns a member's role under these voters, which may differ from those in its PROMISE. */
-export function roleIn(voters: VoterSet, { from, promise, isStandby }: PrepareResponse): Role {
-  const role = roleUnder(voters, from.nodeid, promise.role !== 'learner')
-  return role === 'voter' && isStandby ? 'standby' : role
+/** Only a forced round or a restore can create an epoch whose voters do not form a quorum (R5.30, R5.35). */
+function isChosenByOperator(set: VoterSet, epoch: EpochRecord): boolean {
+  const nodeids = votersIn(epoch).map(({ nodeid }) => nodeid)
+  return !isQuorum(set, nodeids)
 }
 
-export const votingIn = (voters: VoterSet, responses: readonly PrepareResponse[]): PrepareResponse[] =>
-  responses.filter((response) => roleIn(voters, response) === 'voter')
+/** Whether a voter is intact, judging by the store id that the highest epoch lists for its node (R2.2). */
+function isIntact({ nodeid, promise }: NodePromise, epoch: EpochRecord): boolean {
+  const listed = votersIn(epoch).find((voter) => voter.nodeid === nodeid)
+  if (listed === undefined) return !promise.blank
+
+  // Even a blank voter qualifies if it is listed with its current store. It took part in that round but never
+  // adopted the epoch, so it has no acks to forget.
+  return listed.storeId === promise.storeId
+}
+
+function listIntactVoters({ voters }: Attendance, epoch: EpochRecord): number[] {
+  return voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
+}
+
+function listVotersWithoutData(attendance: Attendance, epoch: EpochRecord): number[] {
+  const intact = listIntactVoters(attendance, epoch)
+  return attendance.voters.map(({ nodeid }) => nodeid).filter((nodeid) => !intact.includes(nodeid))
+}
+
+function lacksCorosyncQuorum(attendance: Attendance): boolean {
+  return attendance.set.policy === 'votequorum' && !isRingQuorate(attendance)
+}
+
+/** Whether Corosync has told every present voter that the current ring is quorate (R5.21, condition 1). */
+function isRingQuorate({ voters, ring }: Attendance): boolean {
+  return voters.every(({ promise }) => {
+    const { quorum } = promise
+    if (quorum === null) return false
+
+    return quorum.quorate && sameRing(quorum.ring, ring)
+  })
+}
+
+function explainNoQuorum(attendance: Attendance, epoch: EpochRecord, missing: readonly number[]): Obstacle {
+  let obstacle: Obstacle = { reason: 'no-quorum', missing }
+  if (missing.length === 0) return obstacle
+
+  const withoutData = listVotersWithoutData(attendance, epoch)
+  if (withoutData.length > 0) obstacle = { ...obstacle, withoutData }
+
+  if (attendance.set.policy !== 'votequorum') return obstacle
+  return { ...obstacle, evidence: findEvidence(attendance, epoch, missing) }
+}

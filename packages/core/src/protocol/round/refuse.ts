@@ -1,52 +1,64 @@
-// Sends REFUSE, unless this replica knows that it does not count in this view (docs/protocol, R5.6 and
-// R5.13).
+// Sends REFUSE, with which a member tells the coordinator that it cannot take part in a round or its epoch.
+// The coordinator usually responds with another round (R5.13).
+//
+// Some members would be left out of that round too, because they cannot run the agreed versions or because
+// another process claims their node's vote. Their requests would only keep interrupting the others, so such a
+// member stands down: it sends neither REFUSE nor PREPARE until the view changes or it accepts an INSTALL
+// after all (R5.6).
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
-import type { Process } from '../../model/identity.ts'
 import type { AgreedVersions } from '../../model/versions.ts'
-import type { PromiseMessage, RefuseReason } from '../../wire/messages.ts'
+import type { RefuseReason } from '../../wire/messages.ts'
 import { type Obstacle, reportObstacle, send } from '../output.ts'
-import type { PromiseState, State } from '../state.ts'
-import { isLater, isOutsider } from './strangers.ts'
-import { canRun, unableFor } from './versions.ts'
+import type { State } from '../state.ts'
+import { claimsLaterGeneration } from './generations.ts'
+import type { PrepareResponse, PromiseState } from './round-state.ts'
+import { isOutsider } from './strangers.ts'
+import { canRun, explainIncompatible } from './versions.ts'
 
+/** Sends REFUSE for a ballot, unless this replica has stood down. */
 export function refuse(state: State, ballot: Ballot, reason: RefuseReason): void {
   if (state.uncounted !== null) return
+
   const { promised, group, voters, commit } = state
   send(state, { type: 'refuse', ballot, promised, reason, group, voters, commit })
 }
 
-/** Learns from another member's PROMISE whether rounds ignore this replica (R5.29, R5.33). */
-export function learnUncounted(
-  state: State,
-  promised: PromiseState,
-  from: Process,
-  promise: PromiseMessage,
-): void {
-  if (state.active || from.incarnation === state.self.incarnation || isOutsider(state, promise, false)) return
-  // If the sender is of an earlier generation, the versions that it names do not apply here.
-  if (promise.role === 'learner' || isLater(state, promise)) return
+/** Stands down if another member's PROMISE shows that rounds will ignore this replica (R5.29, R5.33). */
+export function standDownIfLeftOut(state: State, promised: PromiseState, response: PrepareResponse): void {
+  if (state.active || !isRelevant(state, response)) return
+
+  const { from, promise } = response
   if (from.nodeid === state.self.nodeid && state.mayVote) {
-    noteLeftOut(state, { reason: 'two-votes', nodeids: [from.nodeid] })
+    standDown(state, { reason: 'two-votes', nodeids: [from.nodeid] })
     return
   }
+
+  // The group's current versions are those of the highest epoch.
   const { blank, epoch, agreed } = promise
-  const higher = promised.shownEpoch === null || compareBallots(epoch.ballot, promised.shownEpoch) > 0
-  if (blank || !higher) return
+  const isHighestSoFar = promised.shownEpoch === null || compareBallots(epoch.ballot, promised.shownEpoch) > 0
+  if (blank || !isHighestSoFar) return
+
   promised.shownEpoch = epoch.ballot
-  checkVersions(state, agreed)
+  if (!canRun(state, agreed)) standDownAsIncompatible(state, agreed)
 }
 
 /**
- * Returns whether this replica can run the versions that the group uses. If not, also reports that (R5.33).
+ * Whether a PROMISE comes from another voter or standby in this replica's group. An earlier generation does
+ * not qualify, because its versions no longer apply.
  */
-export function checkVersions(state: State, needed: AgreedVersions): boolean {
-  if (canRun(state, needed)) return true
-  noteLeftOut(state, { reason: 'version', ...unableFor(needed, [{ from: state.self, promise: state }]) })
-  return false
+function isRelevant(state: State, { from, promise }: PrepareResponse): boolean {
+  if (from.incarnation === state.self.incarnation || promise.role === 'learner') return false
+  return !isOutsider(state, promise) && !claimsLaterGeneration(state, promise)
 }
 
-function noteLeftOut(state: State, obstacle: Obstacle): void {
+/** Stands down because this replica's build cannot run the versions that the group uses (R5.33). */
+export function standDownAsIncompatible(state: State, needed: AgreedVersions): void {
+  const thisMember = { from: state.self, promise: state }
+  standDown(state, explainIncompatible(needed, [thisMember]))
+}
+
+function standDown(state: State, obstacle: Obstacle): void {
   state.uncounted = 'left-out'
   reportObstacle(state, obstacle)
 }

@@ -1,92 +1,120 @@
-// Keeps a slow member from stalling the others (docs/protocol/liveness.md).
+// Keeps a slow member from stalling the others. Nothing is committed during a round, so rounds must not wait
+// long for a member that the group can do without. There are three mechanisms:
+//
+// - A member with a slow disk reserves a range of ballots by storing the highest one as promised. It can then
+//   promise any of them without waiting for another write (R5.46).
+// - Each member has a wait budget, which its late PROMISEs use up. Rounds stop waiting for a member whose
+//   budget is spent (R5.47).
+// - A process that notices that it was paused holds back from coordinating, because the whole group would
+//   have to sit through its next pause (R5.48).
+//
+// Several durations are multiples of the collection timeout, the time that a coordinator waits for PROMISEs.
+// See docs/protocol/liveness.md.
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import { type Member, type Process, sameMember } from '../../model/identity.ts'
-import { memberKey, type PromiseState, type State } from '../state.ts'
+import type { State } from '../state.ts'
+import { memberKey, type PromiseState } from './round-state.ts'
 import { resetTakeover } from './takeover.ts'
 
-/** Ballot numbers in one reservation. A restart skips those that are left. */
-const reservedNumbers = 100
+/** Number of ballots in one reservation. Any that are unused at a restart are skipped. */
+const reservedBallots = 100
 
-/** A member's wait budget regains 1 ms in this many (R5.47). */
+/** A wait budget takes this many milliseconds to regain one millisecond. */
 const refillFactor = 500
 
-/**
- * A delay of up to this many initial collection timeouts is no pause. A longer pause counts as `pauseMsMax`
- * (R5.48).
- */
+/** A timer must be overdue by more than this many initial collection timeouts to indicate a pause. */
 const pauseCollectionsMin = 5
+
+/** Longer pauses are recorded as having this length. */
 const pauseMsMax = 5000
-/** In longest collection timeouts. Well above the interval of postponed rounds (R5.7). */
-const holdBackCollections = 25
 
 /**
- * Reserves the next ballots if this replica's PROMISE still waits for the disk, although its round is over
- * (R5.46).
+ * How long a paused process holds back, in maximum collection timeouts. This is well above the delay of a
+ * postponed round (R5.7), so that the coordinator's round comes first.
  */
+const holdBackCollections = 25
+
+// Reserved ballots (R5.46)
+
+/** Called when a round is over. Reserves the next ballots if the PROMISE is still waiting for the disk. */
 export function reserveIfLate(state: State): void {
   const { promise, promised, reserved } = state
-  if (promise?.pending == null || compareBallots(promised, reserved) < 0) return
-  state.reserved = { ...promised, number: promised.number + reservedNumbers }
+  if (promise === null || promise.pending === null) return
+
+  const hasBallotsLeft = compareBallots(promised, reserved) < 0
+  if (hasBallotsLeft) return
+
+  state.reserved = { ...promised, number: promised.number + reservedBallots }
   state.unsaved = true
 }
 
-/**
- * Returns the ballot to store as promised. After a restart, any reserved ballot may have been promised
- * (R5.46).
- */
-export const ballotToStore = ({ promised, reserved }: State): Ballot =>
-  compareBallots(reserved, promised) > 0 ? reserved : promised
+/** Returns the ballot to store as promised. After a restart, every reserved ballot must count as promised. */
+export function ballotToStore({ promised, reserved }: State): Ballot {
+  return compareBallots(reserved, promised) > 0 ? reserved : promised
+}
 
-/** Charges the sender of a PROMISE for the time that the round has waited only for it (R5.47). */
+// Wait budgets (R5.47)
+
+/** Charges the sender of a PROMISE for the time since the round's previous message, unless it was prompt. */
 export function chargeWait(state: State, promise: PromiseState, from: Process): void {
   const { nowMs, waitBudgets, collectionMs, timeouts } = state
   const key = memberKey(from)
-  const waitMs = nowMs - promise.lastDeliveryMs
-  promise.lastDeliveryMs = nowMs
   const budget = waitBudgets.get(key) ?? { fullAtMs: 0, wasPrompt: false }
+
+  const waitMs = nowMs - promise.lastDeliveryMs
   const isPrompt = waitMs <= timeouts.collectionMs
-  if (isPrompt && budget.wasPrompt) budget.fullAtMs = 0
-  else if (!isPrompt && mayWaitFor(state, key)) {
-    budget.fullAtMs = Math.max(nowMs, budget.fullAtMs) + refillFactor * Math.min(waitMs, collectionMs)
+  promise.lastDeliveryMs = nowMs
+
+  if (isPrompt && budget.wasPrompt) {
+    // Two prompt PROMISEs in a row refill the budget.
+    budget.fullAtMs = 0
+  } else if (!isPrompt && hasWaitBudget(state, key)) {
+    const costMs = Math.min(waitMs, collectionMs)
+    budget.fullAtMs = Math.max(nowMs, budget.fullAtMs) + refillFactor * costMs
   }
+
   budget.wasPrompt = isPrompt
   waitBudgets.set(key, budget)
 }
 
-/**
- * Whether a member has any wait budget left (R5.47). A replica that pauses cannot tell who is slow (R5.48).
- */
-export function mayWaitFor({ nowMs, waitBudgets, pauseMs, timeouts }: State, key: string): boolean {
-  const spentMs = ((waitBudgets.get(key)?.fullAtMs ?? 0) - nowMs) / refillFactor
-  return pauseMs > 0 || spentMs < timeouts.collectionMsMax
+/** Whether a member has any budget left. A full budget is as long as the maximum collection timeout. */
+export function hasWaitBudget({ nowMs, waitBudgets, pauseMs, timeouts }: State, key: string): boolean {
+  // A replica that was paused itself cannot tell which of the others are slow (R5.48).
+  if (pauseMs > 0) return true
+
+  const fullAtMs = waitBudgets.get(key)?.fullAtMs ?? 0
+  const spentMs = (fullAtMs - nowMs) / refillFactor
+  return spentMs < timeouts.collectionMsMax
 }
 
 /**
- * Whether a round waits for a member without a budget, because the voters change and the member is in the
- * epoch (R5.47).
+ * While the voters are being changed, rounds wait for the epoch's participants regardless of their budgets.
+ * Otherwise a member that is always a little late could never be added as a voter.
  */
-export function isKeptByChange({ change, voters, epoch }: State, member: Member): boolean {
+export function isAwaitedForChange({ change, voters, epoch }: State, member: Member): boolean {
   const isChanging = change !== null || voters.next !== undefined
-  return isChanging && epoch.participants.some((each) => sameMember(each, member))
+  return isChanging && epoch.participants.some((participant) => sameMember(participant, member))
 }
 
-/**
- * Notes by how much a timer of a round is overdue. After a pause, the replica first reads its messages
- * (R5.48).
- */
-export function notePause(state: State, lateMs: number): void {
+// Pauses (R5.48)
+
+/** Records a pause if a round's timer is so far overdue that the process cannot have been running. */
+export function recordPauseIfLate(state: State, lateMs: number): void {
   if (lateMs <= pauseCollectionsMin * state.timeouts.collectionMs) return
+
   state.pauseMs = Math.max(state.pauseMs, Math.min(lateMs, pauseMsMax))
-  if (state.isTakeoverDeferred) return
-  resetTakeover(state)
-  state.isTakeoverDeferred = true
+
+  // Defer the takeover, so that the replica first reads the messages that have piled up. It does not do this
+  // twice in a row, or it might never take over.
+  if (!state.isTakeoverDeferred) {
+    resetTakeover(state)
+    state.isTakeoverDeferred = true
+  }
 }
 
-/**
- * Returns the addition to the takeover timeout of a replica that has paused, while others have an epoch
- * (R5.48).
- */
+/** Returns the extra takeover delay for a replica that was paused and is not in the others' epoch. */
 export function holdBackMs({ pauseMs, active, promise, timeouts }: State): number {
-  return pauseMs > 0 && !active && promise?.isInstalled ? holdBackCollections * timeouts.collectionMsMax : 0
+  const isOutsideEpoch = !active && promise?.isInstalled === true
+  return pauseMs > 0 && isOutsideEpoch ? holdBackCollections * timeouts.collectionMsMax : 0
 }

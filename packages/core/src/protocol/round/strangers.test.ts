@@ -7,8 +7,8 @@ import { noBallot } from '../../model/ballot.ts'
 import type { GroupId, VoterSet } from '../../model/group.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
-import type { RoundState } from '../state.ts'
 import { testRule } from '../test-rule.test-support.ts'
+import type { RoundState } from './round-state.ts'
 
 const test = suite('strangers')
 

@@ -1,57 +1,74 @@
-// Decides which member coordinates, and when the next one takes over (docs/protocol, "The coordinator").
+// Decides which member coordinates a round, and when the next one takes over.
+//
+// There is no election. The members of a view are ranked, and the first one coordinates (R5.3). Every member
+// that is waiting for a round also runs a takeover timer, and starts its own round when that timer expires.
+// Members further down the ranking wait longer, so that they step in one at a time instead of competing
+// (R5.4).
+//
+// The takeover timeout is a multiple of the collection timeout, the time that a coordinator waits for
+// PROMISEs, and so grows with it on a slow network (R5.5).
 
 import { allVoters } from '../../model/group.ts'
 import { compareMembers, type Member } from '../../model/identity.ts'
-import { memberKey, type State } from '../state.ts'
-import { mayEndChange } from './change.ts'
+import type { State } from '../state.ts'
+import { mayCompleteChange } from './change.ts'
+import { memberKey } from './round-state.ts'
 import { mayContinueUpgrade } from './upgrade.ts'
 
-// Parts of the takeover timeout, as multiples of the collection timeout (R5.5).
+/** The takeover timeout at rank 0, in collection timeouts. It must exceed `stallCollectionsMax` (R8.8). */
+const baseCollections = 5
 
-/** The timeout of rank 0. Must be above `stallCollectionsMax` (R8.8). */
-const takeoverCollections = 5
-/** Addition for each further rank. */
-const rankCollections = 2.5
-/** Largest random addition. */
-const jitterCollections = 1.3
+/** The additional delay for each further rank. */
+const collectionsPerRank = 2.5
 
-/** Returns the number of members that coordinate before this one. The coordinator has rank 0 (R5.3, R5.4). */
+/** The maximum random delay on top of that. */
+const jitterCollectionsMax = 1.3
+
+/** Returns the number of members that rank before this one, which is 0 for the coordinator. */
 export function rankOf(state: State): number {
   const members = state.view?.members ?? []
-  return members.filter((member) => precedes(state, member, state.self)).length
+  return members.filter((member) => ranksBefore(state, member, state.self)).length
 }
 
-/** Whether `a` ranks before `b` (R5.3, R5.4). */
-function precedes(state: State, a: Member, b: Member): boolean {
-  const failed = Number(hasFailed(state, a)) - Number(hasFailed(state, b))
-  const voteless = Number(isVoteless(state, a)) - Number(isVoteless(state, b))
-  return (failed || voteless || compareMembers(a, b)) < 0
+/** Failed coordinators rank last. Apart from that, voter nodes come first, and then the lower ids. */
+function ranksBefore(state: State, a: Member, b: Member): boolean {
+  const hasAFailed = state.failedCoordinators.has(memberKey(a))
+  const hasBFailed = state.failedCoordinators.has(memberKey(b))
+  if (hasAFailed !== hasBFailed) return hasBFailed
+
+  const voterNodes = allVoters(state.voters)
+  const isAVoter = voterNodes.includes(a.nodeid)
+  const isBVoter = voterNodes.includes(b.nodeid)
+  if (isAVoter !== isBVoter) return isAVoter
+
+  return compareMembers(a, b) < 0
 }
-
-const hasFailed = (state: State, member: Member): boolean => state.failedCoordinators.has(memberKey(member))
-
-const isVoteless = (state: State, { nodeid }: Member): boolean => !allVoters(state.voters).includes(nodeid)
 
 /** Restarts the takeover timer (R5.5). */
 export function resetTakeover(state: State): void {
-  const collections =
-    takeoverCollections + rankCollections * rankOf(state) + jitterCollections * state.random.fraction()
-  state.isTakeoverDeferred = false
+  const jitter = jitterCollectionsMax * state.random.fraction()
+  const collections = baseCollections + collectionsPerRank * rankOf(state) + jitter
+
   state.takeoverMs = state.nowMs + collections * state.collectionMs
+  state.isTakeoverDeferred = false
 }
 
-/** Raises the collection timeout, up to its limit (R5.7). */
-export function raiseCollectionTimeout(state: State, ms: number): void {
-  state.collectionMs = Math.max(state.collectionMs, Math.min(ms, state.timeouts.collectionMsMax))
+/** Raises the collection timeout to `timeoutMs`, but not beyond its limit. It is never lowered (R5.7). */
+export function raiseCollectionTimeout(state: State, timeoutMs: number): void {
+  const cappedMs = Math.min(timeoutMs, state.timeouts.collectionMsMax)
+  state.collectionMs = Math.max(state.collectionMs, cappedMs)
 }
 
-/**
- * True for a member without an epoch, or in an epoch that has done its part of a change or an upgrade (R5.40,
- * R5.43). False while the member waits for its disk, or does not count in this view (R5.6).
- */
+/** Whether the takeover timer applies, because this member needs a round and could take part in it. */
 export function mayTakeOver(state: State): boolean {
-  const { view, active, promise, lagging, joiner, uncounted } = state
-  const waitsForDisk = (promise?.pending ?? null) !== null || lagging || joiner?.waitsForDisk === true
-  const needsRound = !active || mayEndChange(state) || mayContinueUpgrade(state)
-  return view !== null && needsRound && !waitsForDisk && uncounted === null
+  // A member that cannot take part would only keep the others from continuing (R5.6).
+  if (state.view === null || state.uncounted !== null || isWaitingForDisk(state)) return false
+
+  // Within an epoch, a round is needed for the next step of a voter change or an upgrade (R5.40, R5.43).
+  return !state.active || mayCompleteChange(state) || mayContinueUpgrade(state)
+}
+
+function isWaitingForDisk({ promise, lagging, joiner }: State): boolean {
+  const isPromisePending = promise !== null && promise.pending !== null
+  return isPromisePending || lagging || joiner?.waitsForDisk === true
 }

@@ -1,112 +1,130 @@
-// Raises the group's versions (docs/protocol/versions.md). An upgrade is up to three ordinary
-// rounds: the voters catch up, then they try the migration while the log does not grow, and then the group
-// switches.
+// Raises the group's protocol and machine versions once all participants can run newer ones. An upgrade takes
+// up to three ordinary rounds, each of which installs an epoch:
+//
+// 1. The first epoch announces the upgrade, and lets any lagging voters catch up.
+// 2. In the trial epoch, the log does not grow while the members try out the migration (trial.ts).
+// 3. If the trial succeeded on a majority of the voters, the last epoch switches to the new versions.
+//
+// An operator can put upgrades on hold, which stops them before the trial. See R5.43 and R5.49 in
+// docs/protocol/versions.md.
 
-import { type Position, samePosition } from '../../model/entry.ts'
-import { allVoters, isQuorum, type VoterSet } from '../../model/group.ts'
+import { samePosition } from '../../model/entry.ts'
+import { allVoters, isQuorum } from '../../model/group.ts'
 import type { AgreedVersions } from '../../model/versions.ts'
 import type { Install } from '../../wire/messages.ts'
-import { reachedByEnough } from '../counting.ts'
-import { notify } from '../output.ts'
-import type { InstalledState, PrepareResponse, State } from '../state.ts'
-import { shownChain } from './choose-log.ts'
-import { votingIn } from './primary.ts'
-import { agreedAt, commonNames, commonVersion, unableFor } from './versions.ts'
+import { holdsForQuorum, votersIn } from '../counting.ts'
+import type { InstalledState } from '../epoch-state.ts'
+import type { Unable } from '../output.ts'
+import type { State } from '../state.ts'
+import { filterVoters } from './attendance.ts'
+import { showsEntry } from './choose-log.ts'
+import type { EpochPlan } from './round-state.ts'
+import { commonNames, commonVersion, findIncompatible } from './versions.ts'
 
-/**
- * Returns the versions of the next epoch of a group that has started, and the upgrade that this epoch
- * prepares.
- *
- * @param responses those of the participants, which can all run the versions agreed at `base`
- * @param voters the voter set of the new epoch
- */
-export function nextVersions(
-  state: State,
-  responses: readonly PrepareResponse[],
-  base: Position,
-  voters: VoterSet,
-): Pick<Install, 'versions' | 'upgrade'> {
-  const voting = votingIn(voters, responses)
-  const everyVoter = voting.length === allVoters(voters).length
-  const versions = agreedAt(base, responses)
-  const protocol = everyVoter ? commonVersion(responses, 'protocolVersions') : versions.protocol
-  const withProtocol = { ...versions, protocol }
-  const target =
-    targetOf(state, responses, withProtocol) ?? (protocol > versions.protocol ? withProtocol : null)
-  if (target === null) return { versions, upgrade: null }
-  // A forced or joint epoch leaves the trial and the switch to a later round.
-  const isOrdinary = state.round?.force === null && voters.next === undefined
-  const tried = voting.filter(
-    ({ promise: { trial } }) =>
-      trial !== null && trial.version >= target.machine && samePosition(trial, base),
+interface UpgradeTarget {
+  /** The versions to upgrade to, or `null` if neither can be raised. */
+  readonly target: AgreedVersions | null
+
+  /** The members that block a newer machine version, because they define different names in it (R5.42). */
+  readonly blockedBy: Unable | null
+}
+
+/** Finds the highest versions that all participants can run, and for which no trial has failed. */
+export function findUpgradeTarget(plan: EpochPlan, agreed: AgreedVersions): UpgradeTarget {
+  const { responses } = plan
+
+  const protocol = includesEveryVoter(plan) ? commonVersion(responses, 'protocolVersions') : agreed.protocol
+  const protocolOnly = protocol > agreed.protocol ? { ...agreed, protocol } : null
+
+  // A failed trial reports the last version that its migration did reach.
+  const trialLimits = responses.flatMap(({ promise }) =>
+    promise.trial?.hasFailed ? [promise.trial.version] : [],
   )
-  if (
-    isOrdinary &&
-    isQuorum(
-      voters,
-      tried.map(({ from }) => from.nodeid),
-    )
-  ) {
-    return { versions: target, upgrade: null }
-  }
-  if (!everyVoter) return { versions, upgrade: null }
-  const haveBase = voting.every(({ promise }) => shownChain(promise, base.index) === base.chain)
-  const isTrial = isOrdinary && haveBase && !state.isUpgradeHeld // R5.49
-  return { versions, upgrade: { version: target.machine, isTrial } }
+  const machine = Math.min(commonVersion(responses, 'machineVersions'), ...trialLimits)
+  if (machine <= agreed.machine) return { target: protocolOnly, blockedBy: null }
+
+  const target = { ...agreed, protocol, machine, names: commonNames(responses, machine) }
+  const incompatible = findIncompatible(target, responses)
+  if (incompatible.nodeids.length > 0) return { target: protocolOnly, blockedBy: incompatible }
+
+  return { target, blockedBy: null }
 }
 
-/**
- * Returns a higher version of the machine that all participants can run, and for which no trial has failed;
- * otherwise `null`.
- */
-function targetOf(
+/** Returns the versions of the planned epoch, and the upgrade that it prepares, if any. */
+export function planUpgrade(
   state: State,
-  responses: readonly PrepareResponse[],
+  plan: EpochPlan,
   agreed: AgreedVersions,
-): AgreedVersions | null {
-  const reached = responses.flatMap(({ promise: { trial } }) => (trial?.hasFailed ? trial.version : []))
-  const machine = Math.min(commonVersion(responses, 'machineVersions'), ...reached)
-  if (machine <= agreed.machine) return null
-  const target = { ...agreed, machine, names: commonNames(responses, machine) }
-  const unable = unableFor(target, responses)
-  if (unable.nodeids.length === 0) return target
-  notify(state, { notice: 'upgrade-blocked', ...unable }) // R5.42
-  return null
+  target: AgreedVersions | null,
+): Pick<Install, 'versions' | 'upgrade'> {
+  const { responses, base, voters } = plan
+  if (target === null) return { versions: agreed, upgrade: null }
+
+  // A forced round or a change of the voters leaves both the trial and the switch to a later round.
+  const isOrdinary = state.round?.force === null && voters.next === undefined
+  if (isOrdinary && hasPassedTrial(plan, target)) return { versions: target, upgrade: null }
+
+  // An absent voter may have an older build, and would be shut out (R5.33).
+  if (!includesEveryVoter(plan)) return { versions: agreed, upgrade: null }
+
+  // A trial blocks the donors, so it must wait until no voter needs to fetch from them.
+  const areCaughtUp = filterVoters(voters, responses).every(({ promise }) => showsEntry(promise, base))
+  const isTrial = isOrdinary && areCaughtUp && !state.isUpgradeHeld
+  return { versions: agreed, upgrade: { version: target.machine, isTrial } }
 }
 
-export const isTrialEpoch = ({ install }: InstalledState): boolean => install.upgrade?.isTrial === true
+function includesEveryVoter({ voters, responses }: EpochPlan): boolean {
+  return filterVoters(voters, responses).length === allVoters(voters).length
+}
+
+/** Whether a majority of the voters has migrated the very state that the epoch starts from to `target`. */
+function hasPassedTrial({ voters, responses, base }: EpochPlan, target: AgreedVersions): boolean {
+  const successful = filterVoters(voters, responses).filter(({ promise }) => {
+    const { trial } = promise
+    return trial !== null && trial.version >= target.machine && samePosition(trial, base)
+  })
+
+  const nodeids = successful.map(({ from }) => from.nodeid)
+  return isQuorum(voters, nodeids)
+}
+
+export function isTrialEpoch({ install }: InstalledState): boolean {
+  return install.upgrade?.isTrial === true
+}
 
 /** Whether the group will try or finish an upgrade without waiting for another voter to catch up. */
 export function isUpgradeImminent({ installed, self }: State): boolean {
-  if (installed?.install.upgrade == null) return false
-  const { participants, donors } = installed.install
-  return participants.every(
-    ({ role, incarnation }) =>
-      role !== 'voter' || incarnation === self.incarnation || donors.includes(incarnation),
+  if (!installed?.install.upgrade) return false
+
+  const { install } = installed
+  return votersIn(install).every(
+    ({ incarnation }) => incarnation === self.incarnation || install.donors.includes(incarnation),
   )
 }
 
-/**
- * Whether the coordinator must start the next round of an upgrade, because every voter has caught up, or has
- * tried.
- */
+/** Whether this replica coordinates an upgrade, and every voter is ready for its next round. */
 export function isUpgradeRoundDue(state: State): boolean {
   const { active, installed, round } = state
-  if (!active || installed?.install.upgrade == null || round?.install == null) return false
-  // A replica that lags may not know of a hold, and would start one trial epoch after the other (R5.49).
+  if (!active || !installed?.install.upgrade) return false
+
+  const hasInstalledEpoch = round !== null && round.install !== null
+  if (!hasInstalledEpoch) return false
+
+  // A lagging replica may not know about a hold, and would start one trial epoch after another (R5.49).
   if (state.applied < installed.install.base) return false
-  return isTrialEpoch(installed) ? hasEveryVoter(installed, installed.tried) : mayContinueUpgrade(state)
+
+  return isTrialEpoch(installed) ? containsAllVoters(installed, installed.tried) : mayContinueUpgrade(state)
 }
 
-/**
- * Whether the next round of an upgrade can succeed, so that the takeover timers run. After a trial, a
- * majority suffices: a voter that hangs must not keep the log from growing.
- */
+/** Whether the upgrade's next round can succeed, in which case any member may take over and start it. */
 export function mayContinueUpgrade({ installed, isUpgradeHeld }: State): boolean {
-  if (installed?.install.upgrade == null) return false
-  if (!isTrialEpoch(installed)) return !isUpgradeHeld && hasEveryVoter(installed, installed.upToDate)
-  return reachedByEnough(installed.install, (nodeid) => Number(installed.tried.has(nodeid))) > 0
+  if (!installed?.install.upgrade) return false
+  if (!isTrialEpoch(installed)) return !isUpgradeHeld && containsAllVoters(installed, installed.upToDate)
+
+  // A quorum is enough to end a trial, because one hung voter must not keep the log from growing.
+  return holdsForQuorum(installed.install, (nodeid) => installed.tried.has(nodeid))
 }
 
-const hasEveryVoter = ({ install }: InstalledState, nodeids: ReadonlySet<number>): boolean =>
-  allVoters(install.voters).every((nodeid) => nodeids.has(nodeid))
+function containsAllVoters({ install }: InstalledState, nodeids: ReadonlySet<number>): boolean {
+  return allVoters(install.voters).every((nodeid) => nodeids.has(nodeid))
+}

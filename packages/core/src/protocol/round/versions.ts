@@ -1,73 +1,115 @@
-// Agrees on the versions that a group uses (docs/protocol/versions.md).
+// Compares the versions that the members' builds support. All replicas must apply each entry with the same
+// code, so a group agrees on one version of the protocol and one of the state machine, and records them in
+// its log (R5.33).
+//
+// A machine version also includes its names: those of its commands, timers, effects and indexes. Comparing
+// them catches a build that has gained a command without declaring a new version (R5.42). See
+// docs/protocol/versions.md.
 
 import type { Position } from '../../model/entry.ts'
-import { type AgreedVersions, diffNames, type Names, noVersions } from '../../model/versions.ts'
+import type { Process } from '../../model/identity.ts'
+import {
+  type AgreedVersions,
+  diffNames,
+  type NameDifference,
+  type Names,
+  noVersions,
+} from '../../model/versions.ts'
 import type { PromiseMessage, VersionRange } from '../../wire/messages.ts'
-import type { Unable } from '../output.ts'
-import type { PrepareResponse } from '../state.ts'
-import { lastIndex, shownChain } from './choose-log.ts'
+import type { Obstacle, Unable } from '../output.ts'
+import { lastIndex, showsEntry } from './choose-log.ts'
+import type { PrepareResponse } from './round-state.ts'
 
-type Abilities = Pick<PromiseMessage, 'protocolVersions' | 'machineVersions'>
+/** The versions that a member's build supports. */
+type Build = Pick<PromiseMessage, 'protocolVersions' | 'machineVersions'>
 
-/** Returns the versions agreed at `base`, which is the end or the `commit` of some member's log (R5.33). */
+interface MemberBuild {
+  readonly from: Process
+  readonly promise: Build
+}
+
+/** Returns the versions in effect at `base`, which is either the end or the `commit` of some member's log. */
 export function agreedAt(base: Position, responses: readonly PrepareResponse[]): AgreedVersions {
   for (const { promise } of responses) {
-    if (shownChain(promise, base.index) !== base.chain) continue
+    if (!showsEntry(promise, base)) continue
+
     if (lastIndex(promise) === base.index) return promise.agreed
     if (promise.commit === base.index) return promise.agreedAtCommit
   }
   return noVersions
 }
 
-const includes = ({ lowest, highest }: VersionRange, version: number): boolean =>
-  version === 0 || (lowest <= version && version <= highest)
+/** Whether a build can run the agreed versions. Any build can if nothing is agreed yet. */
+export function canRun(build: Build, agreed: AgreedVersions): boolean {
+  if (!supports(build.protocolVersions, agreed.protocol)) return false
+  if (!supports(build.machineVersions, agreed.machine)) return false
 
-/** Returns `undefined` if the member lacks this version of the machine. */
-const namesAt = ({ machineVersions: { lowest, names } }: Abilities, version: number): Names | undefined =>
-  names[version - lowest]
-
-/** Returns `undefined` if the member lacks the agreed version, or has the agreed names for it (R5.42). */
-const otherNames = (member: Abilities, { machine, names }: AgreedVersions) =>
-  diffNames(names, namesAt(member, machine) ?? names)
-
-/** True if a member can run the agreed versions, or if no versions are agreed yet. */
-export function canRun(member: Abilities, agreed: AgreedVersions): boolean {
-  const { protocolVersions, machineVersions } = member
-  if (!includes(protocolVersions, agreed.protocol) || !includes(machineVersions, agreed.machine)) return false
-  return otherNames(member, agreed) === undefined
+  return findNameDifference(build, agreed) === undefined
 }
 
-/**
- * Describes the members that cannot run `needed`. If several have other names, it shows those of the first.
- */
-export function unableFor(
-  needed: AgreedVersions,
-  members: readonly (Pick<PrepareResponse, 'from'> & { readonly promise: Abilities })[],
-): Unable {
-  const unable = members.filter(({ promise }) => !canRun(promise, needed))
-  const [names] = unable.flatMap(({ promise }) => otherNames(promise, needed) ?? [])
-  const { protocol, machine } = needed
-  return {
-    needed: { protocol, machine },
-    nodeids: unable.map(({ from }) => from.nodeid),
-    ...(names && { names }),
+/** Describes the members that cannot run `needed`. If several have different names, it shows the first's. */
+export function findIncompatible(needed: AgreedVersions, members: readonly MemberBuild[]): Unable {
+  const incompatible = members.filter(({ promise }) => !canRun(promise, needed))
+  const report = {
+    needed: { protocol: needed.protocol, machine: needed.machine },
+    nodeids: incompatible.map(({ from }) => from.nodeid),
   }
+
+  for (const { promise } of incompatible) {
+    const names = findNameDifference(promise, needed)
+    if (names !== undefined) return { ...report, names }
+  }
+  return report
+}
+
+export function explainIncompatible(needed: AgreedVersions, members: readonly MemberBuild[]): Obstacle {
+  return { reason: 'version', ...findIncompatible(needed, members) }
+}
+
+/** Returns the best versions for a new group. The caller must still check that every member can run them. */
+export function chooseFirstVersions(responses: readonly PrepareResponse[]): AgreedVersions {
+  const protocol = commonVersion(responses, 'protocolVersions')
+  const machine = commonVersion(responses, 'machineVersions')
+  return { protocol, machine, names: commonNames(responses, machine) }
 }
 
 /**
- * Returns the highest version in all ranges. If there is none, returns the version that outdated members
- * need.
+ * Returns the highest version that all members support. If their ranges do not overlap, returns the version
+ * that the outdated members would have to support.
  */
-export function commonVersion(responses: readonly PrepareResponse[], of: keyof Abilities): number {
-  const ranges = responses.map(({ promise }) => promise[of])
-  return Math.max(Math.min(...ranges.map(({ highest }) => highest)), ...ranges.map(({ lowest }) => lowest))
+export function commonVersion(responses: readonly PrepareResponse[], kind: keyof Build): number {
+  const ranges = responses.map(({ promise }) => promise[kind])
+  const upperBound = Math.min(...ranges.map(({ highest }) => highest))
+  const lowerBound = Math.max(...ranges.map(({ lowest }) => lowest))
+
+  return Math.max(upperBound, lowerBound)
 }
 
-/** Returns the names that most members have for a version. A report then blames the minority. */
+/** Returns the names that most members have for a version, so that a mismatch is blamed on the minority. */
 export function commonNames(responses: readonly PrepareResponse[], version: number): Names {
-  const lists = responses
+  const nameLists = responses
     .map(({ promise }) => namesAt(promise, version))
     .filter((names) => names !== undefined)
-  const count = (names: Names): number => lists.filter((each) => diffNames(names, each) === undefined).length
-  return lists.toSorted((a, b) => count(b) - count(a))[0] ?? []
+
+  const countMatches = (names: Names): number =>
+    nameLists.filter((other) => diffNames(names, other) === undefined).length
+
+  const mostCommonFirst = nameLists.toSorted((a, b) => countMatches(b) - countMatches(a))
+  return mostCommonFirst[0] ?? []
+}
+
+function supports({ lowest, highest }: VersionRange, version: number): boolean {
+  const isNothingAgreed = version === 0
+  return isNothingAgreed || (lowest <= version && version <= highest)
+}
+
+/** Returns a build's names for a machine version, or `undefined` if it lacks that version. */
+function namesAt({ machineVersions }: Build, version: number): Names | undefined {
+  return machineVersions.names[version - machineVersions.lowest]
+}
+
+/** Returns `undefined` if the build has the agreed names, or lacks the agreed version altogether. */
+function findNameDifference(build: Build, agreed: AgreedVersions): NameDifference | undefined {
+  const names = namesAt(build, agreed.machine)
+  return names === undefined ? undefined : diffNames(agreed.names, names)
 }

@@ -1,0 +1,71 @@
+// The engine's timeouts. The engine cannot set timers, so it derives each deadline from its state and exposes
+// the earliest one. When that time comes, the driver passes the `time` input, and the engine handles
+// everything that is due. All deadlines are in monotonic time.
+
+import { dropSnapshot } from './donor.ts'
+import type { InstalledState } from './epoch-state.ts'
+import { onStall } from './joiner-fetch.ts'
+import { onReadsLate, readsDueMs } from './reads.ts'
+import { startRound, takeOver } from './round/coordinator.ts'
+import { decideRound } from './round/decide.ts'
+import { holdBackMs } from './round/slow-members.ts'
+import { mayTakeOver } from './round/takeover.ts'
+import type { State } from './state.ts'
+import { tickDueMs } from './time.ts'
+
+const never = Number.POSITIVE_INFINITY
+
+/** Returns the earliest deadline, or infinity if there is none. */
+export function nextDeadlineMs(state: State): number {
+  return Math.min(
+    collectionDeadlineMs(state),
+    state.delayedRoundMs ?? never,
+    takeoverDeadlineMs(state),
+    state.joiner?.askAgainAtMs ?? never,
+    state.donor?.dropAtMs ?? never,
+    tickDueMs(state) ?? never,
+    readsDueMs(state) ?? never,
+  )
+}
+
+/** Returns the next deadline of a round. Missing it by far shows that the process was paused (R5.48). */
+export function roundDeadlineMs(state: State): number {
+  return Math.min(collectionDeadlineMs(state), takeoverDeadlineMs(state))
+}
+
+/** Handles every deadline that has been reached. */
+export function onTime(state: State): void {
+  const { round, joiner, donor } = state
+
+  if (round !== null && isDue(state, collectionDeadlineMs(state))) {
+    round.expired = true
+    decideRound(state)
+  }
+  if (isDue(state, state.delayedRoundMs)) startRound(state)
+  if (isDue(state, takeoverDeadlineMs(state))) takeOver(state)
+
+  if (joiner !== null && isDue(state, joiner.askAgainAtMs)) onStall(state, joiner)
+  if (donor !== null && isDue(state, donor.dropAtMs)) dropSnapshot(state)
+
+  if (isDue(state, tickDueMs(state))) state.tickDue = true
+  if (isDue(state, readsDueMs(state))) onReadsLate(state, state.installed as InstalledState)
+}
+
+function isDue({ nowMs }: State, deadlineMs: number | null): boolean {
+  return deadlineMs !== null && deadlineMs <= nowMs
+}
+
+/**
+ * Returns the time at which this replica, as coordinator, stops waiting for PROMISEs. A process that was
+ * recently paused waits longer, because the PROMISEs may have arrived without being read yet (R5.48).
+ */
+function collectionDeadlineMs({ round, pauseMs }: State): number {
+  const isCollecting = round !== null && round.install === null && !round.expired
+  return isCollecting ? round.deadlineMs + 2 * pauseMs : never
+}
+
+/** Returns the time at which this replica gives up on the coordinator and starts its own round (R5.4). */
+function takeoverDeadlineMs(state: State): number {
+  if (!mayTakeOver(state) || state.takeoverMs === null) return never
+  return state.takeoverMs + holdBackMs(state)
+}
