@@ -1,6 +1,7 @@
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { joinChanges, KnownEntries, UnreadChanges } from './changes.ts'
+import { createChange } from './cmap/change.test-support.ts'
 import type { CmapChange } from './cmap/handle.ts'
 import { type CmapValue, makeValue } from './cmap/values.ts'
 import type { CmapChanges, CmapDifference, CmapEntry } from './config-map.ts'
@@ -12,8 +13,7 @@ const number = (found: CmapValue | undefined): unknown => found?.value
 
 /** Returns a change of `key` from `before` to `after`. `undefined` means that the key does not exist. */
 function change(before: number | undefined, after: number | undefined, key = 'k'): CmapChange {
-  const event = before === undefined ? 'ADD' : after === undefined ? 'DELETE' : 'MODIFY'
-  return { event, key, value: value(after), oldValue: value(before) }
+  return createChange(key, value(before), value(after))
 }
 
 const shown = (differences: CmapDifference[]): unknown[] =>

@@ -96,8 +96,8 @@ export const faultsInVoters = {
     rule: 'R5.40',
     fault: 'A round returns to the old voters if no PROMISE shows that the joint epoch is committed.',
     file: 'protocol/round/change.ts',
-    text: '? ended(set) : set',
-    becomes: '? ended(set) : { nodeids: set.nodeids, policy: set.policy }',
+    text: '? finalVoters(set) : set',
+    becomes: '? finalVoters(set) : { nodeids: set.nodeids, policy: set.policy }',
   },
   'change-ended-by-coordinator-only': {
     rule: 'R5.40',

@@ -5,7 +5,8 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { covers } from '../changes.ts'
 import type { CmapChanges, CmapEntry, CmapKeys } from '../config-map.ts'
-import type { CmapChange, CmapChangeHandler } from './handle.ts'
+import { createChange } from './change.test-support.ts'
+import type { CmapChangeHandler } from './handle.ts'
 import { KeyTracker, Reloads } from './key-tracker.ts'
 import { type CmapValue, makeValue } from './values.ts'
 
@@ -30,14 +31,12 @@ class Daemon {
   }
 
   set(key: string, number?: number): void {
-    const [value, oldValue] = [
-      number === undefined ? undefined : makeValue('uint8', number),
-      this.#values.get(key),
-    ]
-    const event = oldValue === undefined ? 'ADD' : value === undefined ? 'DELETE' : 'MODIFY'
+    const value = number === undefined ? undefined : makeValue('uint8', number)
+    const change = createChange(key, this.#values.get(key), value)
+
     if (value === undefined) this.#values.delete(key)
     else this.#values.set(key, value)
-    const change: CmapChange = { event, key, value, oldValue }
+
     // Corosync notifies the latest tracking first. `OldestFirst` tests the opposite order.
     for (const { keys, handler } of this.order(this.#trackings)) if (covers(keys, key)) handler(change)
   }

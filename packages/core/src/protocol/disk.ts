@@ -44,7 +44,7 @@ export function persist(state: State): void {
   state.outputs.push({
     type: 'persist',
     token,
-    record: recordOf(state),
+    record: buildStorageRecord(state),
     snapshot: state.unsavedSnapshot,
     begin: state.unsavedBegin,
     truncate: written,
@@ -60,7 +60,7 @@ export function persist(state: State): void {
 }
 
 /** Returns the record that is stored alongside the log. */
-export function recordOf(state: State): StorageRecord {
+export function buildStorageRecord(state: State): StorageRecord {
   const { storeId, group, voters, epoch, blank, certain, commit, source, savedDigest } = state
   const promised = ballotToStore(state)
 

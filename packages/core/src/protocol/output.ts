@@ -66,6 +66,7 @@ export interface PersistOutput {
 
   /** Delete the entries after this index, and then add those in `append`. */
   readonly truncate: Index
+
   readonly append: readonly Entry[]
 
   /** If not `null`, the entries up to this index may be deleted. */
@@ -95,7 +96,7 @@ export interface StopOutput {
 }
 
 /** Members whose builds cannot run the `needed` versions. */
-export interface Unable {
+export interface IncompatibleNodes {
   readonly needed: Versions
   readonly nodeids: readonly number[]
 
@@ -175,7 +176,7 @@ export type Obstacle =
   /** Members committed different entries at this index, so the transport must have broken its guarantees. */
   | { readonly reason: 'broken-order'; readonly index: Index }
   /** These nodes cannot run the agreed versions or, in a new group, the versions that other members need. */
-  | ({ readonly reason: 'version' } & Unable)
+  | ({ readonly reason: 'version' } & IncompatibleNodes)
   /** The operator chose the log of a node that is not present. */
   | { readonly reason: 'no-such-log'; readonly nodeid: number }
   /** A forced round failed because none of these voters is present, so its epoch could commit nothing. */
@@ -198,9 +199,9 @@ export type Notice =
   /** Members of the view have different histories, and each side may be serving clients (R5.25, R5.51). */
   | { readonly notice: 'conflict'; readonly conflict: Conflict }
   /** The coordinator ignores these nodes, because they cannot run the agreed versions (R5.33). */
-  | ({ readonly notice: 'left-out' } & Unable)
+  | ({ readonly notice: 'left-out' } & IncompatibleNodes)
   /** The group keeps its version, because these nodes define different names in the next one (R5.42). */
-  | ({ readonly notice: 'upgrade-blocked' } & Unable)
+  | ({ readonly notice: 'upgrade-blocked' } & IncompatibleNodes)
   /** Too many writes are waiting for the disk, so the replica has left its epoch to let them complete. */
   | { readonly notice: 'slow-disk'; readonly entries: number; readonly bytes: number }
   /** This node's wall clock differs from the group's time (R11.10). `text` explains what to do. */

@@ -6,7 +6,7 @@ import type { ClockBody } from '../model/entry.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
 import { Ensemble, type EnsembleOptions, type Protocol } from './ensemble.test-support.ts'
 import { testRule } from './test-rule.test-support.ts'
-import { estimateTime, judgeClock } from './time.ts'
+import { classifyClock, estimateTime } from './time.ts'
 
 const test = suite('time of day')
 
@@ -16,6 +16,7 @@ const hourMs = 3_600_000
 /** A group whose nodes read their wall clocks every second, as replicas do. */
 class Nodes {
   readonly ensemble: Ensemble
+
   /** How far each node's wall clock is ahead of the right time. */
   readonly errorsMs: Record<number, number>
 
@@ -307,7 +308,7 @@ testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-mino
     ensemble.start(id, { wallOffsetMs: rightMs + errorMs }, disks[id - 1])
     ensemble.view([...ensemble.actors.keys()])
     nodes.pass(5)
-    return [...ensemble.actors.values()].map(({ state }) => judgeClock(state))
+    return [...ensemble.actors.values()].map(({ state }) => classifyClock(state))
   }
   ensemble.pass(2 * hourMs)
   start(1, -hourMs)

@@ -236,7 +236,7 @@ export function buildClockBody(state: State): ClockBody {
  * Classifies this node's wall clock. A clock that differs from the time of day is `wrong` only if a quorum of
  * the clocks confirms that time. Otherwise it is `disputed`, because it may be the correct one (R11.10).
  */
-export function judgeClock({ wrongReadings, timeOfDay }: State): 'right' | 'wrong' | 'disputed' {
+export function classifyClock({ wrongReadings, timeOfDay }: State): 'right' | 'wrong' | 'disputed' {
   if (wrongReadings < wrongReadingsMin) return 'right'
   return isConfirmed(timeOfDay, wrongMsMin) ? 'wrong' : 'disputed'
 }
@@ -254,7 +254,7 @@ function warnAboutClock(state: State, aheadMs: number): void {
   const distance = formatDuration(Math.abs(aheadMs))
   const direction = aheadMs > 0 ? 'ahead of' : 'behind'
   const advice =
-    judgeClock(state) === 'wrong'
+    classifyClock(state) === 'wrong'
       ? 'Correct it, and synchronize it with NTP. If it is correct, most voters have a wrong clock: correct those.'
       : 'The voters disagree, so either may be wrong. Check the clocks of all hosts, and synchronize them with NTP.'
 

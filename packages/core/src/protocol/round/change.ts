@@ -68,7 +68,7 @@ export function chooseNextVoters({ set, all }: Attendance, change: VoterChange |
   // A change is never cancelled, because another round may already have installed the new voters.
   if (set.next !== undefined) {
     const isJointEpochCommitted = candidates.some(({ promise }) => promise.sawCommit)
-    return isJointEpochCommitted ? ended(set) : set
+    return isJointEpochCommitted ? finalVoters(set) : set
   }
 
   if (change === null || !canStartFrom(set, change)) return set
@@ -79,7 +79,7 @@ export function chooseNextVoters({ set, all }: Attendance, change: VoterChange |
 }
 
 /** Returns the voter set that remains once any change in progress is complete. */
-export function ended({ nodeids, next, policy }: VoterSet): VoterSet {
+export function finalVoters({ nodeids, next, policy }: VoterSet): VoterSet {
   return { nodeids: next ?? nodeids, policy }
 }
 

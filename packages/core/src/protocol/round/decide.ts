@@ -15,7 +15,7 @@ import type { Force } from '../input.ts'
 import { notify, type Obstacle, reportObstacle } from '../output.ts'
 import type { State } from '../state.ts'
 import { buildAttendance, filterVoters, findRoundVoters } from './attendance.ts'
-import { chooseFirstVoters, chooseNextVoters, ended } from './change.ts'
+import { chooseFirstVoters, chooseNextVoters, finalVoters } from './change.ts'
 import { type Choice, chooseLog, findCandidates } from './choose-log.ts'
 import { awaitsNeededNode, chooseForcedBase, hasOrderLapsed } from './force.ts'
 import { areSiblings } from './generations.ts'
@@ -164,7 +164,7 @@ function decideForcedRound(context: RoundContext, responses: readonly PrepareRes
 
   // At least one participant must be a voter. Otherwise the new epoch could never commit anything, yet the
   // absent voters would archive their own state when they joined it later (R5.30).
-  const nextVoters = force.voters ?? ended(voters)
+  const nextVoters = force.voters ?? finalVoters(voters)
   if (filterVoters(nextVoters, compatible).length === 0) {
     reportObstacle(state, { reason: 'no-voter', voters: nextVoters.nodeids })
     return

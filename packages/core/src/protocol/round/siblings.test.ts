@@ -8,7 +8,7 @@ import { testRule } from '../test-rule.test-support.ts'
 import { replacedMax } from './generations.ts'
 import { findConflict } from './strangers.ts'
 import { meet, pair } from './votequorum.test-support.ts'
-import { handOverOf } from './votequorum.ts'
+import { classifyHandOver } from './votequorum.ts'
 
 const test = suite('siblings')
 
@@ -167,7 +167,7 @@ test('a voter does not try to hand over to a sibling', () => {
   merge(ensemble, [1, 2])
   for (const id of [1, 2]) {
     ensemble.input(id, { type: 'leave' })
-    assert.is(handOverOf(ensemble.actor(id).state), 'done')
+    assert.is(classifyHandOver(ensemble.actor(id).state), 'done')
   }
 })
 

@@ -14,7 +14,7 @@ import type { AgreedVersions } from '../../model/versions.ts'
 import type { Install } from '../../wire/messages.ts'
 import { holdsForQuorum, votersIn } from '../counting.ts'
 import type { InstalledState } from '../epoch-state.ts'
-import type { Unable } from '../output.ts'
+import type { IncompatibleNodes } from '../output.ts'
 import type { State } from '../state.ts'
 import { filterVoters } from './attendance.ts'
 import { showsEntry } from './choose-log.ts'
@@ -26,7 +26,7 @@ interface UpgradeTarget {
   readonly target: AgreedVersions | null
 
   /** The members that block a newer machine version, because they define different names in it (R5.42). */
-  readonly blockedBy: Unable | null
+  readonly blockedBy: IncompatibleNodes | null
 }
 
 /** Finds the highest versions that all participants can run, and for which no trial has failed. */

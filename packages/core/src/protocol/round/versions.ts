@@ -16,7 +16,7 @@ import {
   noVersions,
 } from '../../model/versions.ts'
 import type { PromiseMessage, VersionRange } from '../../wire/messages.ts'
-import type { Obstacle, Unable } from '../output.ts'
+import type { IncompatibleNodes, Obstacle } from '../output.ts'
 import { lastIndex, showsEntry } from './choose-log.ts'
 import type { PrepareResponse } from './round-state.ts'
 
@@ -48,7 +48,7 @@ export function canRun(build: Build, agreed: AgreedVersions): boolean {
 }
 
 /** Describes the members that cannot run `needed`. If several have different names, it shows the first's. */
-export function findIncompatible(needed: AgreedVersions, members: readonly MemberBuild[]): Unable {
+export function findIncompatible(needed: AgreedVersions, members: readonly MemberBuild[]): IncompatibleNodes {
   const incompatible = members.filter(({ promise }) => !canRun(promise, needed))
   const report = {
     needed: { protocol: needed.protocol, machine: needed.machine },

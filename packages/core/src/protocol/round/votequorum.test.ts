@@ -5,12 +5,12 @@ import * as assert from 'uvu/assert'
 import { Ensemble } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { fence, isPrimary, meet, pair } from './votequorum.test-support.ts'
-import { awaitsVote, type HandOver, handOverOf } from './votequorum.ts'
+import { awaitsVote, classifyHandOver, type HandOver } from './votequorum.ts'
 
 const test = suite('hand-over')
 
 const leave = (ensemble: Ensemble, id: number): void => ensemble.input(id, { type: 'leave' })
-const handOver = (ensemble: Ensemble, id: number): HandOver => handOverOf(ensemble.actor(id).state)
+const handOver = (ensemble: Ensemble, id: number): HandOver => classifyHandOver(ensemble.actor(id).state)
 const restart = (ensemble: Ensemble, id: number): unknown => ensemble.start(id, {}, ensemble.crash(id))
 
 /** Submits a word, and returns whether it was committed. */

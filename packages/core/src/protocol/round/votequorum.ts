@@ -141,7 +141,7 @@ export function isRoleChangeDue(state: State): boolean {
  */
 export type HandOver = 'pending' | 'done' | 'cut-off'
 
-export function handOverOf(state: State): HandOver {
+export function classifyHandOver(state: State): HandOver {
   const { epoch, self, joiner, uncounted } = state
   if (!isVotequorumVoter(state) || uncounted !== null) return 'done'
 

@@ -8,7 +8,7 @@ import type { ChunkEncoder } from '../../machine/data/chunk-encoder.ts'
 import type { ReplicatedState } from '../../machine/state/replicated-state.ts'
 import type { Chain, Index } from '../../model/entry.ts'
 import type { StorageOwner, Stored } from '../../ports/storage.ts'
-import { recordOf } from '../../protocol/disk.ts'
+import { buildStorageRecord } from '../../protocol/disk.ts'
 import type { InputOf } from '../../protocol/input.ts'
 import type { State } from '../../protocol/state.ts'
 
@@ -114,7 +114,7 @@ export function captureBackup(engineState: State, replicated: ReplicatedState, o
   const { log, limits } = engineState
 
   const position = { index, chain: log.chainAt(index) as Chain }
-  const record = { ...recordOf(engineState), certain: index, commit: index }
+  const record = { ...buildStorageRecord(engineState), certain: index, commit: index }
   const chunks = encodeChunks(replicated.captureSnapshot(), limits.chunkBytesMax)
 
   return { owner, record, snapshot: { ...position, chunks }, start: position, entries: [] }

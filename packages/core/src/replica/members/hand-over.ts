@@ -3,7 +3,7 @@
 // that it is leaving, and waits for a new epoch in which it no longer votes (R5.44).
 
 import type { Clock } from '../../ports/clock.ts'
-import { handOverOf } from '../../protocol/round/votequorum.ts'
+import { classifyHandOver } from '../../protocol/round/votequorum.ts'
 import type { Loop } from '../loop/loop.ts'
 
 interface ClosingReplica {
@@ -29,7 +29,7 @@ export async function handOver(replica: ClosingReplica, clock: Clock): Promise<b
     const { loop } = replica
     if (!loop.engine.state.isLeaving) loop.input({ type: 'leave' })
 
-    const progress = handOverOf(loop.engine.state)
+    const progress = classifyHandOver(loop.engine.state)
     if (progress !== 'pending') return progress === 'done'
     if (clock.monotonicMs() >= deadlineMs) return false
 

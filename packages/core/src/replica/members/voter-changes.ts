@@ -12,7 +12,7 @@ import { isMajority, majorityOf, sameNodes, unite } from '../../model/group.ts'
 import { sameMember } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { VoterChange } from '../../protocol/input.ts'
-import { ended, laggards } from '../../protocol/round/change.ts'
+import { finalVoters, laggards } from '../../protocol/round/change.ts'
 import type { State } from '../../protocol/state.ts'
 import { callCancelled, copyError } from '../calls/call-errors.ts'
 import {
@@ -193,7 +193,7 @@ export class VoterChanges {
    */
   #plan({ add, remove }: ChangeRequest, failureOutcome: Outcome): VoterPlan {
     const state = this.#options.state()
-    const from = ended(state.voters).nodeids
+    const from = finalVoters(state.voters).nodeids
     const to = unite(from, add).filter((nodeid) => !remove.includes(nodeid))
     if (sameNodes(from, to)) return { from, to, waitingFor: [] }
 

@@ -5,7 +5,7 @@
 // remaining nodes continue.
 
 import { describeNames, newVersionAdvice } from '../../model/versions.ts'
-import type { Evidence, Obstacle, Unable } from '../../protocol/output.ts'
+import type { Evidence, IncompatibleNodes, Obstacle } from '../../protocol/output.ts'
 import type { Warning } from './warnings.ts'
 
 type ObstacleOf<Reason extends Obstacle['reason']> = Extract<Obstacle, { reason: Reason }>
@@ -258,7 +258,7 @@ function describeTwoVotes({ nodeids }: ObstacleOf<'two-votes'>): string {
   )
 }
 
-function describeIncompatibleNodes({ needed, nodeids, names }: Unable): string {
+function describeIncompatibleNodes({ needed, nodeids, names }: IncompatibleNodes): string {
   const nodes = describeNodes(nodeids)
   if (names === undefined) {
     return (

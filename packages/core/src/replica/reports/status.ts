@@ -15,7 +15,7 @@ import type { Consumer } from '../../ports/transport.ts'
 import { oldestWriteMs } from '../../protocol/disk.ts'
 import type { Conflict, Obstacle } from '../../protocol/output.ts'
 import { findConflict } from '../../protocol/round/strangers.ts'
-import { judgeClock } from '../../protocol/time.ts'
+import { classifyClock } from '../../protocol/time.ts'
 import type { UnreadableReason } from '../../wire/message-bytes.ts'
 import type { NodeDrain } from '../members/drains.ts'
 import type { ReplicaRuntime } from '../runtime.ts'
@@ -201,7 +201,7 @@ export function collectStatus(runtime: ReplicaRuntime): ReplicaStatus {
 
   const participants = installed?.install.participants ?? []
   const upToDate = installed?.upToDate ?? []
-  const clockVerdict = judgeClock(state)
+  const clockVerdict = classifyClock(state)
 
   return {
     group: runtime.options.group,

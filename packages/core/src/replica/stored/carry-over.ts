@@ -12,7 +12,7 @@ import type { ResetSetting } from '../../machine/define/settings/schema.ts'
 import { findVersion, listNames } from '../../machine/define/versions.ts'
 import { hasFields } from '../../machine/history/reads/read-set.ts'
 import { type GroupState, restoreGroupState, snapshotEncoder } from '../../machine/state/group-state.ts'
-import { checkPendingWork } from '../../machine/state/migration.ts'
+import { reconcilePendingWork } from '../../machine/state/migration.ts'
 import { settingRecordKey } from '../../machine/state/setting-records.ts'
 import type { Stored } from '../../ports/storage.ts'
 import { replayAll } from './offline-tools.ts'
@@ -61,7 +61,7 @@ export async function carryOver(
  */
 function adoptDefinition(group: GroupState, definition: Machine): void {
   try {
-    checkPendingWork(definition, group.timers, group.effects)
+    reconcilePendingWork(definition, group.timers, group.effects)
   } catch (cause) {
     // The rest of the message is advice on migrations, which does not apply here.
     const [firstSentence = ''] = (cause as Error).message.split('. ')

@@ -1,7 +1,7 @@
 // The cluster manager of a group with the policy `votequorum`. It fences nodes, and stops them for
 // maintenance.
 
-import { handOverOf } from '@quorate/core/internal/simulation'
+import { classifyHandOver } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
@@ -12,10 +12,12 @@ import type { Replica } from './replica.ts'
  */
 const fencings = ['powerLoss', 'daemonDeath', 'daemonDeath', 'crash'] as const
 const fenceOneIn = 4
+
 /** The manager cuts and repairs the network often, so that a run has several outages and returns in a row. */
 const cutOneIn = 6
 const healOneIn = 8
 const stopOneIn = 12
+
 /** While faults occur, a leaving process stops in one of this many steps although it has not handed over. */
 const giveUpOneIn = 300
 
@@ -44,7 +46,7 @@ export function stopLeaving({ world, replicas, census }: Group): void {
   const { calm, random } = world.environment
   for (const { nodeid, state } of replicas.values()) {
     if (!state.isLeaving || !world.isRunning(nodeid)) continue
-    const isDone = handOverOf(state) === 'done'
+    const isDone = classifyHandOver(state) === 'done'
     if (!isDone && (calm || !random.oneIn(giveUpOneIn))) continue
     census.count(isDone ? 'process stopped cleanly' : 'process stopped without a hand-over')
     world.cause('crash', nodeid)
