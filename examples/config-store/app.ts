@@ -1,5 +1,5 @@
-// An ordinary web application with a replica inside. It has no access control, so it listens only on
-// 127.0.0.1.
+// An ordinary web application with an embedded replica. It has no access control, so it listens only on the
+// loopback interface.
 
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
@@ -8,11 +8,17 @@ import { openReplica, type ReplicaOptions } from '@quorate/core'
 import { createStoreServer } from './http.ts'
 import { machine } from './machine.ts'
 
-type Host = Pick<ReplicaOptions, 'transport' | 'voters' | 'storage'> & { map: Cmap | MemoryMap; port: number }
+interface AppOptions extends Pick<ReplicaOptions, 'transport' | 'voters' | 'storage'> {
+  /** Corosync's configuration map (CMAP), through which an operator changes the group's settings. */
+  readonly map: Cmap | MemoryMap
 
-export async function openApp({ map, port, ...host }: Host) {
-  const replica = await openReplica({ machine, group: 'config-store', ...host })
-  const shared = await shareSettings(replica, map)
+  readonly port: number
+}
+
+/** Starts one node of the store. Dispose of the result to stop it. */
+export async function openApp({ map, port, ...replicaOptions }: AppOptions) {
+  const replica = await openReplica({ machine, group: 'config-store', ...replicaOptions })
+  const sharedSettings = await shareSettings(replica, map)
 
   const log = (message: string) => console.log(`Node ${replica.status.self.nodeid} ${message}`)
   replica.subscribe(
@@ -30,7 +36,7 @@ export async function openApp({ map, port, ...host }: Host) {
     replica,
     async [Symbol.asyncDispose]() {
       server.close()
-      await shared.close()
+      await sharedSettings.close()
       await replica.close()
       server.closeAllConnections()
     },

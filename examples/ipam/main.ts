@@ -1,4 +1,4 @@
-// The program of the allocator: see README.md.
+// Serves the latest version of the IP address allocator over HTTP, with a CLI. See README.md.
 
 import { serve } from '@quorate/server'
 import { service } from './v2.ts'

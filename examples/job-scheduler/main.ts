@@ -1,5 +1,6 @@
 // Serves the scheduler over HTTP, with a CLI.
-// npm run example -- job-scheduler --dev
+//
+//   npm run example -- job-scheduler --dev
 
 import { defineService, serve } from '@quorate/server'
 import { machine } from './machine.ts'
@@ -7,7 +8,7 @@ import { callWebhook } from './webhook.ts'
 
 export const service = defineService({
   machine,
-  // A job can reach every address that the nodes can.
+  // Only operators may manage jobs, because a job can call any address that the nodes can reach.
   commands: { add: 'operator', remove: 'operator' },
   queries: { history: ({ history }) => [...history].map(([, run]) => run) },
   watches: { runs: (state) => state.history },

@@ -1,11 +1,15 @@
+// The handler of the scheduler's `run` effect. Unlike a reducer, it runs on one node only, and may perform
+// I/O.
+
 import type { EffectAttempt } from '@quorate/core'
 import type { Run } from './machine.ts'
 
-/** Performs one attempt of a run, and returns the HTTP status. */
+/** Performs one attempt of a run, and returns the HTTP status. Throwing marks the attempt as failed. */
 export async function callWebhook({ name, url, dueAt }: Run, { attempt, token, signal }: EffectAttempt) {
   console.log(`Running ${JSON.stringify(name)}, attempt ${attempt}`)
 
-  // All attempts of a run have the same key, and each has a higher token.
+  // All attempts of a run share an idempotency key, which lets the receiver detect a retry. The fencing token
+  // grows with each attempt, which lets it reject an outdated one.
   const headers = { 'idempotency-key': `${encodeURIComponent(name)}-${dueAt}`, 'fencing-token': `${token}` }
   const response = await fetch(url, { method: 'POST', headers, signal })
   await response.body?.cancel()

@@ -7,6 +7,7 @@ import { z } from 'zod'
 
 interface Request {
   readonly owner: string
+
   /** Higher than the token of every earlier holder, so a resource can reject the writes of those holders. */
   readonly token: number
 }

@@ -1,5 +1,6 @@
 // Serves the locks over HTTP, with a CLI.
-// npm run example -- lock-service --dev
+//
+//   npm run example -- lock-service --dev
 
 import { defineService, query, serve } from '@quorate/server'
 import { findStatus, machine, ticket } from './machine.ts'

@@ -1,9 +1,12 @@
+// The entry point of the page. It shows a login form, and then the seats as the logged-in user sees them.
+
 import { connect } from '@quorate/client'
 import { StrictMode, useState } from 'react'
 import { createRoot } from 'react-dom/client'
 import type { SeatService } from '../service.ts'
 import { Seats } from './seats.tsx'
 
+// The client has no token until somebody logs in. vite.config.ts supplies the URLs and the login service.
 const client = connect<SeatService>(import.meta.env['SEATS_URLS'].split(','), { token: null })
 
 async function fetchToken(user: string): Promise<string> {
@@ -14,10 +17,12 @@ async function fetchToken(user: string): Promise<string> {
 
 function App() {
   const [user, setUser] = useState<string | null>(null)
+
   function changeUser(name: string | null): void {
     client.setToken(name === null ? null : () => fetchToken(name))
     setUser(name)
   }
+
   if (user === null) {
     return (
       <form action={(form) => changeUser(`${form.get('name')}`)}>
@@ -29,6 +34,7 @@ function App() {
       </form>
     )
   }
+
   return (
     <>
       <header>

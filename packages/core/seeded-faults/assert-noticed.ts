@@ -1,7 +1,8 @@
 import { Assertion, unreachable } from 'uvu/assert'
 
 /**
- * Checks that an assertion of `scenario` fails. Any other error only shows that the fault or the scenario is
+ * Runs a test scenario against code with a seeded fault (a deliberate bug), and expects one of its assertions
+ * to fail. Any other error is rethrown, because it only shows that the fault or the scenario itself is
  * broken.
  */
 export async function assertNoticed(fault: string, scenario: () => unknown): Promise<void> {
@@ -11,5 +12,6 @@ export async function assertNoticed(fault: string, scenario: () => unknown): Pro
     if (error instanceof Assertion) return
     throw error
   }
+
   unreachable(`The scenario does not notice the seeded fault '${fault}'`)
 }

@@ -1,19 +1,26 @@
-// The form of an entry in the catalogue of seeded faults.
+// The format of the entries in catalogue.ts. A *seeded fault* is a deliberate bug, expressed as an edit to
+// the source code, which proves that the tests notice when a rule of the protocol is broken.
 
-/** Replaces a string that occurs once in a file. */
+/** A text replacement in one source file. */
 export interface SourceEdit {
-  /** Path below `packages/core/src`. */
+  /** Path relative to `packages/core/src`. */
   readonly file: string
+
+  /** The code to replace, which must occur exactly once in the file. */
   readonly text: string
-  /** Default: the text is removed. */
+
+  /** The replacement. If it is omitted, `text` is deleted. */
   readonly becomes?: string
 }
 
+/** An edit that breaks one rule of the protocol. */
 export interface FaultyRule extends SourceEdit {
-  /** Number of the rule in docs/protocol. */
+  /** The rule's number in docs/protocol, such as `R5.12`. */
   readonly rule: string
-  /** Behaviour of a replica with the fault. */
+
+  /** A sentence that describes how a replica with this fault misbehaves. */
   readonly fault: string
-  /** Further changes that the fault needs. */
+
+  /** Any further edits that the fault needs. */
   readonly also?: SourceEdit | readonly SourceEdit[]
 }

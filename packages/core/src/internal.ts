@@ -1,4 +1,4 @@
-// Exports of `@quorate/core/internal`: what only our own packages need. Any release may change them.
+// Exports for Quorate's own packages. They are not part of the public API, and may change in any release.
 
 export { issuePathOf, parseInput } from './machine/define/input-schemas.ts'
 export { defaultMachineLimits } from './machine/define/limits.ts'

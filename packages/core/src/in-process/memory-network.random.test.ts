@@ -21,14 +21,17 @@ const seedAlone = process.env['QUORATE_SEED']
 class RandomRun {
   /** Whether rings may break before their nodes have agreed on the members. */
   readonly aborts: boolean
+
   readonly #nodes: readonly number[]
   readonly #choose: (count: number) => number
   readonly #network: MemoryNetwork
   readonly #down = new Set<number>()
   readonly #ended = new Set<LoggedMember>()
   readonly members: LoggedMember[] = []
+
   /** Nodes whose daemon has died at least once. Messages of their members can be lost. */
   readonly broken = new Set<number>()
+
   #said = 0
 
   constructor(seed: number) {

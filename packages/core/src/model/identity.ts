@@ -1,4 +1,8 @@
-// Identities of nodes, processes and rings, as transports, messages and the protocol use them.
+// How transports, messages and the protocol identify processes, stores and rings.
+//
+// A *node* is a host that runs Corosync, and a *ring* is a set of nodes that can currently reach each other.
+// Corosync identifies a process only by its node id and pid. Because pids are reused, the protocol adds a
+// random *incarnation*.
 
 /** A process in a group. Both numbers are unsigned 32-bit integers. */
 export interface Member {
@@ -10,6 +14,7 @@ export interface Member {
 export interface RingId {
   /** The node that formed the ring. */
   readonly nodeid: number
+
   /** Increases with each configuration. */
   readonly seq: bigint
 }
@@ -17,11 +22,11 @@ export interface RingId {
 /**
  * Why a process is no longer a member:
  *
- * - `'left'`: it has closed its replica or channel.
- * - `'process-died'`: it lost its connection to Corosync without closing its channel. The process has died,
- *   or Corosync was stopped on its node. If Corosync was stopped, the process may still run, and return.
- * - `'node-lost'`: its node has crashed or was cut off, or the reason is unknown. The process may still run,
- *   and return.
+ * - `'left'`: it closed its replica or channel.
+ * - `'process-died'`: it lost its connection to Corosync without closing its channel. Either the process
+ *   died, or Corosync was stopped on its node, in which case the process may still be running and rejoin.
+ * - `'node-lost'`: its node crashed or was cut off, or the reason is unknown. The process may still be
+ *   running and rejoin.
  */
 export type LeaveReason = 'left' | 'process-died' | 'node-lost'
 
@@ -32,13 +37,15 @@ declare const incarnationBrand: unique symbol
 declare const storeBrand: unique symbol
 
 /**
- * Distinguishes a process from earlier ones with the same node id and pid: 53 random bits, drawn at its
- * start. Never 0. The probability that two of a million processes draw the same bits is 1 in 18,000.
+ * A random, non-zero 53-bit number that a process draws at startup, to distinguish itself from earlier
+ * processes with the same node id and pid. Among a million processes, the chance of a collision is 1 in
+ * 18,000.
  */
 export type Incarnation = number & { readonly [incarnationBrand]: true }
 
 /**
- * Identifies a voter's storage: 53 random bits, never 0. A voter without storage gets a new id at each start.
+ * A random, non-zero 53-bit number that identifies a voter's storage. A voter without storage gets a new id
+ * every time it starts.
  */
 export type StoreId = number & { readonly [storeBrand]: true }
 
@@ -68,4 +75,5 @@ export function sameRing(a: RingId, b: RingId): boolean {
 /** Returns the id in hexadecimal, as Corosync prints it. */
 export const describeRing = ({ nodeid, seq }: RingId): string => `${nodeid.toString(16)}.${seq.toString(16)}`
 
+/** Orders members by node id and then by pid, as they are listed in a view. */
 export const compareMembers = (a: Member, b: Member): number => a.nodeid - b.nodeid || a.pid - b.pid

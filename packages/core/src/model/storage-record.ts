@@ -1,4 +1,5 @@
-// The record that a replica stores beside its log and its snapshot (docs/protocol, "State of a replica").
+// The protocol state that a replica must remember across restarts. It is stored as a single record, alongside
+// the log and the snapshot (docs/protocol, "State of a replica").
 
 import type { Ballot } from './ballot.ts'
 import type { Index, Participant } from './entry.ts'
@@ -12,16 +13,18 @@ export interface EpochRecord {
 }
 
 /**
- * Identifies how this release computes the digest of a state. Raise it if the same state gets another digest:
- * only digests of equal formats are compared (R13.7).
+ * Version of the algorithm that computes a state's digest. Increment it whenever a change gives the same
+ * state a different digest, because digests are compared only if their formats match (R13.7).
  */
 export const digestFormat = 3
 
 /** Digest of the state after the entry at `index`. */
 export interface StateDigest {
   readonly index: Index
+
   /** `digestFormat` of the release that computed the digest. */
   readonly format: number
+
   readonly digest: number
 }
 
@@ -31,37 +34,50 @@ export interface StoredDigest extends StateDigest {
   readonly nodeVersion: string
 }
 
-/** Written together with new log entries, in one transaction (R9.2). */
+/** A replica's durable protocol state, written in the same transaction as new log entries (R9.2). */
 export interface StorageRecord {
   readonly storeId: StoreId
   readonly group: GroupId | null
+
   /**
-   * The voter set of `epoch` (R5.36). A blank replica has that of its options, or of the epoch that it joins.
+   * The voter set of `epoch` (R5.36). A blank replica takes its voter set from its options, or from the epoch
+   * that it is joining.
    */
   readonly voters: VoterSet
+
+  /** The highest ballot that the replica has promised. */
   readonly promised: Ballot
+
+  /** The last epoch that the replica adopted. */
   readonly epoch: EpochRecord
+
   /**
    * True if the replica has adopted no epoch since its store was created, or since it archived its state
-   * (R5.27, R5.31). But a restored backup is not blank (R5.35).
+   * (R5.27, R5.31). A restored backup does not count as blank (R5.35).
    */
   readonly blank: boolean
+
   /**
-   * Index up to which this replica has received its own acks while it was in `epoch` (R7.4). The value starts
+   * Index up to which this replica received its own acks while it was in `epoch` (R7.4). The value starts
    * at the epoch's base, and is never below `commit`.
    */
   readonly certain: Index
+
+  /** The last index that the replica knows to be committed. */
   readonly commit: Index
+
   /**
-   * Wall clock minus cluster time, in milliseconds. After a restart, the replica estimates cluster time with
-   * it (R11.8). `null` if the replica does not know cluster time.
+   * Wall clock minus cluster time in milliseconds, from which the replica estimates cluster time after a
+   * restart (R11.8). `null` if the replica does not know cluster time.
    */
   readonly wallAheadMs: number | null
+
   /**
-   * Store from which the state came (R13.5). It can differ from `storeId` after this replica has received a
-   * snapshot, until the voters have confirmed the state.
+   * The store in which the state originated (R13.5). After the replica receives a snapshot, this can differ
+   * from `storeId` until the voters have confirmed the state.
    */
   readonly source: StoreId
+
   /** The digest that a replay of the log must reach (R13.6), or `null` if none was taken. */
   readonly digest: StoredDigest | null
 }

@@ -4,24 +4,27 @@
 export type CancelTimer = () => void
 
 /**
- * Time as a replica sees it. An implementation guarantees that `monotonicMs` never goes back. A timer fires
- * on a later turn of the event loop, and never early.
+ * A replica's source of time. An implementation guarantees that `monotonicMs` never goes backwards, and that
+ * a timer fires on a later turn of the event loop and never early.
  */
 export interface Clock {
-  /** Milliseconds since an arbitrary moment, with fractions. */
+  /** Returns the milliseconds since an arbitrary moment, including fractions. */
   monotonicMs(): number
-  /** Milliseconds since 1970. This clock can jump when somebody sets it. */
+
+  /** Returns the milliseconds since 1970. The value can jump when the system clock is set. */
   wallMs(): number
+
   /**
-   * Like `monotonicMs`, but it must also work while the determinism guard forbids `performance.now`. It
-   * measures the machine's work. Without it, as in virtual time, the machine never pauses and is never
-   * reported as slow.
+   * Measures how long the machine's code runs. Unlike `monotonicMs`, it must keep working while the
+   * determinism guard forbids `performance.now`. If a clock omits it, as a virtual clock does, the machine
+   * never pauses and is never reported as slow.
    */
   readonly stopwatchMs?: () => number
+
   /**
    * Calls `fire` once after `delayMs`.
    *
-   * @param keepsAlive false: the process may exit before the timer fires. Default: true
+   * @param keepsAlive whether the pending timer keeps the process from exiting. Default: true
    */
   setTimer(delayMs: number, fire: () => void, keepsAlive?: boolean): CancelTimer
 }

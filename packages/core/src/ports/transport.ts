@@ -1,6 +1,11 @@
-// The transport port: the interface to a totally ordered multicast with membership. It promises only what
-// Corosync's CPG gives (docs/internals/transport.md). An application that relies only on these guarantees
-// works on every implementation.
+// The transport port: the interface to a totally ordered multicast with membership. It promises no more than
+// Corosync's process groups (CPG) provide, so an application that relies only on these guarantees works with
+// every implementation (docs/internals/transport.md).
+//
+// A process joins a group through its node's *daemon*, and receives a stream of messages and *views*, which
+// list the group's members. Messages are ordered within a *ring*, a set of nodes that can reach each other. A
+// *membership* lasts from the join until the process leaves or loses its daemon. Some transports also offer a
+// *direct channel*, which carries unordered messages between two members and bypasses the ring.
 
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { VoteLock } from './vote-lock.ts'
@@ -15,21 +20,29 @@ export type { Departed, LeaveReason, Member, RingId } from '../model/identity.ts
  */
 export interface View {
   readonly type: 'view'
+
   /** All members, including this one, sorted by node id and pid. */
   readonly members: readonly Member[]
+
   /**
    * Members of the previous view that are missing in this one, and why. A membership's first view has none.
    */
   readonly left: readonly Departed[]
-  /** The ring in force. While the ring is changing, views still name the old one. */
+
+  /** The current ring. While a new ring is forming, views still name the old one. */
   readonly ring: RingId
+
   /** Nodes of `ring` in ascending order, including those without a member. */
   readonly nodeids: readonly number[]
+
   /**
-   * `'membership'`: a process joined, left or died, or a ring change started. `'ring'`: a new ring is in
-   * force.
+   * The reason for this view:
+   *
+   * - `'membership'`: a process joined, left or died, or a ring change started.
+   * - `'ring'`: a new ring has formed.
    */
   readonly cause: 'membership' | 'ring'
+
   /**
    * Whether `ring` has a quorum, according to the quorum service. `null` while the ring is changing, and
    * while the service has not responded. Its response follows as a {@link QuorumChange}.
@@ -37,10 +50,11 @@ export interface View {
   readonly quorate: boolean | null
 }
 
-/** A message that was delivered, in the common order. */
+/** A multicast message, delivered in the order that all members share. */
 export interface Delivery {
   readonly type: 'message'
   readonly from: Member
+
   /**
    * The receiver owns these bytes. The underlying `buffer` may contain other messages, so copy the bytes
    * before you transfer the buffer to a worker.
@@ -58,17 +72,17 @@ export interface QuorumChange {
   readonly quorate: boolean
 }
 
-/** `send` accepts messages again, after it has returned `false`. */
+/** Signals that `send`, which returned `false` earlier, accepts messages again. */
 export interface Drain {
   readonly type: 'drain'
 }
 
 /**
- * The membership has ended without `close`: the local daemon died or expelled this process. It is unknown
- * whether the others received messages that were accepted and not yet delivered.
+ * The membership ended without a call to `close`, because the local daemon died or expelled this process.
+ * Messages that were accepted but not yet delivered may or may not have reached the other members.
  *
- * The channel joins again automatically, as a **new membership** that starts with {@link Up} and a view.
- * While it cannot join, `down` is repeated only if the reason changes.
+ * The channel rejoins automatically, as a **new membership** that starts with {@link Up} and a view. Until it
+ * succeeds, `down` is repeated only if the reason changes.
  */
 export interface Down {
   readonly type: 'down'
@@ -90,11 +104,13 @@ export type TransportEvent = View | Delivery | QuorumChange | Drain | Down | Up
  */
 export type TransportListener = (event: TransportEvent) => void
 
-/** A message that another member has sent to this one with {@link Channel.sendTo}. */
+/** A message that another member sent to this one with {@link Channel.sendTo}. */
 export interface DirectDelivery {
   readonly type: 'direct'
-  /** The sender, as the transport has authenticated it. */
+
+  /** The sender, as authenticated by the transport. */
   readonly from: Member
+
   /** The receiver owns these bytes, as in a {@link Delivery}. */
   readonly bytes: Uint8Array
 }
@@ -102,6 +118,7 @@ export interface DirectDelivery {
 /** A direct connection has opened or closed. A membership starts without connections. */
 export interface Connections {
   readonly type: 'connections'
+
   /** The other members to which a connection is open now. */
   readonly members: readonly Member[]
 }
@@ -117,8 +134,10 @@ export type DirectListener = (event: DirectEvent) => void
 /** Another process on this node that does not keep up with its messages. It may belong to any group. */
 export interface Consumer {
   readonly pid: number
+
   /** Name of its binary, as the daemon knows it. */
   readonly name: string
+
   /** Number of messages that the daemon keeps for it in RAM. */
   readonly queued: number
 }
@@ -127,8 +146,10 @@ export interface Consumer {
 export interface Channel {
   /** This process, as the others see it. Only `up` changes it. */
   readonly self: Member
+
   /** Size of the largest message that `send` accepts, in bytes. */
   readonly messageBytesMax: number
+
   /**
    * Multicasts a message to the group, including the sender.
    *
@@ -141,10 +162,11 @@ export interface Channel {
    * @throws {Error} the channel was closed
    */
   send(bytes: Uint8Array): boolean
+
   /**
-   * Sends a message of at most `messageBytesMax` bytes to one other member, beside the ring. The method is
-   * present if the transport has a direct channel, and `join` got a listener for it. The caller must not
-   * change `bytes` afterwards.
+   * Sends a message of at most `messageBytesMax` bytes to one other member, bypassing the ring. The method is
+   * present if the transport has a direct channel, and `join` was given a listener for it. The caller must
+   * not change `bytes` afterwards.
    *
    * Delivery is best effort: messages may be lost, delayed, duplicated or reordered, but never damaged. The
    * transport drops the message if it has no connection to `member`. Its queue for each member is bounded.
@@ -153,25 +175,28 @@ export interface Channel {
    * @throws {RangeError} the message is too long
    */
   sendTo?(member: Member, bytes: Uint8Array): void
+
   /**
    * Returns the other processes of this node that have unread messages in the daemon. Closing the channel
-   * rejects the promise. A transport whose daemon does not keep unread messages leaves this method out.
+   * rejects the promise. A transport whose daemon does not keep unread messages omits this method.
    *
    * @throws {Error} the daemon cannot respond
    */
   consumers?(): Promise<readonly Consumer[]>
+
   /**
-   * Sends the queued messages, leaves the group and frees everything. After that, no event follows. Closing
-   * takes a bounded time even if the daemon hangs. A second call waits for the first.
+   * Sends the queued messages, leaves the group and releases all resources, after which no more events are
+   * delivered. Closing takes a bounded time even if the daemon hangs. A second call waits for the first.
    */
   close(): Promise<void>
 }
 
 /** How long this node takes to notice that another one is lost, and to continue without it. */
 export interface FailureDetection {
-  /** The longest time in milliseconds, according to the current configuration of this node. */
+  /** The worst case in milliseconds, according to the current configuration of this node. */
   readonly ms: number
-  /** Stops following the configuration. Takes a bounded time even if the daemon hangs. */
+
+  /** Stops tracking the configuration. Takes a bounded time even if the daemon hangs. */
   close(): Promise<void>
 }
 
@@ -220,8 +245,10 @@ export interface Transport {
    * @throws {Error} the daemon cannot be reached
    */
   nodeid(): Promise<number>
-  /** Ensures that only one replica of each node votes in a group. Default: a lock of the operating system. */
+
+  /** Ensures that only one replica of each node votes in a group. Default: an operating system lock. */
   readonly voteLock?: VoteLock
+
   /**
    * Joins a group. Events start with the first view, after the promise is fulfilled. A process can join a
    * group only once at a time.
@@ -232,17 +259,19 @@ export interface Transport {
    * @throws {Error} the daemon cannot be reached, or died during the join
    */
   join(group: string, listener: TransportListener, direct?: DirectListener): Promise<Channel>
+
   /**
-   * Returns the ids of all configured nodes in ascending order, whether they run or not. The list is empty if
-   * the configuration has none. Other nodes may have another configuration for a while. A transport without a
-   * configuration leaves this method out.
+   * Returns the ids of all configured nodes in ascending order, running or not. The list is empty if
+   * the configuration has none. Other nodes may have a different configuration for a while. A transport
+   * without a configuration omits this method.
    *
    * @throws {Error} the configuration cannot be read
    */
   configuredNodes?(): Promise<readonly number[]>
+
   /**
-   * Follows the failure detection time of this node, and calls `changed` after each change. The TTL of leases
-   * depends on it. Without this method, replicas assume less than three seconds.
+   * Tracks this node's failure detection time, on which the TTL of leases depends, and calls `changed`
+   * whenever it changes. If a transport omits this method, replicas assume less than three seconds.
    *
    * @throws {Error} the configuration cannot be read
    */

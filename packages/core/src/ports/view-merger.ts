@@ -13,9 +13,12 @@ import type { Departed, Member, QuorumChange, RingId, View } from './transport.t
 export interface GroupChange {
   /** All members after the change, in any order. */
   readonly members: readonly Member[]
+
   /** Processes that joined. One process can be both in `joined` and in `left`. */
   readonly joined: readonly Member[]
+
   readonly left: readonly Departed[]
+
   /** True if whole nodes joined or left, which means that a new ring is forming. */
   readonly ringChanging: boolean
 }
@@ -38,13 +41,15 @@ export interface RingQuorum {
  */
 export class ViewMerger {
   readonly #self: Member
+
+  // The latest report from each of the three streams.
   #members: readonly Member[] = []
   #ring: RingChange | undefined
   #quorum: RingQuorum | undefined
-  /** Members of the last view that was delivered. */
-  #viewed: readonly Member[] = []
-  /** True once the first view was delivered. */
-  #begun = false
+
+  #lastViewMembers: readonly Member[] = []
+  #hasDeliveredView = false
+
   /**
    * Members that CPG still lists although their node is not in the ring, and that are therefore omitted from
    * views. Up to Corosync 3.1.10, this can happen if a node dies while a ring is forming. We look for ghosts
@@ -52,6 +57,7 @@ export class ViewMerger {
    * may be about to join it.
    */
   #ghosts: readonly Member[] = []
+
   /** True while a new ring is forming, during which the old ring's quorum no longer applies. */
   #ringChanging = false
 
@@ -59,11 +65,13 @@ export class ViewMerger {
     this.#self = self
   }
 
+  /** Returns a view of the new members, unless the first view is still waiting for another report. */
   groupChanged({ members, joined, left, ringChanging }: GroupChange): View | undefined {
     this.#members = members.map(({ nodeid, pid }) => ({ nodeid, pid })).sort(compareMembers)
     this.#ghosts = this.#ghosts.filter((ghost) => !includes([...joined, ...left], ghost))
     if (ringChanging) this.#ringChanging = true
-    return this.#begun ? this.#view('membership', left) : this.#firstView()
+
+    return this.#hasDeliveredView ? this.#nextView('membership', left) : this.#tryFirstView()
   }
 
   /**
@@ -73,10 +81,12 @@ export class ViewMerger {
    */
   ringChanged({ ring, nodeids }: RingChange): View | undefined {
     if (this.#ring !== undefined && sameRing(ring, this.#ring.ring)) return undefined
+
     this.#ring = { ring, nodeids: nodeids.toSorted((a, b) => a - b) }
     this.#ringChanging = false
-    this.#findGhosts()
-    return this.#begun ? this.#view('ring') : this.#firstView()
+    this.#updateGhosts()
+
+    return this.#hasDeliveredView ? this.#nextView('ring') : this.#tryFirstView()
   }
 
   /**
@@ -87,39 +97,46 @@ export class ViewMerger {
     const before = this.#quorate()
     this.#quorum = quorum
     const quorate = this.#quorate()
-    if (!this.#begun || quorate === null || quorate === before) return undefined
+
+    if (!this.#hasDeliveredView || quorate === null || quorate === before) return undefined
     return { type: 'quorum', ring: quorum.ring, quorate }
   }
 
   /** The first view needs both our own join and the ring, which arrive in either order. */
-  #firstView(): View | undefined {
+  #tryFirstView(): View | undefined {
     if (this.#ring === undefined || !includes(this.#members, this.#self)) return undefined
-    this.#begun = true
-    this.#findGhosts()
-    return this.#view('membership')
+
+    this.#hasDeliveredView = true
+    this.#updateGhosts()
+    return this.#nextView('membership')
   }
 
-  #findGhosts(): void {
+  #updateGhosts(): void {
     this.#ghosts = this.#members.filter(({ nodeid }) => !this.#ring?.nodeids.includes(nodeid))
   }
 
   /**
+   * Builds a view from the latest reports, and remembers its members for comparison with the next one.
+   *
    * @param reported the departures that CPG reported, with their reasons. A process that disappears without
    * being listed here, such as a new ghost, gets the reason `node-lost`.
    */
-  #view(cause: View['cause'], reported: readonly Departed[] = []): View | undefined {
+  #nextView(cause: View['cause'], reported: readonly Departed[] = []): View | undefined {
     if (this.#ring === undefined) return undefined
+
     const members = this.#members.filter((member) => !includes(this.#ghosts, member))
-    const left = this.#viewed
+    const left = this.#lastViewMembers
       .filter((member) => !includes(members, member))
       .map((member): Departed => {
-        const known = reported.find((each) => sameMember(each, member))
-        return { ...member, reason: known?.reason ?? 'node-lost' }
+        const departure = reported.find((other) => sameMember(other, member))
+        return { ...member, reason: departure?.reason ?? 'node-lost' }
       })
-    this.#viewed = members
+
+    this.#lastViewMembers = members
     return { type: 'view', members, left, ...this.#ring, cause, quorate: this.#quorate() }
   }
 
+  /** Whether the current ring is quorate, or `null` if there is no applicable verdict. */
   #quorate(): boolean | null {
     if (this.#quorum === undefined || this.#ring === undefined || this.#ringChanging) return null
     return sameRing(this.#quorum.ring, this.#ring.ring) ? this.#quorum.quorate : null
@@ -127,5 +144,5 @@ export class ViewMerger {
 }
 
 function includes(members: readonly Member[], member: Member): boolean {
-  return members.some((each) => sameMember(each, member))
+  return members.some((other) => sameMember(other, member))
 }

@@ -1,6 +1,7 @@
-// The vote lock port: the interface to the lock that guards a node's vote (R2.1). If two processes of a node
-// voted, one could help to commit an entry that the other lacks. If a later majority included the other
-// process, the group could lose this entry.
+// The vote lock port: the interface to the lock that lets only one process vote on behalf of a node (R2.1).
+//
+// Without it, one of a node's processes could help to commit an entry that a second process lacks. If a later
+// majority counted the second process instead of the first, the group could lose that entry.
 
 /** Identifies a vote: each node has one in each group. */
 export interface VoteName {
@@ -14,10 +15,11 @@ export interface HeldVote {
   release(): Promise<void>
 }
 
-/** Options of a process that waits for a vote. */
+/** Controls how `take` waits for a vote that another process holds. */
 export interface VoteWait {
   /** Cancels the wait. */
   readonly signal?: AbortSignal | undefined
+
   /** Called once if another process holds the vote. `where` names the lock, to help find that process. */
   waiting(where: string): void
 }
@@ -29,7 +31,7 @@ export interface VoteWait {
  * 2. **Bound to the process.** A vote is held until `release` or the end of the process, including SIGKILL
  *    and power failures. A process that hangs or is paused (SIGSTOP) keeps it, because it may continue at any
  *    time.
- * 3. **Handed on.** When a vote is released, one of the waiting calls of `take` gets it within a second.
+ * 3. **Handed over.** When a vote is released, one of the waiting calls to `take` gets it within a second.
  */
 export interface VoteLock {
   /**
