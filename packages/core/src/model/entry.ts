@@ -1,4 +1,8 @@
-// Log entries, their positions, and the chain that identifies a log's content (docs/protocol, "Terms").
+// The entries of the replicated log (docs/protocol, "Terms").
+//
+// An entry's *body* is its content, and its *payload* is the body in encoded form. Every entry also carries a
+// *chain*, a running hash of all payloads so far, which lets two replicas compare whole logs by comparing a
+// single number.
 
 import { digestOf, join53, mix } from '../digest.ts'
 import type { Ballot } from './ballot.ts'
@@ -11,12 +15,12 @@ declare const chainBrand: unique symbol
 /** Position in the log, counted from 1. Index 0 stands for the empty log. */
 export type Index = number
 
-/** Running hash over all payloads up to an entry. Equal chains at an index mean equal logs up to there. */
+/** A running hash of the payloads. Two logs with the same chain at an index are equal up to that index. */
 export type Chain = number & { readonly [chainBrand]: true }
 
 export const emptyChain: Chain = 0 as Chain
 
-/** A place in a log. The chain identifies the content of the log up to there. */
+/** An index, together with the chain that identifies the log's content up to that index. */
 export interface Position {
   readonly index: Index
   readonly chain: Chain
@@ -41,29 +45,37 @@ export interface ViewMember extends Member {
 /** The wall clock of a voter's node. */
 export interface VoterClock {
   readonly nodeid: number
+
   /** Wall clock minus cluster time, in milliseconds. */
   readonly aheadMs: number
 }
 
 /**
- * The first entry of each epoch. Each replica that adopts the epoch makes this entry from INSTALL alone
- * (R4.4).
+ * The first entry of an epoch. Every replica that adopts the epoch builds it locally, using nothing but the
+ * INSTALL message (R4.4).
  */
 export interface ViewBody {
   readonly type: 'view'
   readonly ballot: Ballot
+
   /** Changes when an operator forces a round, or restores a backup (R5.30, R5.35). */
   readonly group: GroupId
+
   readonly voters: VoterSet
   readonly participants: readonly Participant[]
   readonly members: readonly ViewMember[]
-  /** Processes that the coordinator has seen leave, and why (R4.9). */
+
+  /** Processes that the coordinator saw leave, and why (R4.9). */
   readonly left: readonly Departed<Process>[]
+
   readonly versions: AgreedVersions
+
   /** Cluster time in milliseconds. */
   readonly timeMs: number
+
   /** The clocks of the participants that vote. */
   readonly clocks: readonly VoterClock[]
+
   /**
    * Whether the determinism guard is on (R3.2). It makes some commands fail, so all replicas need the same
    * setting.
@@ -71,22 +83,28 @@ export interface ViewBody {
   readonly guard: boolean
 }
 
-/** Commands of one origin, in the order of their submission. */
+/** A batch of commands, in the order in which one process, their *origin*, submitted them. */
 export interface CommandsBody {
   readonly type: 'commands'
   readonly origin: Incarnation
+
   /** Index of the VIEW entry that opened the session. */
   readonly session: Index
+
   /**
-   * Number of the first command. The others have the next numbers. A later session continues the numbering.
+   * Sequence number of the first command. An origin numbers its commands consecutively, even across sessions.
    */
   readonly first: number
+
   readonly count: number
-  /** The lowest number whose result the origin has not received yet. */
+
+  /** The lowest sequence number whose result the origin has not received yet. */
   readonly lowest: number
+
   /** The origin's estimate of cluster time, in milliseconds. */
   readonly timeMs: number
-  /** The encoded commands, one after the other. Only the machine decodes them. */
+
+  /** The encoded commands, concatenated. Only the machine decodes them. */
   readonly commands: Uint8Array
 }
 
@@ -101,10 +119,12 @@ export interface ClockBody {
   readonly type: 'clock'
   readonly timeMs: number
   readonly nodeid: number
+
   /** Wall clock minus cluster time, in milliseconds. */
   readonly aheadMs: number
 }
 
+/** An entry that a member can propose during an epoch. */
 export type ProposedBody = CommandsBody | TickBody | ClockBody
 
 export type EntryBody = ViewBody | ProposedBody
@@ -112,6 +132,7 @@ export type EntryBody = ViewBody | ProposedBody
 /** An entry without its chain, which depends on where the entry is appended. */
 export interface Unchained<Body = EntryBody> {
   readonly body: Body
+
   /** The encoded `body`, as it is hashed, stored and transferred. */
   readonly payload: Uint8Array
 }
@@ -120,28 +141,31 @@ export interface Entry extends Unchained {
   readonly chain: Chain
 }
 
-/** Returns the chain at an entry whose predecessor has the chain `previous`. */
+/** Computes an entry's chain from its payload and the chain of the previous entry. */
 export function chainAfter(previous: Chain, payload: Uint8Array): Chain {
-  const scattered = scatter(previous)
+  const scrambled = scramble(previous)
   const digest = digestOf(payload)
-  return join53(highOf(scattered) ^ highOf(digest), scattered ^ digest) as Chain
+  return join53(highBits(scrambled) ^ highBits(digest), scrambled ^ digest) as Chain
 }
 
+const feistelRounds = 4
+
 /**
- * Scrambles a chain, so that the same entries in another order give another chain. Different chains stay
- * different, because a Feistel network is a permutation.
+ * Scrambles a chain, so that the next chain depends on the order of the entries. This step cannot cause
+ * collisions, because a Feistel network is a permutation.
  */
-function scatter(value: number): number {
-  let high = highOf(value)
+function scramble(value: number): number {
+  let high = highBits(value)
   let low = value >>> 0
-  for (let round = 1; round <= 4; round++) {
+
+  for (let round = 1; round <= feistelRounds; round++) {
     low ^= mix(high + round)
-    high ^= mix(low) >>> 11
+    high ^= mix(low) >>> 11 // Keep `high` within 21 bits.
   }
   return join53(high, low)
 }
 
-/** The upper 21 of 53 bits. */
-function highOf(value: number): number {
+/** Returns the upper 21 bits of a 53-bit number. */
+function highBits(value: number): number {
   return Math.floor(value / 2 ** 32)
 }

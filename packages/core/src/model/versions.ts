@@ -1,5 +1,8 @@
-// The versions that a group runs, and the names that belong to a version of the machine
-// (docs/protocol/versions.md).
+// The protocol and machine versions that a group runs (docs/protocol/versions.md).
+//
+// Along with the machine's version, the log records the *names* of its commands, timers, effects and indexes.
+// A build that has different names for the same version must have changed the machine without raising the
+// version.
 
 /** The versions that a group has agreed to run (R5.33). */
 export interface Versions {
@@ -7,7 +10,7 @@ export interface Versions {
   readonly machine: number
 }
 
-/** The commands, timers, effects and indexes of one version of a machine, such as `command 'buy'`. Sorted. */
+/** The sorted names of one machine version, each with its kind, such as `command 'buy'`. */
 export type Names = readonly string[]
 
 /** The versions as the log records them (R5.42). */
@@ -25,19 +28,27 @@ export interface NameDifference {
 }
 
 /** Returns `undefined` if the names are equal. */
-export function diffNames(ofGroup: Names, ofProgram: Names): NameDifference | undefined {
-  const without = (names: Names, others: ReadonlySet<string>) => names.filter((name) => !others.has(name))
-  const added = without(ofProgram, new Set(ofGroup))
-  const removed = without(ofGroup, new Set(ofProgram))
-  return added.length + removed.length === 0 ? undefined : { added, removed }
+export function diffNames(groupNames: Names, buildNames: Names): NameDifference | undefined {
+  const added = subtract(buildNames, groupNames)
+  const removed = subtract(groupNames, buildNames)
+
+  if (added.length === 0 && removed.length === 0) return undefined
+  return { added, removed }
+}
+
+function subtract(names: Names, excluded: Names): Names {
+  const excludedSet = new Set(excluded)
+  return names.filter((name) => !excludedSet.has(name))
 }
 
 /** Returns a phrase such as `adds command 'refund' and lacks timer 'expire'`. */
 export function describeNames({ added, removed }: NameDifference): string {
-  const phrase = (verb: string, names: Names) => (names.length === 0 ? [] : `${verb} ${names.join(', ')}`)
-  return [phrase('adds', added), phrase('lacks', removed)].flat().join(' and ')
+  const phrases: string[] = []
+  if (added.length > 0) phrases.push(`adds ${added.join(', ')}`)
+  if (removed.length > 0) phrases.push(`lacks ${removed.join(', ')}`)
+  return phrases.join(' and ')
 }
 
-/** The advice for a definition that was changed without a new version. */
+/** Returns advice for a machine that was changed without a new version. The caller prepends the verb. */
 export const newVersionAdvice = (version: number): string =>
   `version ${version} as it was, and make the change in version ${version + 1}, with the old definition as 'previous'`

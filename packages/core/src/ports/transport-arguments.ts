@@ -1,4 +1,5 @@
-// The checks of arguments that all transports share, for callers without TypeScript.
+// Argument validation that all transports share, so that callers without TypeScript get the same clear errors
+// from every implementation.
 
 import { inspect } from 'node:util'
 import { badOption } from '../errors.ts'
@@ -6,35 +7,57 @@ import { checkGroupName } from '../model/group.ts'
 import { isBytes } from '../realms.ts'
 import type { DirectListener, Member, TransportListener } from './transport.ts'
 
-const show = (value: unknown): string => inspect(value, { depth: 0, maxArrayLength: 3, maxStringLength: 40 })
+/** Formats an invalid value briefly enough to quote it in an error message. */
+function preview(value: unknown): string {
+  return inspect(value, { depth: 0, maxArrayLength: 3, maxStringLength: 40 })
+}
 
-/** Checks the arguments of `Transport.join`. @throws {QuorateError} `BadOption` */
+/**
+ * Checks the arguments of `Transport.join`.
+ *
+ * @throws {QuorateError} `BadOption` if the group name or a listener is invalid
+ */
 export function checkJoin(group: string, listener: TransportListener, direct?: DirectListener): void {
   checkGroupName(group)
   checkListener('The listener of join', listener)
   if (direct !== undefined) checkListener('The direct listener of join', direct)
 }
 
-/** @param subject starts the message. @throws {QuorateError} `BadOption`: `listener` is not a function */
+/**
+ * Checks a callback argument.
+ *
+ * @param subject what the error message calls the argument, such as `'The listener of join'`
+ * @throws {QuorateError} `BadOption` if `listener` is not a function
+ */
 export function checkListener(subject: string, listener: unknown): void {
-  if (typeof listener !== 'function') badOption(`${subject} must be a function (got ${show(listener)})`)
+  if (typeof listener !== 'function') badOption(`${subject} must be a function (got ${preview(listener)})`)
 }
 
-/** Checks the message of `send` or `sendTo`, and throws the errors that `Channel.send` describes. */
+/**
+ * Checks a message that was passed to `send` or `sendTo`.
+ *
+ * @throws {QuorateError} `BadOption` if `bytes` is not a Uint8Array
+ * @throws {RangeError} if it is longer than `bytesMax`
+ */
 export function checkMessage(bytes: Uint8Array, bytesMax: number): void {
   if (!isBytes(bytes)) {
     badOption(
-      `A message must be one Uint8Array or Buffer (got ${show(bytes)}). Convert it with Buffer.from or Buffer.concat`,
+      `A message must be one Uint8Array or Buffer (got ${preview(bytes)}). Convert it with Buffer.from or Buffer.concat`,
     )
   }
+
   if (bytes.length > bytesMax) {
     throw new RangeError(`A message can have at most ${bytesMax} bytes (got ${bytes.length}). Split it.`)
   }
 }
 
-/** Checks the receiver of `sendTo`. @throws {QuorateError} `BadOption` */
+/**
+ * Checks the recipient that was passed to `sendTo`.
+ *
+ * @throws {QuorateError} `BadOption` if its node id or pid is not an integer
+ */
 export function checkMember(member: Member): void {
   if (!Number.isInteger(member?.nodeid) || !Number.isInteger(member.pid)) {
-    badOption(`sendTo needs a member of a view, such as { nodeid: 1, pid: 4711 } (got ${show(member)})`)
+    badOption(`sendTo needs a member of a view, such as { nodeid: 1, pid: 4711 } (got ${preview(member)})`)
   }
 }
