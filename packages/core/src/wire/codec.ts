@@ -1,11 +1,15 @@
-// Codecs for the fields of messages, log entries and records. `encode` assumes that its value has the right
-// type. A value out of range is a bug in this process, so `encode` throws. `decode` checks everything,
-// because the bytes may come from a peer.
+// Building blocks for the formats of messages, log entries and storage records. A *codec* converts between a
+// typed value and its *raw* form, which consists only of the primitives and arrays that msgpack.ts handles.
+//
+// The two directions treat errors differently. `encode` trusts the type of its argument, and throws if the
+// value is out of range, because that is a bug in this process. `decode` checks everything and never throws,
+// because its input may come from a peer.
 
 /** Converts values of type `T` to values that MessagePack can represent, and back. */
 export interface Codec<T, Raw = unknown> {
   /** @throws {RangeError} `value` has the right type, but `decode` would not accept it */
   encode(value: T): Raw
+
   /** Returns `undefined` if `raw` is not a valid value. */
   decode(raw: unknown): T | undefined
 }
@@ -13,20 +17,21 @@ export interface Codec<T, Raw = unknown> {
 /** One codec per field. The order of the keys is the order on the wire. */
 export type Fields<T> = { readonly [K in keyof T]: Codec<T[K]> }
 
-/** An integer from `least` to `most`, both included. */
+/** An integer from `min` to `max`, inclusive. */
 export function integer<T extends number = number>(
-  least: number = 0,
-  most: number = Number.MAX_SAFE_INTEGER,
+  min: number = 0,
+  max: number = Number.MAX_SAFE_INTEGER,
 ): Codec<T, T> {
-  const fits = (raw: unknown): raw is T =>
-    Number.isSafeInteger(raw) && (raw as T) >= least && (raw as T) <= most
+  const isInRange = (raw: unknown): raw is T =>
+    Number.isSafeInteger(raw) && (raw as T) >= min && (raw as T) <= max
+
   return {
     encode(value) {
-      if (fits(value)) return value
-      throw new RangeError(`A field of a message must be an integer from ${least} to ${most} (got ${value}).`)
+      if (isInRange(value)) return value
+      throw new RangeError(`A field of a message must be an integer from ${min} to ${max} (got ${value}).`)
     },
     // Adding 0 turns -0, which MessagePack can represent, into 0.
-    decode: (raw) => (fits(raw) ? ((raw + 0) as T) : undefined),
+    decode: (raw) => (isInRange(raw) ? ((raw + 0) as T) : undefined),
   }
 }
 
@@ -58,10 +63,7 @@ export function oneOf<T extends string>(...names: readonly T[]): Codec<T> {
   }
 }
 
-/**
- * A field that always has `value`, encoded as `code`. Log entries start with such a field, which shows their
- * type.
- */
+/** A field that always has `value`, encoded as `code`. Log entries start with one as their type tag. */
 export function constant<T extends string>(value: T, code: number): Codec<T> {
   return {
     encode: () => code,
@@ -81,6 +83,7 @@ export function list<T>(codec: Codec<T>): Codec<readonly T[]> {
     encode: (values) => values.map((value) => codec.encode(value)),
     decode(raw) {
       if (!Array.isArray(raw)) return undefined
+
       const values: T[] = []
       for (const element of raw) {
         const value = codec.decode(element)
@@ -92,39 +95,48 @@ export function list<T>(codec: Codec<T>): Codec<readonly T[]> {
   }
 }
 
-/** A value of `codec` for which `holds` returns true. `rule` is the text for the error message. */
-export function where<T>(codec: Codec<T>, rule: string, holds: (value: T) => boolean): Codec<T> {
+/** Restricts `codec` to the values that satisfy `isValid`. Error messages quote `rule` as the reason. */
+export function where<T>(codec: Codec<T>, rule: string, isValid: (value: T) => boolean): Codec<T> {
   return {
     encode(value) {
-      if (holds(value)) return codec.encode(value)
+      if (isValid(value)) return codec.encode(value)
       throw new RangeError(`Invalid message: ${rule}.`)
     },
     decode(raw) {
       const value = codec.decode(raw)
-      return value !== undefined && holds(value) ? value : undefined
+      return value !== undefined && isValid(value) ? value : undefined
     },
   }
 }
 
-/**
- * Like `struct`, but ignores additional fields at the end, which later versions may have added.
- *
- * Earlier versions do not write new fields. So before you add a field, change `decode` in `struct` to use a
- * default if the field is missing.
- */
-export const growingStruct = <T extends object>(fields: Fields<T>): Codec<T> => struct(fields, true)
+/** An object, encoded as an array of exactly these fields. */
+export function struct<T extends object>(fields: Fields<T>): Codec<T> {
+  return createStruct(fields, { allowsExtraFields: false })
+}
 
 /**
- * An object, encoded as an array of its fields. `decode` rejects additional fields unless `mayGrow` is true.
+ * Like `struct`, but ignores extra fields at the end, which a later version may have added.
+ *
+ * Missing fields are still rejected. Before you add a field, teach `createStruct` to substitute a default for
+ * it, because earlier versions will not write it.
  */
-export function struct<T extends object>(fields: Fields<T>, mayGrow: boolean = false): Codec<T> {
+export function growingStruct<T extends object>(fields: Fields<T>): Codec<T> {
+  return createStruct(fields, { allowsExtraFields: true })
+}
+
+function createStruct<T extends object>(
+  fields: Fields<T>,
+  { allowsExtraFields }: { readonly allowsExtraFields: boolean },
+): Codec<T> {
   const keys = Object.keys(fields) as (keyof T)[]
   const codecs: readonly Codec<T[keyof T]>[] = Object.values(fields)
+
   return {
     encode: (value) => codecs.map((codec, i) => codec.encode(value[keys[i] as keyof T])),
     decode(raw) {
       if (!Array.isArray(raw) || raw.length < codecs.length) return undefined
-      if (raw.length > codecs.length && !mayGrow) return undefined
+      if (raw.length > codecs.length && !allowsExtraFields) return undefined
+
       const object: Partial<T> = {}
       for (let i = 0; i < codecs.length; i++) {
         const value = codecs[i]?.decode(raw[i])

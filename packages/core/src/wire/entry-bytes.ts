@@ -1,5 +1,8 @@
-// Encoding of log entries. All replicas hash these bytes into the chain, and each encodes the VIEW entries
-// itself. So all versions must produce the same bytes (R4.4). To change a format, add a new type.
+// Converts between the body of a log entry and its *payload*, the bytes that are stored and transferred.
+//
+// Every version must produce exactly the same bytes (R4.4), because each replica encodes the VIEW entries
+// itself and hashes all payloads into the log's chain. Never change a format here; add a new entry type
+// instead.
 
 import { QuorateError } from '../errors.ts'
 import type { Chain, ClockBody, CommandsBody, Entry, EntryBody, TickBody, ViewBody } from '../model/entry.ts'
@@ -7,10 +10,11 @@ import { type Codec, constant, flag, integer, struct, uint32 } from './codec.ts'
 import * as field from './fields.ts'
 import { pack, unpack } from './msgpack.ts'
 
-const viewCode = 1
+/** The first field of every payload. */
+const typeCodes = { view: 1, commands: 2, tick: 3, clock: 4 } as const
 
 const view: Codec<ViewBody> = struct({
-  type: constant('view', viewCode),
+  type: constant('view', typeCodes.view),
   ballot: field.ballot,
   group: field.group,
   voters: field.voters,
@@ -24,8 +28,8 @@ const view: Codec<ViewBody> = struct({
 })
 
 /** All fields except the commands, which follow them as raw bytes. */
-const commands: Codec<Omit<CommandsBody, 'commands'>> = struct({
-  type: constant('commands', 2),
+const commandsHeader: Codec<Omit<CommandsBody, 'commands'>> = struct({
+  type: constant('commands', typeCodes.commands),
   origin: field.incarnation,
   session: field.index,
   first: field.ordinal,
@@ -34,10 +38,10 @@ const commands: Codec<Omit<CommandsBody, 'commands'>> = struct({
   timeMs: field.time,
 })
 
-const tick: Codec<TickBody> = struct({ type: constant('tick', 3), timeMs: field.time })
+const tick: Codec<TickBody> = struct({ type: constant('tick', typeCodes.tick), timeMs: field.time })
 
 const clock: Codec<ClockBody> = struct({
-  type: constant('clock', 4),
+  type: constant('clock', typeCodes.clock),
   timeMs: field.time,
   nodeid: uint32,
   aheadMs: field.aheadMs,
@@ -49,7 +53,7 @@ export function encodeBody(body: EntryBody): Uint8Array {
     case 'view':
       return pack(view.encode(body))
     case 'commands':
-      return pack(commands.encode(body), body.commands)
+      return pack(commandsHeader.encode(body), body.commands)
     case 'tick':
       return pack(tick.encode(body))
     case 'clock':
@@ -57,34 +61,35 @@ export function encodeBody(body: EntryBody): Uint8Array {
   }
 }
 
-/**
- * Returns `undefined` if `bytes` are not a valid body. The returned commands are a part of `bytes`, not a
- * copy.
- */
+/** Returns `undefined` if `bytes` is not a valid payload. Any commands share their memory with `bytes`. */
 export function decodeBody(bytes: Uint8Array): EntryBody | undefined {
   const unpacked = unpack(bytes)
   if (unpacked === undefined) return undefined
+
+  // Only commands are followed by raw bytes. Each of the other codecs accepts only its own type code.
   const { fields, raw } = unpacked
   if (raw.length > 0) return decodeCommands(fields, raw)
   return tick.decode(fields) ?? clock.decode(fields) ?? view.decode(fields)
 }
 
 /**
- * Whether a valid payload is a VIEW entry. Byte 0 is the header of a MessagePack array, and byte 1 is the
- * type.
+ * Tests for a VIEW entry without decoding it. In a valid payload, the type code follows a one-byte
+ * MessagePack array header.
  */
-export const isView = (payload: Uint8Array): boolean => payload[1] === viewCode
+export const isView = (payload: Uint8Array): boolean => payload[1] === typeCodes.view
 
 function decodeCommands(fields: unknown, raw: Uint8Array): CommandsBody | undefined {
-  const known = commands.decode(fields)
+  const header = commandsHeader.decode(fields)
   // Each command takes at least one byte.
-  if (known === undefined || known.count > raw.length) return undefined
-  const { type, origin, session, first, count, lowest, timeMs } = known
+  if (header === undefined || header.count > raw.length) return undefined
+
+  const { type, origin, session, first, count, lowest, timeMs } = header
   return { type, origin, session, first, count, lowest, timeMs, commands: raw }
 }
 
 /**
- * An entry from the storage. It does not keep its decoded body, because most entries are read at most once.
+ * An entry loaded from storage. Its body is decoded on every access rather than cached, because most entries
+ * are read at most once.
  */
 export class StoredEntry implements Entry {
   readonly payload: Uint8Array
@@ -101,10 +106,15 @@ export class StoredEntry implements Entry {
   }
 }
 
-/** @throws {QuorateError} `Malformed` if `payload` cannot be decoded */
+/**
+ * Decodes a payload that was loaded from storage.
+ *
+ * @throws {QuorateError} `Malformed` if `payload` cannot be decoded
+ */
 export function storedBody(payload: Uint8Array): EntryBody {
   const body = decodeBody(payload)
   if (body !== undefined) return body
+
   throw new QuorateError(
     'Malformed',
     'The stored log contains an entry that this build cannot read. Start the version of @quorate/core that wrote it.',

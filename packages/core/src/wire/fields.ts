@@ -1,5 +1,7 @@
-// Codecs of the protocol's terms, such as ballots. Add new codecs, but never change one: every version must
-// be able to read PREPARE, PROMISE and REFUSE (R4.2), and stored entries and records.
+// Codecs for the values that messages, log entries and storage records have in common, such as ballots.
+//
+// You may add codecs, but never change an existing one, because every version must be able to read PREPARE,
+// PROMISE and REFUSE (R4.2), as well as stored entries and records.
 
 import type { Ballot } from '../model/ballot.ts'
 import type { Chain, Index, Participant, Position, ViewMember, VoterClock } from '../model/entry.ts'
@@ -22,40 +24,57 @@ import {
 } from './codec.ts'
 import type { MachineVersions, QuorumNotification, VersionRange } from './messages.ts'
 
-/** At most half of the largest safe integer, so that adding to an index stays exact. */
-export const index: Codec<Index> = integer(0, 2 ** 52)
-export const ordinal: Codec<number> = integer(1, 2 ** 52)
+// Counters and log positions
+
+/** Half of the range of safe integers, so that adding to a counter still gives an exact result. */
+const counterMax = 2 ** 52
+
+export const index: Codec<Index> = integer(0, counterMax)
+export const ordinal: Codec<number> = integer(1, counterMax)
 export const chain: Codec<Chain> = integer<Chain>()
+export const position: Codec<Position> = struct({ index, chain })
+
+// Time
+
 export const milliseconds: Codec<number> = integer()
+
 /**
- * Latest time (year 2109). The limit exists because a group's first revision, its start time multiplied by
- * 1,000, must be a safe integer (R10.7).
+ * The latest time that can be encoded, in the year 2109. The limit exists because a group's first revision,
+ * which is its start time multiplied by 1,000, must be a safe integer (R10.7).
  */
 export const timeMsMax: number = 2 ** 42
+
 /** Time in milliseconds since 1970. */
 export const time: Codec<number> = integer(0, timeMsMax)
+
 /** Wall clock minus cluster time, in milliseconds. */
 export const aheadMs: Codec<number> = integer(-timeMsMax, timeMsMax)
+
+// Identities
+
 export const incarnation: Codec<Incarnation, Incarnation> = integer(1)
 const incarnationOrNone: Codec<Incarnation | 0> = integer<Incarnation | 0>()
 export const storeId: Codec<StoreId> = integer<StoreId>(1)
 export const storeIdOrNone: Codec<StoreId | 0> = integer<StoreId | 0>()
 export const role: Codec<Role> = oneOf('voter', 'learner', 'standby')
 
-export const position: Codec<Position> = struct({ index, chain })
 export const ballot: Codec<Ballot> = struct({
   number: integer(),
   nodeid: uint32,
   incarnation: incarnationOrNone,
 })
+
 export const ring: Codec<RingId> = struct({ nodeid: uint32, seq: uint64 })
+
 export const group: Codec<GroupId> = struct({
   random: integer(1),
   generation: ballot,
   replaced: list(ballot),
 })
 
-const voterList = where(list(uint32), 'the voter set must be ascending and not empty', isAscending)
+// Voters and members
+
+const voterList = where(list(uint32), 'the voter set must be ascending and not empty', isValidVoterList)
 
 const voterFields = struct({
   nodeids: voterList,
@@ -63,18 +82,21 @@ const voterFields = struct({
   next: nullable(voterList),
 })
 
+/** On the wire, an absent `next` is represented by `null`. */
 export const voters: Codec<VoterSet> = {
   encode: ({ nodeids, policy, next }) => voterFields.encode({ nodeids, policy, next: next ?? null }),
   decode(raw) {
-    const known = voterFields.decode(raw)
-    if (known === undefined) return undefined
-    const { next, ...single } = known
-    return next === null ? single : { ...single, next }
+    const decoded = voterFields.decode(raw)
+    if (decoded === undefined) return undefined
+
+    const { next, ...currentVoters } = decoded
+    return next === null ? currentVoters : { ...currentVoters, next }
   },
 }
 
-function isAscending(nodeids: readonly number[]): boolean {
-  return nodeids.length > 0 && nodeids.every((nodeid, i) => nodeid > (nodeids[i - 1] ?? -1))
+function isValidVoterList(nodeids: readonly number[]): boolean {
+  const isAscending = nodeids.every((nodeid, i) => nodeid > (nodeids[i - 1] ?? -1))
+  return nodeids.length > 0 && isAscending
 }
 
 export const participants: Codec<readonly Participant[]> = list(
@@ -93,6 +115,9 @@ export const voterClocks: Codec<readonly VoterClock[]> = list(struct({ nodeid: u
 
 export const epoch: Codec<EpochRecord> = struct({ ballot, participants })
 export const quorum: Codec<QuorumNotification> = struct({ quorate: flag, ring })
+
+// Versions
+
 export const versions: Codec<AgreedVersions> = struct({
   protocol: integer(),
   machine: integer(),

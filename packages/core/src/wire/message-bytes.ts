@@ -1,5 +1,5 @@
-// Encoding and decoding of whole messages. Peers may send any bytes. Decoding them never throws, and
-// allocates at most a small multiple of their size (R4.1).
+// Encodes and decodes whole messages. Because a peer may send arbitrary bytes, decoding never throws, and
+// never allocates more than a small multiple of the input's size (R4.1).
 //
 // Every message starts with this header, which never changes (R4.2). Numbers are big-endian.
 //
@@ -14,77 +14,98 @@
 import { crc32 } from 'node:zlib'
 import type { Incarnation } from '../model/identity.ts'
 import { integer } from './codec.ts'
-import { incarnation } from './fields.ts'
+import * as field from './fields.ts'
 import { formatOf, formatsByKind } from './message-formats.ts'
 import type { Message } from './messages.ts'
 import { pack, unpack } from './msgpack.ts'
+
+export const headerBytes = 26
+
+const offsets = { magic: 0, checksum: 4, version: 8, kind: 9, group: 10, incarnation: 18 } as const
+const magic = 0x51756f72
+const formatVersion = 1
+const groupOrNone = integer()
+
+export interface Sender {
+  readonly incarnation: Incarnation
+
+  /** Random part of the sender's group id, or 0 if it has no group yet. */
+  readonly group: number
+}
+
+interface Header extends Sender {
+  readonly kind: number
+}
+
+/**
+ * Why a message cannot be decoded:
+ *
+ * - `'foreign'`: it is not a Quorate message.
+ * - `'damaged'`: its checksum is wrong, or its content is invalid.
+ * - `'version'`: it has a different format version.
+ * - `'kind'`: this build does not know its kind.
+ */
+export type UnreadableReason = 'foreign' | 'damaged' | 'version' | 'kind'
+
+type DecodeResult =
+  | (Sender & { readonly ok: true; readonly message: Message })
+  | { readonly ok: false; readonly reason: UnreadableReason }
 
 /** @throws {RangeError} if `message` or `sender` contains a number that `decodeMessage` would not accept */
 export function encodeMessage(sender: Sender, message: Message): Uint8Array {
   const format = formatOf(message.type)
   const { fields, raw } = format.encode(message)
+
   const bytes = pack(fields, raw, headerBytes)
-  seal(bytes, sender, format.kind)
+  writeHeader(bytes, sender, format.kind)
   return bytes
 }
 
 /**
- * Why bytes cannot be decoded. `foreign`: not a message of Quorate. `damaged`: wrong checksum or content.
- * `version`: another format version. `kind`: this build does not know the kind of message.
+ * Decodes a message. The result shares memory with `bytes`, so the caller must not change them afterwards.
  */
-export type UnreadableReason = 'foreign' | 'damaged' | 'version' | 'kind'
-
-type Decoded =
-  | (Sender & { readonly ok: true; readonly message: Message })
-  | { readonly ok: false; readonly reason: UnreadableReason }
-
-/** Decodes a message. The result refers to `bytes`, which must therefore not change afterwards. */
-export function decodeMessage(bytes: Uint8Array): Decoded {
+export function decodeMessage(bytes: Uint8Array): DecodeResult {
   const header = readHeader(bytes)
   if (typeof header === 'string') return { ok: false, reason: header }
-  const { kind, incarnation, group } = header
-  const format = formatsByKind.get(kind)
+
+  const format = formatsByKind.get(header.kind)
   if (format === undefined) return { ok: false, reason: 'kind' }
+
   const unpacked = unpack(bytes, headerBytes)
   const message = unpacked && format.decode(unpacked)
   if (message === undefined) return { ok: false, reason: 'damaged' }
-  return { ok: true, incarnation, group, message }
+
+  return { ok: true, incarnation: header.incarnation, group: header.group, message }
 }
 
-export interface Sender {
-  readonly incarnation: Incarnation
-  /** Random part of the sender's group id, or 0 if it has no group yet. */
-  readonly group: number
-}
-
-export const headerBytes = 26
-
-const magic = 0x51756f72
-const version = 1
-const checkedFrom = 8
-const groupOrNone = integer()
-
-/**
- * Writes the header of a message. All other bytes must be there already, because the checksum covers them.
- */
-export function seal(bytes: Uint8Array, sender: Sender, kind: number): void {
+/** Fills in the header. The rest of the message must already be in place, because the checksum covers it. */
+export function writeHeader(bytes: Uint8Array, sender: Sender, kind: number): void {
   const header = new DataView(bytes.buffer, bytes.byteOffset, headerBytes)
-  header.setUint32(0, magic)
-  header.setUint8(8, version)
-  header.setUint8(9, kind)
-  header.setBigUint64(10, BigInt(groupOrNone.encode(sender.group)))
-  header.setBigUint64(18, BigInt(incarnation.encode(sender.incarnation)))
-  header.setUint32(4, crc32(bytes.subarray(checkedFrom)))
+  header.setUint32(offsets.magic, magic)
+  header.setUint8(offsets.version, formatVersion)
+  header.setUint8(offsets.kind, kind)
+  header.setBigUint64(offsets.group, BigInt(groupOrNone.encode(sender.group)))
+  header.setBigUint64(offsets.incarnation, BigInt(field.incarnation.encode(sender.incarnation)))
+
+  header.setUint32(offsets.checksum, computeChecksum(bytes))
 }
 
-export function readHeader(bytes: Uint8Array): (Sender & { readonly kind: number }) | UnreadableReason {
+/** Parses the header, and verifies the checksum of the whole message. */
+export function readHeader(bytes: Uint8Array): Header | UnreadableReason {
   if (bytes.length < headerBytes) return 'foreign'
+
   const header = new DataView(bytes.buffer, bytes.byteOffset, headerBytes)
-  if (header.getUint32(0) !== magic) return 'foreign'
-  if (header.getUint32(4) !== crc32(bytes.subarray(checkedFrom))) return 'damaged'
-  if (header.getUint8(8) !== version) return 'version'
-  const group = groupOrNone.decode(Number(header.getBigUint64(10)))
-  const sender = incarnation.decode(Number(header.getBigUint64(18)))
-  if (group === undefined || sender === undefined) return 'damaged'
-  return { kind: header.getUint8(9), group, incarnation: sender }
+  if (header.getUint32(offsets.magic) !== magic) return 'foreign'
+  if (header.getUint32(offsets.checksum) !== computeChecksum(bytes)) return 'damaged'
+  if (header.getUint8(offsets.version) !== formatVersion) return 'version'
+
+  const group = groupOrNone.decode(Number(header.getBigUint64(offsets.group)))
+  const incarnation = field.incarnation.decode(Number(header.getBigUint64(offsets.incarnation)))
+  if (group === undefined || incarnation === undefined) return 'damaged'
+
+  return { kind: header.getUint8(offsets.kind), group, incarnation }
+}
+
+function computeChecksum(bytes: Uint8Array): number {
+  return crc32(bytes.subarray(offsets.version))
 }

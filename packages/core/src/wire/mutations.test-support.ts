@@ -3,7 +3,7 @@
 import { crc32 } from 'node:zlib'
 import type { Process } from '../model/identity.ts'
 import type { choiceFrom } from '../seeded-random.test-support.ts'
-import { headerBytes, readHeader, seal } from './message-bytes.ts'
+import { headerBytes, readHeader, writeHeader } from './message-bytes.ts'
 import { pack, unpack } from './msgpack.ts'
 
 type Choose = ReturnType<typeof choiceFrom>
@@ -73,7 +73,7 @@ export function inTheNameOf(bytes: Uint8Array, sender: Process): Uint8Array {
   const entry = unpack(raw)
   const payload = Array.isArray(entry?.fields) ? pack(renamed(entry.fields), entry.raw) : raw
   const copy = withRest(bytes, pack(renamed(fieldsOf(bytes)), payload))
-  seal(copy, { incarnation: sender.incarnation, group: header.group }, header.kind)
+  writeHeader(copy, { incarnation: sender.incarnation, group: header.group }, header.kind)
   return copy
 }
 

@@ -1,7 +1,16 @@
-import type { StorageRecord } from '../model/storage-record.ts'
+// The on-disk format of a `StorageRecord`, the protocol state that a replica keeps across restarts.
+
+import type { StorageRecord, StoredDigest } from '../model/storage-record.ts'
 import { type Codec, flag, growingStruct, integer, nullable, string, struct } from './codec.ts'
 import * as field from './fields.ts'
 import { pack, unpack } from './msgpack.ts'
+
+const storedDigest: Codec<StoredDigest> = struct({
+  index: field.index,
+  format: integer(),
+  digest: integer(),
+  nodeVersion: string,
+})
 
 /** Later versions may add fields at the end. */
 const record: Codec<StorageRecord> = growingStruct({
@@ -15,7 +24,7 @@ const record: Codec<StorageRecord> = growingStruct({
   commit: field.index,
   wallAheadMs: nullable(integer(Number.MIN_SAFE_INTEGER)),
   source: field.storeId,
-  digest: nullable(struct({ index: field.index, format: integer(), digest: integer(), nodeVersion: string })),
+  digest: nullable(storedDigest),
 })
 
 /** @throws {RangeError} if `value` contains a number that `decodeRecord` would not accept */
@@ -26,5 +35,7 @@ export function encodeRecord(value: StorageRecord): Uint8Array {
 /** Returns `undefined` if `bytes` are not a valid record. */
 export function decodeRecord(bytes: Uint8Array): StorageRecord | undefined {
   const unpacked = unpack(bytes)
-  return unpacked?.raw.length === 0 ? record.decode(unpacked.fields) : undefined
+  if (unpacked === undefined || unpacked.raw.length > 0) return undefined
+
+  return record.decode(unpacked.fields)
 }
