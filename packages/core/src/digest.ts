@@ -1,5 +1,7 @@
-// Numbers of 53 bits, which JavaScript holds exactly: digests and random ids. Digests find data that was lost
-// or mixed up. They need not protect against forgery, because the members of a group trust one another.
+// Digests and random ids. Both have 53 bits, the most that a JavaScript number can hold exactly.
+//
+// A digest detects data that was lost or mixed up. It does not need to resist forgery, because the members of
+// a group trust one another.
 
 import { createHash, hash } from 'node:crypto'
 
@@ -8,7 +10,7 @@ import { createHash, hash } from 'node:crypto'
  * surrogate.
  */
 export function digestOf(content: Uint8Array | string): number {
-  return fromBinary(hash('sha256', content, 'binary'))
+  return truncateHash(hash('sha256', content, 'binary'))
 }
 
 /** Computes the digest of bytes that arrive in chunks. */
@@ -21,22 +23,22 @@ export class RunningDigest {
 
   /** Returns the digest of all chunks. Call this once, after the last chunk. */
   finish(): number {
-    return fromBinary(this.#hash.digest('binary'))
+    return truncateHash(this.#hash.digest('binary'))
   }
 }
 
-/** Reads a digest from a string in which each character is a byte. Reading hexadecimal digits is slower. */
-const fromBinary = (bytes: string): number => join53(uint32(bytes, 0), uint32(bytes, 4))
-
-function uint32(bytes: string, at: number): number {
-  const high = (bytes.charCodeAt(at) << 8) | bytes.charCodeAt(at + 1)
-  return (high << 16) | (bytes.charCodeAt(at + 2) << 8) | bytes.charCodeAt(at + 3)
+/** Truncates a hash to 53 bits. The string has one character per byte, which is faster to read than hex. */
+function truncateHash(bytes: string): number {
+  return join53(readInt32(bytes, 0), readInt32(bytes, 4))
 }
 
-/**
- * Mixes the bits of a number, so that each input bit affects every output bit. It is the finalizer of
- * MurmurHash3.
- */
+function readInt32(bytes: string, offset: number): number {
+  const high = (bytes.charCodeAt(offset) << 8) | bytes.charCodeAt(offset + 1)
+  const low = (bytes.charCodeAt(offset + 2) << 8) | bytes.charCodeAt(offset + 3)
+  return (high << 16) | low
+}
+
+/** MurmurHash3's finalizer, which mixes a 32-bit number so that each input bit affects every output bit. */
 export function mix(value: number): number {
   let bits = value ^ (value >>> 16)
   bits = Math.imul(bits, 0x85ebca6b)
@@ -49,7 +51,7 @@ export function join53(high: number, low: number): number {
   return (high & 0x1fffff) * 2 ** 32 + (low >>> 0)
 }
 
-/** Returns 53 random bits, never 0. Incarnations, store ids and group ids are drawn from here. */
+/** Returns a random, non-zero 53-bit number, for use as an incarnation, a store id or a group id. */
 export function random53(): number {
   const [high, low] = crypto.getRandomValues(new Uint32Array(2)) as unknown as [number, number]
   return join53(high, low) || 1

@@ -1,20 +1,25 @@
+// The two errors that applications see. A `QuorateError` reports a failure in the framework or in the way it
+// was used, while a `Rejection` is the machine's own decision to turn a command down.
+
 import { inspect } from 'node:util'
 import { reasonOf, recognizeCopies } from '@quorate/util'
 import { isError } from './realms.ts'
 
 /**
- * Whether a command that failed can still take effect. `'unapplied'`: it never will. `'unknown'`: it may have
- * been applied already, or may be applied later.
+ * Whether a command that failed can still take effect:
+ *
+ * - `'unapplied'`: it never will.
+ * - `'unknown'`: it may have been applied already, or may be applied later.
  */
 export type Outcome = 'unapplied' | 'unknown'
 
-/** The code of an error, for applications. The message tells people what to do. */
+/** Identifies the kind of error. Applications should check the code, as the message is meant for people. */
 export type QuorateErrorCode =
   /** Too many commands or reads are in flight, or events were not read in time. */
   | 'Overloaded'
   /** The group expired this process's session. Open commands may or may not have been applied. */
   | 'SessionExpired'
-  /** This replica has no quorum, or is still catching up. So it cannot serve linearizable reads. */
+  /** This replica has no quorum, or is still catching up, so it cannot serve linearizable reads. */
   | 'NoQuorum'
   /**
    * `changeVoters` or `force` would do harm, or cannot succeed in the group's current state. The message says
@@ -40,11 +45,11 @@ export type QuorateErrorCode =
   /** The records of `replica.metadata` have reached their limit. */
   | 'MetadataFull'
   /**
-   * The command reached the log after its `notAfterMs`. The outcome concerns all copies with its idempotency
-   * key.
+   * The command reached the log after its `notAfterMs`. The outcome applies to all copies with its
+   * idempotency key.
    */
   | 'CommandExpired'
-  /** A value cannot be encoded or compared. The message names the place within the value. */
+  /** A value cannot be encoded or compared. The message gives the path to the offending part. */
   | 'Unserializable'
   /** Encoded data is damaged, or was written by other software. */
   | 'Malformed'
@@ -60,8 +65,8 @@ export type QuorateErrorCode =
   /** The log contains a command for which this build has no reducer. */
   | 'UnknownReducer'
   /**
-   * The machine was changed without a new version. It has other commands, timers, effects or indexes than the
-   * stored data, or a replay of the log gives another state than before the restart.
+   * The machine was changed without a new version. It has different commands, timers, effects or indexes than
+   * the stored data, or a replay of the log produces a different state than before the restart.
    */
   | 'MachineChanged'
   /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such data. */
@@ -84,7 +89,7 @@ export interface QuorateErrorOptions {
 }
 
 /**
- * The error that calls of this package throw, except for a machine's own `Rejection`.
+ * The error that this package throws for everything except a machine's own `Rejection`.
  *
  * Transports and storage backends throw other errors. `openReplica` and `replica.close` pass these on. In
  * other calls, they are the `cause` of a `QuorateError`.
@@ -101,7 +106,8 @@ export interface QuorateErrorOptions {
 export class QuorateError extends Error {
   override readonly name = 'QuorateError'
   readonly code: QuorateErrorCode
-  /** Whether the command can still take effect. `undefined` if the error concerns no command. */
+
+  /** Whether the command can still take effect. `undefined` if the error is not about a command. */
   readonly outcome: Outcome | undefined
 
   constructor(code: QuorateErrorCode, message: string, { cause, outcome }: QuorateErrorOptions = {}) {
@@ -122,7 +128,7 @@ recognizeCopies(QuorateError, 'QuorateError')
 /**
  * A reducer throws this to reject a command: see `ctx.rejection`. The command then changes nothing, and the
  * caller of `submit` receives an equal `Rejection`: see `isRejection`. The handler of an effect throws it to
- * fail for good, without further attempts.
+ * fail permanently, without further attempts.
  *
  * `code` and `data` are replicated state. The message is not, so it can change without a new version of the
  * machine.
@@ -136,6 +142,7 @@ recognizeCopies(QuorateError, 'QuorateError')
 export class Rejection<Code extends string = string> extends Error {
   override readonly name = 'Rejection'
   readonly code: Code
+
   /** Details for the caller. May hold anything that the input of a command may hold. */
   readonly data: unknown
 
@@ -148,14 +155,17 @@ export class Rejection<Code extends string = string> extends Error {
 
 recognizeCopies(Rejection, 'Rejection')
 
+/** Throws a `QuorateError` with the code `BadOption`. */
 export function badOption(message: string): never {
   throw new QuorateError('BadOption', message)
 }
 
-/** Calls `act`. If it throws, the caller continues, and the error becomes an uncaught exception. */
-export function isolated(act: () => void): void {
+/**
+ * Runs a callback without letting it interrupt the caller. Anything it throws becomes an uncaught exception.
+ */
+export function runIsolated(callback: () => void): void {
   try {
-    act()
+    callback()
   } catch (error) {
     queueMicrotask(() => {
       throw error
@@ -163,14 +173,13 @@ export function isolated(act: () => void): void {
   }
 }
 
-/** Returns the message of a thrown value, which may be anything, to quote it in another message. */
+/** Describes any thrown value, so that it can be quoted in another error message. */
 export function messageOf(thrown: unknown): string {
   if (isError(thrown)) {
-    return typeof thrown.message === 'string'
-      ? thrown.message || reasonOf(thrown)
-      : 'an error whose message is not text'
+    if (typeof thrown.message !== 'string') return 'an error whose message is not text'
+    return thrown.message || reasonOf(thrown)
   }
-  return typeof thrown === 'object'
-    ? inspect(thrown, { depth: 1, breakLength: Number.POSITIVE_INFINITY })
-    : String(thrown)
+
+  if (typeof thrown === 'object') return inspect(thrown, { depth: 1, breakLength: Number.POSITIVE_INFINITY })
+  return String(thrown)
 }

@@ -1,11 +1,20 @@
-// A queue in which each item keeps its position. `Array.shift` moves all items of a long array each time.
-// This queue only clears the array slot of a taken item, and later removes many cleared slots in one step.
+// A queue that stays fast when it grows long. `Array.shift` moves every item of a long array, whereas this
+// queue only clears the slot of a removed item, and occasionally discards all cleared slots in one step.
 
-const takenBeforeCut = 1024
+/** Minimum number of cleared slots for which it is worth copying the array. */
+const clearedSlotsMin = 1024
 
+/**
+ * A first-in, first-out queue. Items are numbered consecutively as they are pushed, and keep this *position*
+ * when older items are removed.
+ */
 export class Fifo<T> {
   #items: (T | undefined)[] = []
-  #taken = 0
+
+  /** Array index of the oldest item. All slots before it have been cleared. */
+  #head = 0
+
+  /** The position that corresponds to array index 0. */
   #arrayStart: number
 
   /** @param start position of the first item */
@@ -15,7 +24,7 @@ export class Fifo<T> {
 
   /** Position of the oldest item in the queue. */
   get start(): number {
-    return this.#arrayStart + this.#taken
+    return this.#arrayStart + this.#head
   }
 
   /** Position that the next item will get. */
@@ -24,7 +33,7 @@ export class Fifo<T> {
   }
 
   get length(): number {
-    return this.#items.length - this.#taken
+    return this.#items.length - this.#head
   }
 
   /** The newest item, or `undefined` if the queue is empty. */
@@ -36,6 +45,7 @@ export class Fifo<T> {
     this.#items.push(item)
   }
 
+  /** @throws {RangeError} if the queue has no item at `position` */
   at(position: number): T {
     if (position < this.start || position >= this.end) {
       throw new RangeError(`Position ${position} is not in the queue (${this.start} to ${this.end - 1}).`)
@@ -43,35 +53,40 @@ export class Fifo<T> {
     return this.#items[position - this.#arrayStart] as T
   }
 
-  /**
-   * Returns the items from position `from` up to, but not including, `to`; fewer if some are not in the
-   * queue.
-   */
+  /** Returns the queued items whose positions lie between `from` (inclusive) and `to` (exclusive). */
   slice(from: number, to: number): T[] {
     const first = Math.max(from, this.start)
     const end = Math.max(to, this.start)
     return this.#items.slice(first - this.#arrayStart, end - this.#arrayStart) as T[]
   }
 
+  /** Removes and returns the oldest item, if there is one. */
   shift(): T | undefined {
-    const item = this.#items[this.#taken]
+    const item = this.#items[this.#head]
     this.dropBefore(this.start + 1)
     return item
   }
 
   /** Removes the items before `position`. */
   dropBefore(position: number): void {
-    const before = this.#taken
-    this.#taken = Math.max(before, Math.min(position, this.end) - this.#arrayStart)
-    this.#items.fill(undefined, before, this.#taken)
-    if (this.#taken < takenBeforeCut || this.#taken * 2 < this.#items.length) return
-    this.#items = this.#items.slice(this.#taken)
-    this.#arrayStart += this.#taken
-    this.#taken = 0
+    const oldHead = this.#head
+    const index = Math.min(position, this.end) - this.#arrayStart
+    this.#head = Math.max(oldHead, index)
+    this.#items.fill(undefined, oldHead, this.#head)
+
+    const isHalfCleared = this.#head * 2 >= this.#items.length
+    if (isHalfCleared && this.#head >= clearedSlotsMin) this.#compact()
   }
 
   /** Removes the item at `position` and all later ones. */
   dropFrom(position: number): void {
-    this.#items.length = Math.min(this.#items.length, Math.max(position, this.start) - this.#arrayStart)
+    const index = Math.max(position, this.start) - this.#arrayStart
+    this.#items.length = Math.min(this.#items.length, index)
+  }
+
+  #compact(): void {
+    this.#items = this.#items.slice(this.#head)
+    this.#arrayStart += this.#head
+    this.#head = 0
   }
 }

@@ -1,7 +1,10 @@
-// One process in one group of a `MemoryNetwork`. Events wait here, because none may be delivered while the
-// process calls the channel.
+// Connects one process to one group of a `MemoryNetwork`. The process sees it as a `Channel`, and the node's
+// daemon (daemon.ts) sees it as a `Client`.
+//
+// A listener must never run while its process is calling the channel. The channel therefore only queues the
+// events that the daemon reports, and the network *dispatches* them to the listener in a separate step.
 
-import { isolated } from '../errors.ts'
+import { runIsolated } from '../errors.ts'
 import { Fifo } from '../fifo.ts'
 import { sameMember } from '../model/identity.ts'
 import type {
@@ -16,121 +19,121 @@ import type {
 import { checkMember, checkMessage } from '../ports/transport-arguments.ts'
 import { type GroupChange, ViewMerger } from '../ports/view-merger.ts'
 import type { Client, Daemon } from './daemon.ts'
+import type { ResolvedNetworkOptions } from './memory-network-options.ts'
 import type { Packet, Ring } from './ring.ts'
 
-export interface ChannelOptions {
-  readonly queueMessagesMax: number
-  readonly messageBytesMax: number
-  /** Whether the quorum service reports on a new ring before or after the ring's view. */
-  readonly quorum: 'before' | 'after'
-}
-
-export interface Node {
+/** The node on which a channel's process runs. */
+export interface ChannelHost {
   readonly daemon: Daemon
-  /** The channels of the node's processes, whether their membership is up or down. */
+
+  /** The channels of all processes on the node, whether their membership is up or down. */
   readonly channels: Set<MemoryChannel>
 }
 
-/** The functions of the network that a channel calls. */
+/** The part of the network that a channel needs. */
 export interface ChannelNetwork {
-  /** Notifies the network that it has something to do. */
+  /** Notifies the network that it has work to do. */
   wake(): void
-  /** Whether the direct channel connects two processes. */
-  connects(a: Member, b: Member): boolean
+
+  /** Whether two processes can reach each other on the direct channel. */
+  canConnect(a: Member, b: Member): boolean
+
   sendTo(to: Member, delivery: DirectDelivery): void
 }
+
+interface ChannelSetup {
+  readonly self: Member
+  readonly group: string
+  readonly listener: TransportListener
+  readonly directListener: DirectListener | undefined
+  readonly host: ChannelHost
+  readonly network: ChannelNetwork
+  readonly options: ResolvedNetworkOptions
+}
+
+/** In the state `'killed'`, the process counts as dead. Its code keeps running, but `send` returns false. */
+type ChannelState = 'joining' | 'up' | 'down' | 'closed' | 'killed'
 
 export class MemoryChannel implements Channel, Client {
   readonly self: Member
   readonly group: string
   readonly messageBytesMax: number
+
   /** Fulfilled once the first membership has started. */
   readonly joined: Promise<Channel>
-  readonly #node: Node
-  readonly #options: ChannelOptions
+
   readonly sendTo?: (member: Member, bytes: Uint8Array) => void
+
+  readonly #host: ChannelHost
   readonly #network: ChannelNetwork
-  readonly #events: Fifo<TransportEvent | DirectEvent> = new Fifo()
+  readonly #options: ResolvedNetworkOptions
+  readonly #directListener: DirectListener | undefined
   #listener: TransportListener | undefined
-  readonly #direct: DirectListener | undefined
-  /** The members of the last view, and those to which the direct channel is connected. */
-  #members: readonly Member[] = []
-  #connections: readonly Member[] = []
-  #settle!: { resolve(channel: Channel): void; reject(error: Error): void }
-  /** `killed`: the process counts as dead. Its code still runs, but `send` returns false. */
-  #state: 'joining' | 'up' | 'down' | 'closed' | 'killed' = 'joining'
+  #joinResolvers!: { resolve(channel: Channel): void; reject(error: Error): void }
+
+  #state: ChannelState = 'joining'
   #views: ViewMerger
-  /** Ring of the quorum service's last report; `undefined` once the process has read it. */
-  #quorumUnread: Ring | undefined
-  /** True once `join` has returned the channel. No event is delivered before. */
-  #handedOver = false
-  #dispatching = false
-  /** True if a `send` was rejected and no `drain` has followed. */
-  #rejected = false
-  /** Number of messages that were accepted and are not ordered yet. */
-  #queued = 0
+  #viewMembers: readonly Member[] = []
+  #directPeers: readonly Member[] = []
+
+  /** The ring on which the quorum service last reported, until the process has read that report. */
+  #unreadQuorum: Ring | undefined
+
+  readonly #events: Fifo<TransportEvent | DirectEvent> = new Fifo()
+  #hasJoinReturned = false
+  #isDispatching = false
+
   /**
    * Position in `#events` after the first view of this membership. If the daemon dies, unread events from
    * this position on are lost.
    */
   #firstViewEnd = 0
+
+  /** Number of accepted messages that the daemon has not ordered yet. */
+  #unorderedCount = 0
+
+  /** True if a `send` was rejected and no `drain` has followed. */
+  #owesDrain = false
+
+  /** Position of the latest `drain` in `#events`. */
   #drainPosition = -1
 
-  constructor(
-    node: Node,
-    self: Member,
-    group: string,
-    {
-      listener,
-      direct,
-    }: { readonly listener: TransportListener; readonly direct: DirectListener | undefined },
-    options: ChannelOptions,
-    network: ChannelNetwork,
-  ) {
-    this.#node = node
+  constructor({ self, group, listener, directListener, host, network, options }: ChannelSetup) {
     this.self = self
     this.group = group
-    this.#listener = listener
-    this.#options = options
     this.messageBytesMax = options.messageBytesMax
+    this.#host = host
     this.#network = network
-    this.#direct = direct
-    if (direct !== undefined) {
-      this.sendTo = (member, bytes) => {
-        checkMember(member)
-        checkMessage(bytes, this.messageBytesMax)
-        if (this.#isConnected(member)) {
-          network.sendTo(member, { type: 'direct', from: self, bytes: new Uint8Array(bytes) })
-        }
-      }
-    }
+    this.#options = options
+    this.#listener = listener
+    this.#directListener = directListener
     this.#views = new ViewMerger(self)
+
+    if (directListener !== undefined) this.sendTo = (member, bytes) => this.#sendDirect(member, bytes)
+
     this.joined = new Promise((resolve, reject) => {
-      this.#settle = { resolve, reject }
+      this.#joinResolvers = { resolve, reject }
     })
   }
 
-  /** Connects to the node's daemon: at first, and after each restart of the daemon. */
-  connect(): void {
-    this.#views = new ViewMerger(this.self)
-    this.#node.daemon.connect(this)
-    this.#network.wake()
-  }
+  // Called by the process
 
   send(bytes: Uint8Array): boolean {
     if (this.#state === 'closed') throw new Error('The channel is closed; join the group again to send.')
     checkMessage(bytes, this.messageBytesMax)
-    if (this.#state !== 'up' || this.#queued >= this.#options.queueMessagesMax) {
-      this.#rejected = true
+
+    if (this.#state !== 'up' || this.#unorderedCount >= this.#options.queueMessagesMax) {
+      this.#owesDrain = true
       return false
     }
-    this.#queued += 1
-    this.#node.daemon.outgoing.push({
+
+    this.#unorderedCount += 1
+    this.#host.daemon.outgoing.push({
       kind: 'message',
       group: this.group,
       from: this.self,
       bytes: new Uint8Array(bytes),
-      acceptedIn: this.#node.daemon.ring,
+      acceptedIn: this.#host.daemon.ring,
       onOrdered: this.#onOrdered,
       assemblers: null,
     })
@@ -138,158 +141,193 @@ export class MemoryChannel implements Channel, Client {
     return true
   }
 
-  /** Leaves the group. The daemon still sends all accepted messages. */
-  async close(): Promise<void> {
-    this.end('left')
+  #sendDirect(member: Member, bytes: Uint8Array): void {
+    checkMember(member)
+    checkMessage(bytes, this.messageBytesMax)
+    if (!this.#isConnectedTo(member)) return
+
+    this.#network.sendTo(member, { type: 'direct', from: this.self, bytes: new Uint8Array(bytes) })
   }
 
-  /**
-   * Ends the membership, because the process has closed the channel or died. The other members are notified.
-   */
-  end(reason: 'left' | 'process-died'): void {
-    if (this.#state === 'closed' || this.#state === 'killed') return
-    this.#state = reason === 'left' ? 'closed' : 'killed'
-    this.#listener = undefined
-    this.#node.daemon.disconnect(this, reason)
-    this.#node.channels.delete(this)
-    this.#network.wake()
+  /** Leaves the group. The daemon still sends all accepted messages. */
+  async close(): Promise<void> {
+    this.disconnect('left')
   }
+
+  // Called by the daemon
 
   message({ from, bytes }: Packet): void {
     this.#events.push({ type: 'message', from, bytes: new Uint8Array(bytes) })
   }
 
-  receiveDirect(delivery: DirectDelivery): void {
-    if (this.#isConnected(delivery.from)) this.#events.push(delivery)
-  }
-
-  /** Connects to the members of the view that the direct channel reaches, and reports a change. */
-  updateConnections(): void {
-    const { self } = this
-    const members = this.#members.filter(
-      (each) => !sameMember(each, self) && this.#network.connects(self, each),
-    )
-    if (members.length === this.#connections.length && members.every((each) => this.#isConnected(each))) {
-      return
-    }
-    this.#connections = members
-    this.#events.push({ type: 'connections', members })
-  }
-
-  #isConnected(member: Member): boolean {
-    return this.#state === 'up' && this.#connections.some((each) => sameMember(each, member))
-  }
-
   groupChanged(change: GroupChange): void {
-    this.#deliver(this.#views.groupChanged(change))
+    this.#enqueue(this.#views.groupChanged(change))
   }
 
   ringChanged({ id, nodes }: Ring): void {
-    this.#deliver(this.#views.ringChanged({ ring: id, nodeids: [...nodes] }))
+    this.#enqueue(this.#views.ringChanged({ ring: id, nodeids: [...nodes] }))
   }
 
-  /**
-   * While the process joins, it reads the report immediately. Its first view can then say whether the ring is
-   * quorate.
-   */
   quorumReported(ring: Ring): void {
-    this.#quorumUnread = ring
+    this.#unreadQuorum = ring
+
+    // A joining process reads the report immediately, so that its first view says whether the ring is
+    // quorate.
     if (this.#state !== 'up' || this.#options.quorum === 'before') this.readQuorum()
   }
 
-  /** Reads what the quorum service has reported. Returns whether there was a report. */
-  readQuorum(): boolean {
-    const ring = this.#quorumUnread
-    if (ring === undefined) return false
-    this.#quorumUnread = undefined
-    this.#deliver(this.#views.quorumReported({ ring: ring.id, quorate: ring.isQuorate }))
-    return true
+  readonly #onOrdered = (): void => {
+    this.#unorderedCount -= 1
+    this.#enqueueDrainIfOwed()
   }
 
-  /** Ends the membership or the join, because the daemon has died. */
-  lose(error: Error): void {
-    this.#quorumUnread = undefined
-    if (this.#state === 'joining') {
-      this.#state = 'closed'
-      this.#node.channels.delete(this)
-      this.#settle.reject(error)
-    }
-    if (this.#state !== 'up') return
-    this.#state = 'down'
-    // If a `drain` is among the lost events, deliver another one later.
-    if (this.#drainPosition >= Math.max(this.#firstViewEnd, this.#events.start)) this.#rejected = true
-    this.#events.dropFrom(this.#firstViewEnd)
-    this.#events.push({ type: 'down', error })
-    this.#members = []
-    this.#connections = []
-    if (this.#direct !== undefined) this.#events.push({ type: 'connections', members: [] })
+  // Called by the network
+
+  /** Connects to the node's daemon, either for the first time or after the daemon has restarted. */
+  connect(): void {
+    this.#views = new ViewMerger(this.self)
+    this.#host.daemon.connect(this)
+    this.#network.wake()
   }
 
-  get hasEvents(): boolean {
-    return this.#handedOver && !this.#dispatching && this.#listener !== undefined && this.#events.length > 0
+  /** Removes the process from the group permanently. The daemon passes `reason` on to the other members. */
+  disconnect(reason: 'left' | 'process-died'): void {
+    if (this.#state === 'closed' || this.#state === 'killed') return
+
+    this.#state = reason === 'left' ? 'closed' : 'killed'
+    this.#listener = undefined
+    this.#host.daemon.disconnect(this, reason)
+    this.#host.channels.delete(this)
+    this.#network.wake()
+  }
+
+  daemonDied(error: Error): void {
+    this.#unreadQuorum = undefined
+
+    if (this.#state === 'joining') this.#failJoin(error)
+    else if (this.#state === 'up') this.#loseMembership(error)
+  }
+
+  receiveDirect(delivery: DirectDelivery): void {
+    if (this.#isConnectedTo(delivery.from)) this.#events.push(delivery)
+  }
+
+  /** Works out which members of the view the direct channel can reach, and reports any change. */
+  updateConnections(): void {
+    const peers = this.#viewMembers.filter(
+      (member) => !sameMember(member, this.self) && this.#network.canConnect(this.self, member),
+    )
+    const isUnchanged =
+      peers.length === this.#directPeers.length && peers.every((peer) => this.#isConnectedTo(peer))
+    if (isUnchanged) return
+
+    this.#directPeers = peers
+    this.#events.push({ type: 'connections', members: peers })
   }
 
   get hasUnreadQuorum(): boolean {
-    return this.#quorumUnread !== undefined
+    return this.#unreadQuorum !== undefined
   }
 
-  /**
-   * Hands over the events that wait now, but none that the listener causes. Returns whether any event waited.
-   */
-  dispatchAll(): boolean {
-    const happened = this.hasEvents
-    for (let left = happened ? this.#events.length : 0; left > 0; left--) this.dispatch()
-    return happened
+  readQuorum(): void {
+    const ring = this.#unreadQuorum
+    if (ring === undefined) return
+
+    this.#unreadQuorum = undefined
+    this.#enqueue(this.#views.quorumReported({ ring: ring.id, quorate: ring.isQuorate }))
   }
 
-  /** Hands the oldest event to the process. */
+  /** The network must check this before it calls `dispatch` or `dispatchAll`. */
+  get canDispatch(): boolean {
+    const isListening = this.#hasJoinReturned && this.#listener !== undefined
+    return isListening && !this.#isDispatching && this.#events.length > 0
+  }
+
+  /** Dispatches the events that are already queued, but not those that the listener causes meanwhile. */
+  dispatchAll(): void {
+    for (let remaining = this.#events.length; remaining > 0; remaining--) this.dispatch()
+  }
+
+  /** Passes the oldest event to its listener. */
   dispatch(): void {
     const event = this.#events.shift()
     if (event === undefined) return
-    this.#dispatching = true
-    isolated(() =>
-      event.type === 'direct' || event.type === 'connections'
-        ? this.#direct?.(event)
-        : this.#listener?.(event),
-    )
-    this.#dispatching = false
+
+    this.#isDispatching = true
+    runIsolated(() => {
+      if (event.type === 'direct' || event.type === 'connections') this.#directListener?.(event)
+      else this.#listener?.(event)
+    })
+    this.#isDispatching = false
   }
 
-  #deliver(event: TransportEvent | undefined): void {
+  // Membership
+
+  /** Queues the output of the `ViewMerger`, whose first event is always the first view of a membership. */
+  #enqueue(event: TransportEvent | undefined): void {
     if (event === undefined) return
+
     if (this.#state === 'up') this.#events.push(event)
-    else this.#begin(event)
-    if (event.type !== 'view') return
-    this.#members = event.members
-    this.updateConnections()
+    else this.#startMembership(event)
+
+    if (event.type === 'view') {
+      this.#viewMembers = event.members
+      this.updateConnections()
+    }
   }
 
-  /** Delivers the first view of a membership. */
-  #begin(view: TransportEvent): void {
-    const isFirst = this.#state === 'joining'
+  #startMembership(firstView: TransportEvent): void {
+    const isRejoin = this.#state !== 'joining'
     this.#state = 'up'
-    this.#queued = 0
-    if (!isFirst) this.#events.push({ type: 'up', self: this.self })
-    this.#events.push(view)
+    this.#unorderedCount = 0
+
+    if (isRejoin) this.#events.push({ type: 'up', self: this.self })
+    this.#events.push(firstView)
     this.#firstViewEnd = this.#events.end
-    this.#drainIfRoom()
-    if (!isFirst) return
-    this.#settle.resolve(this)
+    this.#enqueueDrainIfOwed()
+
+    if (!isRejoin) this.#completeJoin()
+  }
+
+  #loseMembership(error: Error): void {
+    this.#state = 'down'
+
+    // If a `drain` is among the events that are about to be lost, the process needs another one later.
+    const firstLostPosition = Math.max(this.#firstViewEnd, this.#events.start)
+    if (this.#drainPosition >= firstLostPosition) this.#owesDrain = true
+    this.#events.dropFrom(firstLostPosition)
+    this.#events.push({ type: 'down', error })
+
+    this.#viewMembers = []
+    this.#directPeers = []
+    if (this.#directListener !== undefined) this.#events.push({ type: 'connections', members: [] })
+  }
+
+  #completeJoin(): void {
+    this.#joinResolvers.resolve(this)
+
+    // No event may be dispatched before `join` has returned the channel.
     void this.joined.then(() => {
-      this.#handedOver = true
+      this.#hasJoinReturned = true
       this.#network.wake()
     })
   }
 
-  readonly #onOrdered = (): void => {
-    this.#queued -= 1
-    this.#drainIfRoom()
+  #failJoin(error: Error): void {
+    this.#state = 'closed'
+    this.#host.channels.delete(this)
+    this.#joinResolvers.reject(error)
   }
 
-  #drainIfRoom(): void {
-    if (!this.#rejected || this.#state !== 'up') return
-    this.#rejected = false
+  #enqueueDrainIfOwed(): void {
+    if (!this.#owesDrain || this.#state !== 'up') return
+
+    this.#owesDrain = false
     this.#drainPosition = this.#events.end
     this.#events.push({ type: 'drain' })
+  }
+
+  #isConnectedTo(member: Member): boolean {
+    return this.#state === 'up' && this.#directPeers.some((peer) => sameMember(peer, member))
   }
 }

@@ -1,4 +1,8 @@
-import { setImmediate as turn } from 'node:timers/promises'
+// An in-memory implementation of the storage port, in three layers. A `DiskImage` holds the data, and applies
+// writes synchronously. A `MemoryStorage` is one process's asynchronous handle to an image. A `MemoryDisk`
+// hands out one such handle at a time, and lets a test inject crashes and write errors.
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { beginning, type Entry, type Position } from '../model/entry.ts'
 import {
   checkWrite,
@@ -16,7 +20,7 @@ interface PendingWrite {
 }
 
 /**
- * An in-memory disk for tests. When its storage is closed, the content remains for the next call of `open`.
+ * An in-memory disk for tests. When its storage is closed, the content remains for the next call to `open`.
  *
  * @example
  * const disk = new MemoryDisk()
@@ -24,16 +28,17 @@ interface PendingWrite {
  */
 export class MemoryDisk {
   readonly #image = new DiskImage()
-  #opened: MemoryStorage | null = null
+  #storage: MemoryStorage | null = null
 
   /** @throws {Error} the previous storage is still open */
   open(): Storage {
-    if (this.#opened?.inUse === true) {
+    if (this.#storage?.inUse === true) {
       throw new Error('This disk is in use: close its storage first, or call crash().')
     }
+
     this.#image.dropChunks()
-    this.#opened = new MemoryStorage(this.#image)
-    return this.#opened
+    this.#storage = new MemoryStorage(this.#image)
+    return this.#storage
   }
 
   /** The contents that replicas have archived, oldest first. See `StorageWrite.archive`. */
@@ -43,20 +48,22 @@ export class MemoryDisk {
 
   /** Acts as if the process had died: pending writes are lost, and their callbacks are never called. */
   crash(): void {
-    this.#opened?.crash()
+    this.#storage?.crash()
   }
 
   /** Makes all further writes of the open storage fail, as on a disk that is full or broken. */
   fail(error: Error): void {
-    this.#opened?.fail(error)
+    this.#storage?.fail(error)
   }
 }
 
 class MemoryStorage implements Storage {
   readonly #image: DiskImage
   #pending: PendingWrite[] = []
+
   /** Settles when the pending writes are complete; `null` if there are none. */
-  #syncing: Promise<void> | null = null
+  #flushing: Promise<void> | null = null
+
   #error: Error | null = null
   #state: 'open' | 'closing' | 'closed' | 'crashed' = 'open'
 
@@ -76,13 +83,14 @@ class MemoryStorage implements Storage {
     // A process that has crashed receives no callbacks.
     if (this.#state === 'crashed') return
     if (this.#state !== 'open') throw new Error('The storage is closed; open the disk again to write.')
+
     this.#pending.push({ write, done })
-    this.#syncing ??= this.#sync()
+    this.#flushing ??= this.#flush()
   }
 
   async close(): Promise<void> {
     if (this.#state === 'open') this.#state = 'closing'
-    await this.#syncing
+    await this.#flushing
     if (this.#state === 'closing') this.#state = 'closed'
   }
 
@@ -95,23 +103,32 @@ class MemoryStorage implements Storage {
     this.#error = error
   }
 
-  /** If a callback makes another write, that write waits for the next turn. */
-  async #sync(): Promise<void> {
+  /**
+   * Completes one batch of writes per turn of the event loop. A write made by a callback joins the next
+   * batch.
+   */
+  async #flush(): Promise<void> {
     while (this.#pending.length > 0) {
-      await turn()
-      // A callback can close or crash this storage.
-      for (const pending of this.#pending.splice(0)) if (this.inUse) this.#finish(pending)
+      await nextTurn()
+
+      const batch = this.#pending.splice(0)
+      for (const pending of batch) {
+        // Check before every write, because the previous callback may have closed or crashed this storage.
+        if (this.inUse) this.#completeWrite(pending)
+      }
     }
-    this.#syncing = null
+
+    this.#flushing = null
   }
 
   /** Once a write has failed, all later ones fail. */
-  #finish({ write, done }: PendingWrite): void {
+  #completeWrite({ write, done }: PendingWrite): void {
     try {
       if (this.#error === null) this.#image.apply(write)
     } catch (error) {
       this.#error = error as Error
     }
+
     done(this.#error ?? undefined)
   }
 }
@@ -125,53 +142,83 @@ interface Content {
   entries: Entry[]
 }
 
-const empty = (): Content => ({ owner: null, record: null, snapshot: null, start: beginning, entries: [] })
+const emptyContent = (): Content => ({
+  owner: null,
+  record: null,
+  snapshot: null,
+  start: beginning,
+  entries: [],
+})
 
 /** The content of a disk. `apply` changes it as the storage port prescribes. */
 export class DiskImage {
-  #content = empty()
+  #content = emptyContent()
+
   /** Chunks of an incomplete snapshot. */
   #chunks: Uint8Array[] = []
-  /** Oldest first. */
+
+  /** Earlier contents that were archived, oldest first. */
   readonly archives: Stored[] = []
 
-  /** @throws {Error} the write would leave a gap in the log or in a snapshot. Nothing is changed */
+  /**
+   * @throws {Error} if the write would leave a gap in the log or a snapshot, in which case nothing changes
+   */
   apply(write: StorageWrite): void {
     const { start, entries } = this.#content
     const log = { start: start.index, end: start.index + entries.length }
     const chunkBytes = this.#chunks.reduce((sum, { length }) => sum + length, 0)
     checkWrite(write, log, chunkBytes)
-    if (write.archive) {
-      const stored = this.load()
-      if (stored !== null) this.archives.push(stored)
-      this.#content = empty()
-    }
-    const content = this.#content
-    const { owner, record, chunk, snapshot, begin, truncate, append = [], forget = 0 } = write
-    if (owner !== undefined) content.owner = owner
-    if (record !== undefined) content.record = record
-    if (chunk?.offset === 0) this.#chunks = []
-    if (chunk !== undefined) this.#chunks.push(chunk.bytes)
-    if (snapshot !== undefined) {
-      content.snapshot = { ...snapshot, chunks: this.#chunks }
-      this.#chunks = []
-    }
-    if (begin !== undefined) Object.assign(content, { start: begin, entries: [] })
-    if (truncate !== undefined) content.entries.length = truncate - content.start.index
-    for (const entry of append) content.entries.push(entry)
-    const forgotten = content.entries.splice(0, Math.max(0, forget - content.start.index))
-    const last = forgotten.at(-1)
-    if (last !== undefined) content.start = { index: forget, chain: last.chain }
+
+    if (write.archive) this.#archive()
+    if (write.owner !== undefined) this.#content.owner = write.owner
+    if (write.record !== undefined) this.#content.record = write.record
+    this.#updateSnapshot(write)
+    this.#updateLog(write)
   }
 
   /** Returns the content, as `Storage.load` does. */
   load(): Stored | null {
-    const { owner, record, entries } = this.#content
-    return owner && record && { ...this.#content, owner, record, entries: [...entries] }
+    const { owner, record, snapshot, start, entries } = this.#content
+    if (owner === null || record === null) return null
+
+    return { owner, record, snapshot, start, entries: [...entries] }
   }
 
   /** Deletes an incomplete snapshot, as a restart does. */
   dropChunks(): void {
     this.#chunks = []
+  }
+
+  #archive(): void {
+    const stored = this.load()
+    if (stored !== null) this.archives.push(stored)
+    this.#content = emptyContent()
+  }
+
+  #updateSnapshot({ chunk, snapshot }: StorageWrite): void {
+    if (chunk !== undefined) {
+      if (chunk.offset === 0) this.dropChunks()
+      this.#chunks.push(chunk.bytes)
+    }
+
+    if (snapshot !== undefined) {
+      this.#content.snapshot = { ...snapshot, chunks: this.#chunks }
+      this.#chunks = []
+    }
+  }
+
+  #updateLog({ begin, truncate, append = [], forget = 0 }: StorageWrite): void {
+    const content = this.#content
+    if (begin !== undefined) {
+      content.start = begin
+      content.entries = []
+    }
+
+    if (truncate !== undefined) content.entries.length = truncate - content.start.index
+    for (const entry of append) content.entries.push(entry)
+
+    const forgotten = content.entries.splice(0, Math.max(0, forget - content.start.index))
+    const lastForgotten = forgotten.at(-1)
+    if (lastForgotten !== undefined) content.start = { index: forget, chain: lastForgotten.chain }
   }
 }

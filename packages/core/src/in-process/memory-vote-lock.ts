@@ -1,48 +1,61 @@
-// The vote lock of a `MemoryNetwork`. In each group, only one replica of a node can vote at a time. Other
-// voters of this node wait, and get the vote in the order of their calls.
+// The vote lock of a `MemoryNetwork`. In each group, only one of a node's replicas can vote at a time. Any
+// others wait, and are granted the vote in the order in which they asked for it.
 
 import type { HeldVote, VoteLock, VoteName, VoteWait } from '../ports/vote-lock.ts'
 
-/** Callers that wait for one vote, in order. */
-type Queue = Set<() => void>
+/**
+ * The callers waiting for one vote, oldest first. Each is represented by a function that grants it the vote.
+ */
+type Waiters = Set<() => void>
 
 export class MemoryVoteLock implements VoteLock {
-  /** Waiting callers by the name of the vote. A vote that nobody holds has no queue. */
-  readonly #queues = new Map<string, Queue>()
+  /** Has an entry, possibly without any waiters, for every vote that is currently held. */
+  readonly #heldVotes = new Map<string, Waiters>()
 
   async take({ group, nodeid }: VoteName, { signal, waiting }: VoteWait): Promise<HeldVote> {
     signal?.throwIfAborted()
+
     const name = `node ${nodeid} in group '${group}'`
-    const queue: Queue = this.#queues.get(name) ?? new Set()
-    if (this.#queues.has(name)) {
+    const waiters = this.#heldVotes.get(name)
+    if (waiters === undefined) {
+      this.#heldVotes.set(name, new Set())
+    } else {
       waiting(`the in-memory vote lock of ${name}`)
-      await turn(queue, signal)
-    } else this.#queues.set(name, queue)
-    let held = true
+      await waitForGrant(waiters, signal)
+    }
+
+    let isHeld = true
     return {
       release: async () => {
-        if (!held) return
-        held = false
-        const [next] = queue
-        if (next === undefined) this.#queues.delete(name)
-        else next()
+        if (!isHeld) return
+        isHeld = false
+        this.#handOver(name)
       },
     }
   }
+
+  /** Passes a vote to its oldest waiter, or frees it if nobody is waiting. */
+  #handOver(name: string): void {
+    const [grant] = this.#heldVotes.get(name) ?? []
+    if (grant === undefined) this.#heldVotes.delete(name)
+    else grant()
+  }
 }
 
-function turn(queue: Queue, signal: AbortSignal | undefined): Promise<void> {
+function waitForGrant(waiters: Waiters, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
-    const giveUp = (): void => {
-      queue.delete(enter)
-      reject(signal?.reason)
-    }
-    const enter = (): void => {
-      queue.delete(enter)
-      signal?.removeEventListener('abort', giveUp)
+    function grant(): void {
+      waiters.delete(grant)
+      signal?.removeEventListener('abort', abort)
       resolve()
     }
-    queue.add(enter)
-    signal?.addEventListener('abort', giveUp, { once: true })
+
+    function abort(): void {
+      waiters.delete(grant)
+      reject(signal?.reason)
+    }
+
+    waiters.add(grant)
+    signal?.addEventListener('abort', abort, { once: true })
   })
 }

@@ -3,7 +3,7 @@
 // so that they never run while the replica is applying entries.
 
 import { inspect } from 'node:util'
-import { badOption, isolated } from '../../errors.ts'
+import { badOption, runIsolated } from '../../errors.ts'
 import { type ReadonlyTable, Table, type TableChange } from '../../machine/tables/table.ts'
 
 /**
@@ -83,7 +83,7 @@ export class StateSubscriptions {
 
   /** Call this whenever the state may have changed. A selector that throws does not affect the others. */
   update(): void {
-    for (const notifyIfChanged of this.#notifiers) isolated(notifyIfChanged)
+    for (const notifyIfChanged of this.#notifiers) runIsolated(notifyIfChanged)
   }
 
   close(): void {
