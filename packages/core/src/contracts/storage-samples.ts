@@ -1,5 +1,5 @@
-// Records and log entries with extreme values of every kind, to test whether a backend returns them
-// unchanged.
+// Sample data for the storage contract. The values lie at the limits of their types wherever possible, to
+// catch a backend that truncates or rounds what it stores.
 
 import { noBallot } from '../model/ballot.ts'
 import { chainAfter, type Entry, type EntryBody, type Position } from '../model/entry.ts'
@@ -7,12 +7,14 @@ import type { Incarnation, StoreId } from '../model/identity.ts'
 import type { StorageOwner, StorageRecord } from '../ports/storage.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
 
-const incarnation = (2 ** 53 - 5) as Incarnation
+const uint32Max = 2 ** 32 - 1
+const uint53Max = 2 ** 53 - 1
+const incarnation = (uint53Max - 4) as Incarnation
 
-/** An owner with the longest allowed group name and the highest node id. */
-export const sampleOwner: StorageOwner = { group: 'g'.repeat(127), nodeid: 2 ** 32 - 1, machine: 'ä machine' }
+/** An owner with the longest allowed group name, the highest node id and a non-ASCII machine name. */
+export const sampleOwner: StorageOwner = { group: 'g'.repeat(127), nodeid: uint32Max, machine: 'ä machine' }
 
-/** The record of a new replica that has not met another one. */
+/** The record of a new replica that has not joined a group yet. */
 export const emptyRecord: StorageRecord = {
   storeId: 1 as StoreId,
   group: null,
@@ -27,14 +29,15 @@ export const emptyRecord: StorageRecord = {
   digest: null,
 }
 
-/** Returns a different record for each number. */
+/** Returns a fully populated record, which is different for each `number`. */
 export function numberedRecord(number: number): StorageRecord {
-  const ballot = { number, nodeid: 2 ** 32 - 1, incarnation }
-  const process = { nodeid: 1, pid: 2 ** 32 - 1, incarnation }
+  const ballot = { number, nodeid: uint32Max, incarnation }
+  const process = { nodeid: 1, pid: uint32Max, incarnation }
+
   return {
-    storeId: (2 ** 53 - 1) as StoreId,
-    group: { random: 2 ** 53 - 2, generation: ballot, replaced: [] },
-    voters: { nodeids: [1, 7, 2 ** 32 - 1], policy: 'votequorum' },
+    storeId: uint53Max as StoreId,
+    group: { random: uint53Max - 1, generation: ballot, replaced: [] },
+    voters: { nodeids: [1, 7, uint32Max], policy: 'votequorum' },
     promised: ballot,
     epoch: { ballot, participants: [{ ...process, role: 'voter', storeId: 3 as StoreId }] },
     blank: false,
@@ -42,16 +45,17 @@ export function numberedRecord(number: number): StorageRecord {
     commit: 2 ** 40 + number,
     wallAheadMs: -number,
     source: 5 as StoreId,
-    digest: { index: number, format: 1, digest: 2 ** 53 - 1, nodeVersion: 'v24.1.0' },
+    digest: { index: number, format: 1, digest: uint53Max, nodeVersion: 'v24.1.0' },
   }
 }
 
-/** Returns `count` log entries after `position`. Another `salt` gives other entries. */
+/** Returns `count` correctly chained entries that follow `position`. Vary `salt` to get a conflicting log. */
 export function entriesAfter(position: Position, count: number, salt = 0): Entry[] {
   const entries: Entry[] = []
   let { chain } = position
-  for (let place = 1; place <= count; place++) {
-    const body = bodyOf(position.index + place, salt)
+
+  for (let offset = 1; offset <= count; offset++) {
+    const body = createBody(position.index + offset, salt)
     const payload = encodeBody(body)
     chain = chainAfter(chain, payload)
     entries.push({ body, payload, chain })
@@ -59,8 +63,10 @@ export function entriesAfter(position: Position, count: number, salt = 0): Entry
   return entries
 }
 
-function bodyOf(index: number, salt: number): EntryBody {
+/** Alternates between ticks and commands. */
+function createBody(index: number, salt: number): EntryBody {
   if (index % 2 === 1) return { type: 'tick', timeMs: 1000 + index + salt }
+
   const commands = Uint8Array.of(1, 2, 3, index, salt)
   return {
     type: 'commands',

@@ -1,329 +1,402 @@
-// The tests of the transport contract. After each test, transport-checks.ts compares the order of deliveries,
-// and looks for duplicates and damage.
+// The scenarios of the transport contract, grouped by the faults that they need the cluster to inject.
+//
+// Each scenario drives a few *witnesses*, which are group members that record their events. It asserts only
+// what is specific to it, because transport-checks.ts afterwards examines every recording for reordered,
+// duplicated and damaged messages.
 
 import assert from 'node:assert/strict'
-import { setTimeout as pause } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { sameMember } from '../model/identity.ts'
 import type { LeaveReason } from '../ports/transport.ts'
-import { describeEvent, hasMember, memberKey, ringKey } from './transport-log.ts'
-import { membersKey, numbered, patterned, type Scenes, type Stage, type Witness } from './transport-stage.ts'
+import type { Fixture, Scenarios, Trio } from './transport-fixture.ts'
+import { describeEvent, hasMember, memberKey, membersKey, ringKey } from './transport-log.ts'
+import { createMessage, createMessages } from './transport-samples.ts'
+import type { Witness } from './transport-witness.ts'
 
-const loadMessages = 2000
-const floodMessages = 20
-/**
- * Size of a flood's first messages. It doubles in each round, because a fast host delivers them as they are
- * sent.
- */
-const floodMessageBytes = 256 * 1024
-const floodBytesMax = 512 * 1024 * 1024
-const largeBytes = 5_000_000
+/** Number of messages that each member sends in `exchangeMessages`. */
+const messagesPerExchange = 10
 
-export const orderScenes: Scenes = {
-  async 'members that send at the same time deliver all messages in the same order'(stage) {
-    const three = await stage.joinThree()
+export const orderScenarios: Scenarios = {
+  async 'members that send at the same time deliver all messages in the same order'(fixture) {
+    const trio = await fixture.joinTrio()
+    const messageCount = 2000
+    const messageBytes = 64
+
     await Promise.all(
-      three.map((witness) => witness.sendAll(numbered(memberKey(witness.self), loadMessages, 64))),
+      trio.map((witness) =>
+        witness.sendAll(createMessages(memberKey(witness.self), messageCount, messageBytes)),
+      ),
     )
-    for (const witness of three) await witness.untilMessages(three.length * loadMessages)
-    const orders = three.map(({ messages }) => messages.map(describeEvent).join('\n'))
+    for (const witness of trio) await witness.waitForMessages(trio.length * messageCount)
+
+    const orders = trio.map(({ messages }) => messages.map(describeEvent).join('\n'))
     assert.equal(orders[1], orders[0])
     assert.equal(orders[2], orders[0])
   },
 
-  async 'a member that is alone delivers its own messages'(stage) {
-    const witness = await stage.join(1)
-    await witness.sendAll(numbered('alone', 100))
-    await witness.untilMessages(100)
+  async 'a member that is alone delivers its own messages'(fixture) {
+    const witness = await fixture.join(1)
+    await witness.sendAll(createMessages('alone', 100))
+    await witness.waitForMessages(100)
+
     assert.deepEqual(witness.delivered, witness.sent)
   },
 
-  async 'messages of 0 bytes, 1 byte and 5 MB arrive unchanged'(stage) {
-    const three = await stage.joinThree()
-    const [sender] = three
-    const wanted = [new Uint8Array(0), Uint8Array.of(7), patterned('large', largeBytes)]
-    await sender.sendAll(wanted.filter((bytes) => bytes.length <= sender.member.messageBytesMax))
-    for (const witness of three) {
-      await witness.untilMessages(sender.sent.length)
+  async 'messages of 0 bytes, 1 byte and 5 MB arrive unchanged'(fixture) {
+    const trio = await fixture.joinTrio()
+    const [sender] = trio
+
+    const messages = [new Uint8Array(0), Uint8Array.of(7), createMessage('large', 5_000_000)]
+    await sender.sendAll(messages.filter((bytes) => bytes.length <= sender.member.messageBytesMax))
+
+    for (const witness of trio) {
+      await witness.waitForMessages(sender.sent.length)
       assert.deepEqual(witness.delivered, sender.sent)
     }
   },
 
-  async 'the longest allowed message arrives, and a longer one is rejected with a RangeError'(stage) {
-    const three = await stage.joinThree()
-    const { messageBytesMax } = three[0].member
-    await assert.rejects(three[0].offer([new Uint8Array(messageBytesMax + 1)]), { name: 'RangeError' })
-    await three[0].sendAll([patterned('longest', messageBytesMax)])
-    for (const witness of three) await witness.untilLastOf(three[0])
+  async 'the longest allowed message arrives, and a longer one is rejected with a RangeError'(fixture) {
+    const trio = await fixture.joinTrio()
+    const [sender] = trio
+    const { messageBytesMax } = sender.member
+
+    await assert.rejects(sender.trySend([new Uint8Array(messageBytesMax + 1)]), { name: 'RangeError' })
+
+    await sender.sendAll([createMessage('longest', messageBytesMax)])
+    for (const witness of trio) await witness.waitForLastFrom(sender)
   },
 
-  async 'a full queue rejects messages, drains, and delivers exactly those it has accepted'(stage) {
-    const three = await stage.joinThree()
-    const [sender] = three
-    for (let round = 0, floodBytes = 0; ; round++) {
-      const bytes = Math.min(floodMessageBytes * 2 ** round, sender.member.messageBytesMax)
-      floodBytes += floodMessages * bytes
-      assert.ok(floodBytes < floodBytesMax, 'The queue must have a limit')
-      const accepted = await sender.offer(numbered(`flood ${round}`, floodMessages, bytes))
-      if (accepted < floodMessages) break
-    }
-    await sender.until('drain after the rejection', () => sender.has('drain'))
-    await sender.sendAll([patterned('after the flood', 0)])
-    for (const witness of three) {
-      await witness.untilLastOf(sender)
+  async 'a full queue rejects messages, drains, and delivers exactly those it has accepted'(fixture) {
+    const trio = await fixture.joinTrio()
+    const [sender] = trio
+
+    await floodUntilRejected(sender)
+    await sender.waitFor('drain after the rejection', () => sender.hasReceived('drain'))
+    await sender.sendAll([createMessage('after the flood')])
+
+    for (const witness of trio) {
+      await witness.waitForLastFrom(sender)
       assert.deepEqual(witness.delivered, sender.sent)
     }
   },
 }
 
-const streamMessages = 5
-const streamPiecesMax = 500
-const streamMessageBytes = 300_000
-const silenceMs = 100
+export const membershipScenarios: Scenarios = {
+  async 'a new member first receives a view that includes it, and no earlier messages'(fixture) {
+    const early = await fixture.join(1)
+    await early.sendAll(createMessages('before', 10))
+    await early.waitForLastFrom(early)
 
-export const membershipScenes: Scenes = {
-  async 'a new member first receives a view that includes it, and no earlier messages'(stage) {
-    const early = await stage.join(1)
-    await early.sendAll(numbered('before', 10))
-    await early.untilLastOf(early)
-    const late = await stage.join(2)
-    await early.untilMembers([early, late])
-    await early.sendAll(numbered('after', 10))
-    await late.untilLastOf(early)
+    const late = await fixture.join(2)
+    await early.waitForView([early, late])
+    await early.sendAll(createMessages('after', 10))
+    await late.waitForLastFrom(early)
+
     const [first] = late.events
     assert.ok(first?.type === 'view' && hasMember(first, late.self))
     assert.equal(late.messages.length, 10)
   },
 
-  async 'each join and each leave gives every member a view with exactly the current members'(stage) {
-    const [a, b, c] = await stage.joinThree()
+  async 'each join and each leave gives every member a view with exactly the current members'(fixture) {
+    const [a, b, c] = await fixture.joinTrio()
+
     await b.member.close()
-    for (const witness of [a, c]) await witness.untilMembers([a, c])
-    const again = await stage.join(2)
-    for (const witness of [a, again, c]) await witness.untilMembers([a, again, c])
+    for (const witness of [a, c]) await witness.waitForView([a, c])
+
+    const newcomer = await fixture.join(2)
+    for (const witness of [a, newcomer, c]) await witness.waitForView([a, newcomer, c])
+
+    // A ring change can repeat a view with the same members, so consecutive duplicates are ignored.
     const seen = a.views.map((view) => membersKey(view.members))
-    const expected = [[a], [a, b], [a, b, c], [a, c], [a, again, c]]
+    const expected = [[a], [a, b], [a, b, c], [a, c], [a, newcomer, c]]
     assert.deepEqual(
-      seen.filter((members, place) => members !== seen[place - 1]),
+      seen.filter((members, index) => members !== seen[index - 1]),
       expected.map((members) => membersKey(members.map(({ self }) => self))),
     )
   },
 
-  async 'a member that joins during a stream of large messages receives exactly those after its view'(stage) {
-    const sender = await stage.join(1)
-    const joining = stage.join(2)
-    for (let piece = 0; (sender.view?.members.length ?? 0) < 2; piece++) {
-      assert.ok(piece < streamPiecesMax, 'The second member must appear while messages stream')
-      await sender.sendAll(numbered(`stream ${piece}`, streamMessages, streamMessageBytes))
-      await sender.untilLastOf(sender)
+  async 'a member that joins during a stream of large messages receives exactly those after its view'(
+    fixture,
+  ) {
+    const batchesMax = 500
+    const messagesPerBatch = 5
+    const messageBytes = 300_000
+    const sender = await fixture.join(1)
+    const seesJoiner = () => sender.view !== undefined && sender.view.members.length >= 2
+
+    const joining = fixture.join(2)
+    for (let batch = 0; !seesJoiner(); batch++) {
+      assert.ok(batch < batchesMax, 'The second member must appear while messages stream')
+      await sender.sendAll(createMessages(`stream ${batch}`, messagesPerBatch, messageBytes))
+      await sender.waitForLastFrom(sender)
     }
+
     const joiner = await joining
-    await sender.sendAll(numbered('end', streamMessages, streamMessageBytes))
-    for (const witness of [sender, joiner]) await witness.untilLastOf(sender)
-    const from = sender.events.findIndex((event) => event.type === 'view' && hasMember(event, joiner.self))
-    const after = sender.events.slice(from).filter((event) => event.type === 'message')
-    assert.deepEqual(joiner.messages.map(describeEvent), after.map(describeEvent))
+    await sender.sendAll(createMessages('end', messagesPerBatch, messageBytes))
+    for (const witness of [sender, joiner]) await witness.waitForLastFrom(sender)
+
+    const joinIndex = sender.events.findIndex(
+      (event) => event.type === 'view' && hasMember(event, joiner.self),
+    )
+    const expected = sender.events.slice(joinIndex).filter((event) => event.type === 'message')
+    assert.deepEqual(joiner.messages.map(describeEvent), expected.map(describeEvent))
   },
 
-  async 'groups do not receive the messages of other groups'(stage) {
-    const here = await stage.join(1)
-    const there = await stage.join(2, '-other')
-    await here.sendAll(numbered('here', 5))
-    await there.sendAll(numbered('there', 5))
+  async 'groups do not receive the messages of other groups'(fixture) {
+    const here = await fixture.join(1)
+    const there = await fixture.join(2, '-other')
+
+    await here.sendAll(createMessages('here', 5))
+    await there.sendAll(createMessages('there', 5))
+
     for (const witness of [here, there]) {
-      await witness.untilLastOf(witness)
+      await witness.waitForLastFrom(witness)
       assert.deepEqual(witness.delivered, witness.sent)
       assert.deepEqual(witness.view?.members, [witness.self])
     }
   },
 
-  async 'an invalid group name is rejected with a BadOption'(stage) {
+  async 'an invalid group name is rejected with a BadOption'(fixture) {
     for (const name of ['', 'x'.repeat(128), 'é'.repeat(64), 'nul\0inside']) {
       await assert.rejects(
-        stage.cluster.join(stage.node(1), name),
+        fixture.cluster.join(fixture.nodeid(1), name),
         { name: 'QuorateError', code: 'BadOption' },
         `${JSON.stringify(name)} must be rejected`,
       )
     }
   },
 
-  async 'an argument of a wrong type is rejected with a BadOption'(stage) {
-    const { member } = await stage.join(1)
+  async 'an argument of a wrong type is rejected with a BadOption'(fixture) {
+    const { member } = await fixture.join(1)
     assert.deepEqual(await member.listAcceptedMistakes(`mistakes-${process.pid}`), [])
   },
 
-  async 'after close, a member gets no event and cannot send, and the others see the reason `left`'(stage) {
-    const [a, b, c] = await stage.joinThree()
-    const sending = a.sendAll(numbered('traffic', 500))
+  async 'after close, a member gets no event and cannot send, and the others see the reason `left`'(fixture) {
+    const [a, b, c] = await fixture.joinTrio()
+    const sending = a.sendAll(createMessages('traffic', 500))
+
     await Promise.all([b.member.close(), b.member.close()])
     await b.refresh()
     const eventsAtClose = b.events.length
+
     await sending
-    await Promise.all([a, c].map((witness) => witness.untilMembers([a, c])))
+    await Promise.all([a, c].map((witness) => witness.waitForView([a, c])))
     for (const witness of [a, c]) assertLeft(witness, b, 'left')
-    await pause(silenceMs)
+
+    // Give a stray event time to arrive.
+    await sleep(100)
     await b.refresh()
     assert.equal(b.events.length, eventsAtClose)
-    await assert.rejects(b.offer([Uint8Array.of(1)]), Error)
+    await assert.rejects(b.trySend([Uint8Array.of(1)]), Error)
   },
 
-  async 'messages accepted before close are delivered'(stage) {
-    const [a, b, c] = await stage.joinThree()
-    await b.offer(numbered('last words', 10, 10_000))
+  async 'messages accepted before close are delivered'(fixture) {
+    const [a, b, c] = await fixture.joinTrio()
+
+    await b.trySend(createMessages('last words', 10, 10_000))
     await b.member.close()
+
     for (const witness of [a, c]) {
-      await witness.untilMembers([a, c])
+      await witness.waitForView([a, c])
       assert.deepEqual(witness.delivered, b.sent)
     }
   },
 }
 
-export const killScenes: Scenes = {
-  async 'a process that dies leaves the view with the reason `process-died`, and the others continue'(stage) {
-    const [a, b, c] = await stage.joinThree()
-    await b.sendAll(numbered('alive', 5))
-    for (const witness of [a, b, c]) await witness.untilLastOf(b)
-    await stage.cluster.kill?.(b.member)
-    for (const witness of [a, c]) await witness.untilMembers([a, c])
-    await everybodySends([a, c], 'survivor')
+export const killScenarios: Scenarios = {
+  async 'a process that dies leaves the view with the reason `process-died`, and the others continue'(
+    fixture,
+  ) {
+    const [a, b, c] = await fixture.joinTrio()
+    await b.sendAll(createMessages('alive', 5))
+    for (const witness of [a, b, c]) await witness.waitForLastFrom(b)
+
+    await fixture.cluster.kill?.(b.member)
+    for (const witness of [a, c]) await witness.waitForView([a, c])
+
+    await exchangeMessages([a, c], 'survivor')
     for (const witness of [a, c]) assertLeft(witness, b, 'process-died')
   },
 }
 
-/** Checks the reason in the last view that names `other` as having left. */
-function assertLeft(witness: Witness, other: Witness, reason: LeaveReason): void {
-  const departures = witness.views.flatMap(({ left }) => left.filter((each) => sameMember(each, other.self)))
-  const seen = departures.at(-1)?.reason
-  // On a busy host, the ring can break spontaneously. The reason is then `node-lost`.
-  const hasBroken = new Set(witness.views.map(({ ring }) => ringKey(ring))).size > 1
-  if (!hasBroken || seen !== 'node-lost') assert.equal(seen, reason)
-}
+export const partitionScenarios: Scenarios = {
+  async 'both sides of a partition continue, and a merge shows all members again'(fixture) {
+    const trio = await fixture.joinTrio()
+    const [a, b, c] = trio
+    await exchangeMessages(trio, 'together')
 
-type Three = readonly [Witness, Witness, Witness]
+    await isolateFirstNode(fixture, trio)
+    assertLeft(a, b, 'node-lost')
+    assertLeft(b, a, 'node-lost')
+    await exchangeMessages([a], 'cut off')
+    await exchangeMessages([b, c], 'majority')
 
-const partitionMessages = 300
+    await merge(fixture, trio)
+    await exchangeMessages(trio, 'merged')
 
-export const partitionScenes: Scenes = {
-  async 'both sides of a partition continue, and a merge shows all members again'(stage) {
-    const three = await stage.joinThree()
-    await everybodySends(three, 'together')
-    await cutOffFirst(stage, three)
-    assertLeft(three[0], three[1], 'node-lost')
-    assertLeft(three[1], three[0], 'node-lost')
-    await everybodySends(three.slice(0, 1), 'cut off')
-    await everybodySends(three.slice(1), 'majority')
-    await merge(stage, three)
-    await everybodySends(three, 'merged')
-    const [a, b] = three
     const sentWhileCutOff = a.sent.filter((key) => key.startsWith('cut off'))
-    assert.equal(sentWhileCutOff.length, 10)
+    assert.equal(sentWhileCutOff.length, messagesPerExchange)
     assert.ok(!b.delivered.some((key) => sentWhileCutOff.includes(key)))
   },
 
-  async 'after a ring change, all members that reach each other see the same new ring'(stage) {
-    const three = await stage.joinThree()
-    const rings: string[] = [ringKeyOf(three[0])]
+  async 'after a ring change, all members that reach each other see the same new ring'(fixture) {
+    const trio = await fixture.joinTrio()
+    const [a, b, c] = trio
+    const rings: string[] = [ringKeyOf(a)]
+
     for (let round = 0; round < 2; round++) {
-      await cutOffFirst(stage, three)
-      await untilInOneRing(three.slice(0, 1))
-      await untilInOneRing(three.slice(1))
-      rings.push(ringKeyOf(three[0]), ringKeyOf(three[1]))
-      await merge(stage, three)
-      rings.push(ringKeyOf(three[0]))
+      await isolateFirstNode(fixture, trio)
+      await waitForCommonRing([a])
+      await waitForCommonRing([b, c])
+      rings.push(ringKeyOf(a), ringKeyOf(b))
+
+      await merge(fixture, trio)
+      rings.push(ringKeyOf(a))
     }
+
     assert.equal(new Set(rings).size, rings.length, `Two rings have the same id: ${rings.join(', ')}`)
   },
 
-  async 'the majority of a partition has a quorum, and the minority has none'(stage) {
-    const three = await stage.joinThree()
-    for (const witness of three) await witness.until('a quorate ring', () => witness.quorate === true)
-    const [a, b, c] = three
-    const before = a.events.length
-    await cutOffFirst(stage, three)
-    await untilInOneRing(three.slice(0, 1))
-    await untilInOneRing(three.slice(1))
-    await a.until('a ring without quorum', () => a.quorate === false)
-    for (const witness of [b, c]) await witness.until('a ring with quorum', () => witness.quorate === true)
-    const views = a.events.slice(before).filter((event) => event.type === 'view')
+  async 'the majority of a partition has a quorum, and the minority has none'(fixture) {
+    const trio = await fixture.joinTrio()
+    for (const witness of trio) await witness.waitFor('a quorate ring', () => witness.quorate === true)
+
+    const [a, b, c] = trio
+    const eventsBeforePartition = a.events.length
+    await isolateFirstNode(fixture, trio)
+    await waitForCommonRing([a])
+    await waitForCommonRing([b, c])
+
+    await a.waitFor('a ring without quorum', () => a.quorate === false)
+    for (const witness of [b, c]) await witness.waitFor('a ring with quorum', () => witness.quorate === true)
+
+    const views = a.events.slice(eventsBeforePartition).filter((event) => event.type === 'view')
     assert.ok(
       !views.some(({ members, quorate }) => members.length === 1 && quorate),
       'A member that is alone is never quorate, not even while the ring changes',
     )
-    await merge(stage, three)
-    for (const witness of three) await witness.until('a quorate ring again', () => witness.quorate === true)
+
+    await merge(fixture, trio)
+    for (const witness of trio) await witness.waitFor('a quorate ring again', () => witness.quorate === true)
   },
 
-  async 'all guarantees hold if members send during a partition and a merge'(stage) {
-    const three = await stage.joinThree()
-    const load = (label: string) =>
-      Promise.all(
-        three.map((it) => it.sendAll(numbered(`${label} ${memberKey(it.self)}`, partitionMessages, 500))),
-      )
-    let sending = load('before')
-    await cutOffFirst(stage, three)
-    await sending
-    sending = load('apart')
-    await merge(stage, three)
-    await sending
-    for (const witness of three) await witness.untilLastOf(witness)
-    for (const { messages, self } of three) {
-      const own = messages.filter(({ from }) => sameMember(from, self))
-      assert.equal(own.length, 2 * partitionMessages)
+  async 'all guarantees hold if members send during a partition and a merge'(fixture) {
+    const trio = await fixture.joinTrio()
+    const messageCount = 300
+    const messageBytes = 500
+    const sendLoad = (witness: Witness, label: string) =>
+      witness.sendAll(createMessages(`${label} ${memberKey(witness.self)}`, messageCount, messageBytes))
+
+    const sendingDuringSplit = Promise.all(trio.map((witness) => sendLoad(witness, 'before')))
+    await isolateFirstNode(fixture, trio)
+    await sendingDuringSplit
+
+    const sendingDuringMerge = Promise.all(trio.map((witness) => sendLoad(witness, 'apart')))
+    await merge(fixture, trio)
+    await sendingDuringMerge
+
+    for (const witness of trio) await witness.waitForLastFrom(witness)
+    for (const { messages, self } of trio) {
+      const ownMessages = messages.filter(({ from }) => sameMember(from, self))
+      assert.equal(ownMessages.length, 2 * messageCount)
     }
   },
 }
 
-export const restartScenes: Scenes = {
-  async 'a member whose daemon restarts receives `down`, `up` and a view, and can send again'(stage) {
-    const three = await stage.joinThree()
-    const [a, b, c] = three
-    await everybodySends(three, 'before')
-    await stage.cluster.stopDaemon?.(stage.node(2))
-    await b.until('down', () => b.has('down'))
-    for (const witness of [a, c]) await witness.untilMembers([a, c])
-    await everybodySends([a, c], 'without')
-    await stage.cluster.startDaemon?.(stage.node(2))
-    await b.until('up', () => b.has('up'))
-    const revived = { self: b.events.find((event) => event.type === 'up')?.self ?? b.self }
-    for (const witness of three) await witness.untilMembers([a, revived, c])
-    await everybodySends(three, 'again')
+export const restartScenarios: Scenarios = {
+  async 'a member whose daemon restarts receives `down`, `up` and a view, and can send again'(fixture) {
+    const trio = await fixture.joinTrio()
+    const [a, b, c] = trio
+    await exchangeMessages(trio, 'before')
+
+    await fixture.cluster.stopDaemon?.(fixture.nodeid(2))
+    await b.waitFor('down', () => b.hasReceived('down'))
+    for (const witness of [a, c]) await witness.waitForView([a, c])
+    await exchangeMessages([a, c], 'without')
+
+    await fixture.cluster.startDaemon?.(fixture.nodeid(2))
+    await b.waitFor('up', () => b.hasReceived('up'))
+    const rejoined = { self: b.events.find((event) => event.type === 'up')?.self ?? b.self }
+    for (const witness of trio) await witness.waitForView([a, rejoined, c])
+    await exchangeMessages(trio, 'again')
   },
 
-  async 'a send that was rejected while the daemon was dead is followed by drain'(stage) {
-    const witness = await stage.join(2)
-    await stage.cluster.stopDaemon?.(stage.node(2))
-    await witness.until('down', () => witness.has('down'))
+  async 'a send that was rejected while the daemon was dead is followed by drain'(fixture) {
+    const witness = await fixture.join(2)
+    await fixture.cluster.stopDaemon?.(fixture.nodeid(2))
+    await witness.waitFor('down', () => witness.hasReceived('down'))
+
     const downAt = witness.events.length
-    assert.equal(await witness.offer(numbered('down', 1)), 0)
-    await stage.cluster.startDaemon?.(stage.node(2))
-    await witness.until('drain', () => witness.has('drain', downAt))
-    await everybodySends([witness], 'up')
+    assert.equal(await witness.trySend(createMessages('down', 1)), 0)
+
+    await fixture.cluster.startDaemon?.(fixture.nodeid(2))
+    await witness.waitFor('drain', () => witness.hasReceived('drain', downAt))
+    await exchangeMessages([witness], 'up')
   },
 }
 
-async function cutOffFirst(stage: Stage, [a, b, c]: Three): Promise<void> {
-  await stage.cluster.partition?.([[stage.node(1)], [stage.node(2), stage.node(3)]])
-  await a.untilMembers([a])
-  for (const witness of [b, c]) await witness.untilMembers([b, c])
+async function isolateFirstNode(fixture: Fixture, [a, b, c]: Trio): Promise<void> {
+  await fixture.cluster.partition?.([[fixture.nodeid(1)], [fixture.nodeid(2), fixture.nodeid(3)]])
+  await a.waitForView([a])
+  for (const witness of [b, c]) await witness.waitForView([b, c])
 }
 
-async function merge(stage: Stage, three: Three): Promise<void> {
-  await stage.cluster.heal?.()
-  for (const witness of three) await witness.untilMembers(three)
-  await untilInOneRing(three)
+async function merge(fixture: Fixture, trio: Trio): Promise<void> {
+  await fixture.cluster.heal?.()
+  for (const witness of trio) await witness.waitForView(trio)
+  await waitForCommonRing(trio)
 }
 
 /** Waits until the latest view of each member announces the same new ring. */
-async function untilInOneRing(witnesses: readonly Witness[]): Promise<void> {
+async function waitForCommonRing(witnesses: readonly Witness[]): Promise<void> {
   for (const witness of witnesses) {
-    const isInTheirRing = (): boolean =>
+    const isInCommonRing = (): boolean =>
       witness.view?.cause === 'ring' && witnesses.every((other) => ringKeyOf(other) === ringKeyOf(witness))
-    await witness.until('the ring that the others are in', isInTheirRing, witnesses)
+    await witness.waitFor('the ring that the others are in', isInCommonRing, witnesses)
   }
 }
 
-async function everybodySends(witnesses: readonly Witness[], label: string): Promise<void> {
-  for (const witness of witnesses) await witness.sendAll(numbered(`${label} ${memberKey(witness.self)}`, 10))
-  for (const witness of witnesses) for (const sender of witnesses) await witness.untilLastOf(sender)
+/** Has every member send a few messages, and waits until all of them have heard from each other. */
+async function exchangeMessages(witnesses: readonly Witness[], label: string): Promise<void> {
+  for (const sender of witnesses) {
+    await sender.sendAll(createMessages(`${label} ${memberKey(sender.self)}`, messagesPerExchange))
+  }
+
+  for (const receiver of witnesses) {
+    for (const sender of witnesses) await receiver.waitForLastFrom(sender)
+  }
+}
+
+/**
+ * Fills the sender's queue. The messages double in size with each round, because a fast host can deliver
+ * small ones as quickly as they are sent.
+ */
+async function floodUntilRejected(sender: Witness): Promise<void> {
+  const messagesPerRound = 20
+  const initialMessageBytes = 256 * 1024
+  const totalBytesMax = 512 * 1024 * 1024
+  let totalBytes = 0
+
+  for (let round = 0; ; round++) {
+    const messageBytes = Math.min(initialMessageBytes * 2 ** round, sender.member.messageBytesMax)
+    totalBytes += messagesPerRound * messageBytes
+    assert.ok(totalBytes < totalBytesMax, 'The queue must have a limit')
+
+    const accepted = await sender.trySend(createMessages(`flood ${round}`, messagesPerRound, messageBytes))
+    if (accepted < messagesPerRound) return
+  }
+}
+
+/** Checks the reason that `observer` was given for the most recent departure of `leaver`. */
+function assertLeft(observer: Witness, leaver: Witness, expected: LeaveReason): void {
+  const departures = observer.views.flatMap(({ left }) => left)
+  const reason = departures.findLast((member) => sameMember(member, leaver.self))?.reason
+
+  // On a busy host, the ring can break spontaneously, in which case the reason is `node-lost`.
+  const rings = new Set(observer.views.map(({ ring }) => ringKey(ring)))
+  if (rings.size > 1 && reason === 'node-lost') return
+
+  assert.equal(reason, expected)
 }
 
 function ringKeyOf({ view }: Witness): string {

@@ -1,5 +1,8 @@
-// Checks the logs of a group's members against the guarantees of the transport. Numbers in brackets refer to
-// the guarantees in ports/transport.ts.
+// Checks the events that a group's members recorded against the guarantees of the transport. Each
+// `…Violations` function tests the rule in its comment, and returns one sentence for every violation. Numbers
+// in brackets refer to the guarantees in ports/transport.ts.
+//
+// Most checks work on *stays*, the events that one member received in one ring (see transport-log.ts).
 
 import { compareMembers } from '../model/identity.ts'
 import type { Member, TransportEvent, View } from '../ports/transport.ts'
@@ -32,7 +35,7 @@ export function logViolations(logs: readonly MemberLog[], options: LogCheckOptio
   const sent = new Map(parsed.flatMap((log) => [...log.sent]))
 
   return [
-    ...parsed.flatMap(grammarViolations),
+    ...parsed.flatMap(lifecycleViolations),
     ...parsed.flatMap(viewViolations),
     ...parsed.flatMap(nodeLostViolations),
     ...parsed.flatMap(duplicateViolations),
@@ -46,25 +49,30 @@ export function logViolations(logs: readonly MemberLog[], options: LogCheckOptio
  * Each membership of a process starts with a view [6], and lasts until `down`. `down` is followed by `up` or
  * another `down`, and `up` by a view.
  */
-function grammarViolations({ self, events }: ParsedLog): string[] {
-  const found: string[] = []
+function lifecycleViolations({ self, events }: ParsedLog): string[] {
+  const violations: string[] = []
   let expected: readonly TransportEvent['type'][] = ['view']
+
   for (const event of events) {
     if (!expected.includes(event.type)) {
       const received = `${memberKey(self)} received "${describeEvent(event)}"`
-      found.push(`${received} where only ${expected.join(', ')} may come`)
+      violations.push(`${received} where only ${expected.join(', ')} may come`)
     }
-    if (event.type === 'down') expected = ['up', 'down']
-    else if (event.type === 'up') expected = ['view']
-    else expected = ['view', 'message', 'quorum', 'drain', 'down']
+    expected = typesAllowedAfter(event)
   }
-  return found
+  return violations
+}
+
+function typesAllowedAfter({ type }: TransportEvent): readonly TransportEvent['type'][] {
+  if (type === 'down') return ['up', 'down']
+  if (type === 'up') return ['view']
+  return ['view', 'message', 'quorum', 'drain', 'down']
 }
 
 /** The members of a view are sorted, and include the view's receiver [6]. */
 function viewViolations({ memberships }: ParsedLog): string[] {
   return memberships.flat().flatMap((stay) => {
-    const views = [stay.first, ...stay.items].filter((item) => item.type === 'view')
+    const views = [stay.firstView, ...stay.items].filter((item) => item.type === 'view')
     return views.flatMap((view) =>
       viewFlaws(stay, view).map((flaw) => `${memberKey(stay.self)}: ${flaw}: ${describeEvent(view)}`),
     )
@@ -74,13 +82,18 @@ function viewViolations({ memberships }: ParsedLog): string[] {
 function viewFlaws({ self, ring }: Stay, view: View): string[] {
   const flaws: string[] = []
   if (!hasMember(view, self)) flaws.push('a view lacks the member itself')
-  const { members } = view
-  const isSorted = members.slice(1).every((each, place) => compareMembers(members[place] as Member, each) < 0)
-  if (!isSorted) flaws.push('the members of a view are not sorted')
+  if (!isSorted(view.members)) flaws.push('the members of a view are not sorted')
   if (ringKey(view.ring) !== ring) {
     flaws.push(`a view with the cause 'membership' names another ring than ${ring}`)
   }
   return flaws
+}
+
+function isSorted(members: readonly Member[]): boolean {
+  return members.every((member, index) => {
+    const previous = members[index - 1]
+    return previous === undefined || compareMembers(previous, member) < 0
+  })
 }
 
 /**
@@ -99,8 +112,8 @@ function nodeLostViolations({ memberships }: ParsedLog): string[] {
 /** A message is delivered at most once per membership [3], and a member enters each ring at most once. */
 function duplicateViolations({ self, memberships }: ParsedLog): string[] {
   return memberships.flatMap((stays) => {
-    const keys = repeated(stays.flatMap(keysIn))
-    const rings = repeated(stays.map(({ ring }) => ring))
+    const keys = findDuplicates(stays.flatMap(keysIn))
+    const rings = findDuplicates(stays.map(({ ring }) => ring))
     return [
       ...keys.map((key) => `${memberKey(self)} delivered ${key} twice`),
       ...rings.map((ring) => `${memberKey(self)} saw ring ${ring} twice`),
@@ -108,36 +121,45 @@ function duplicateViolations({ self, memberships }: ParsedLog): string[] {
   })
 }
 
-function repeated(keys: readonly string[]): string[] {
+function findDuplicates(keys: readonly string[]): string[] {
   const seen = new Set<string>()
-  return keys.filter((key) => seen.size === seen.add(key).size)
+  const duplicates: string[] = []
+
+  for (const key of keys) {
+    if (seen.has(key)) duplicates.push(key)
+    seen.add(key)
+  }
+  return duplicates
 }
 
 /** All members see the same members in the first view of a ring, and report the same quorum for it. */
 function ringViolations(logs: readonly ParsedLog[]): string[] {
-  const known = new Map<string, string>()
-  const found: string[] = []
-  const compare = (what: string, value: string) => {
-    const other = known.get(what) ?? value
-    known.set(what, value)
-    if (value !== other) found.push(`${what} is ${value} for one member and ${other} for another`)
+  const lastValues = new Map<string, string>()
+  const violations: string[] = []
+
+  function checkAgreement(fact: string, value: string): void {
+    const other = lastValues.get(fact) ?? value
+    lastValues.set(fact, value)
+    if (value !== other) violations.push(`${fact} is ${value} for one member and ${other} for another`)
   }
+
   for (const event of logs.flatMap((log) => log.events)) {
     if (event.type !== 'view' && event.type !== 'quorum') continue
+
     const ring = ringKey(event.ring)
-    if (event.quorate !== null) compare(`The quorum of ring ${ring}`, String(event.quorate))
+    if (event.quorate !== null) checkAgreement(`The quorum of ring ${ring}`, String(event.quorate))
     if (event.type === 'view' && event.cause === 'ring') {
-      compare(`The first view of ring ${ring}`, `[${event.members.map(memberKey)}]`)
+      checkAgreement(`The first view of ring ${ring}`, `[${event.members.map(memberKey)}]`)
     }
   }
-  return found
+  return violations
 }
 
 /** Only sent messages are delivered [3], in the order of sending [1]. */
 function senderViolations(logs: readonly ParsedLog[], sent: SentMessages): string[] {
   const memberships = logs.flatMap((log) => log.memberships)
   const loggedSenders = new Set([...logs, ...memberships.flat()].map(({ self }) => memberKey(self)))
-  const found: string[] = []
+  const violations: string[] = []
 
   for (const stays of memberships) {
     const lastIndexes = new Map<string, number>()
@@ -148,12 +170,14 @@ function senderViolations(logs: readonly ParsedLog[], sent: SentMessages): strin
 
         const index = sent.get(key)?.index
         const flaw = sendOrderFlaw(index, lastIndexes.get(sender))
-        if (flaw !== null) found.push(`${memberKey(stay.self)} delivered ${key} in ring ${stay.ring} ${flaw}`)
+        if (flaw !== null) {
+          violations.push(`${memberKey(stay.self)} delivered ${key} in ring ${stay.ring} ${flaw}`)
+        }
         if (index !== undefined) lastIndexes.set(sender, index)
       }
     }
   }
-  return found
+  return violations
 }
 
 function sendOrderFlaw(index: number | undefined, lastIndex = 0): string | null {
@@ -173,47 +197,56 @@ function deliveryViolations(
   return [...rings].flatMap((ring) => {
     const stays = allStays.filter((stay) => stay.ring === ring)
     const hasBroken = stays.some((stay) => isRingOver(stay, allStays))
-    return [
-      ...stays.flatMap((a, index) => stays.slice(index + 1).flatMap((b) => orderViolations(a, b))),
-      ...gapViolations({ stays, sent, hasBroken, hasHiddenRings }),
-    ]
+
+    const reorderings = listPairs(stays).flatMap(([a, b]) => orderViolations(a, b))
+    const gaps = gapViolations({ stays, sent, hasBroken, hasHiddenRings })
+    return [...reorderings, ...gaps]
   })
 }
 
-/** A process can die between a gap and the next view, so a later ring in any other log also counts. */
-function isRingOver({ first, endIndex }: Stay, allStays: readonly Stay[]): boolean {
+/**
+ * Whether the ring of a stay has broken. The member may have died between a gap and the next view, so a later
+ * ring in any other log also counts as evidence.
+ */
+function isRingOver({ firstView, endIndex }: Stay, allStays: readonly Stay[]): boolean {
   if (endIndex !== undefined) return true
 
-  const laterViews = allStays.map((stay) => stay.first).filter(({ ring }) => ring.seq > first.ring.seq)
-  return laterViews.some(({ nodeids }) => nodeids.some((nodeid) => first.nodeids.includes(nodeid)))
+  const laterViews = allStays
+    .map((stay) => stay.firstView)
+    .filter(({ ring }) => ring.seq > firstView.ring.seq)
+  return laterViews.some(({ nodeids }) => nodeids.some((nodeid) => firstView.nodeids.includes(nodeid)))
 }
 
 /** Two members deliver the messages of one ring in the same order [1]. */
 function orderViolations(a: Stay, b: Stay): string[] {
-  const inA = keysIn(a)
-  const inB = keysIn(b)
-  const setA = new Set(inA)
-  const setB = new Set(inB)
-  const difference = firstDifference(
-    inA.filter((key) => setB.has(key)),
-    inB.filter((key) => setA.has(key)),
-  )
-  return difference === undefined
-    ? []
-    : [`In ring ${a.ring} ${names(a, b)} delivered messages in different orders: ${difference}`]
+  const orderOfA = listCommonKeys(a, b)
+  const orderOfB = listCommonKeys(b, a)
+  const difference = describeFirstDifference(orderOfA, orderOfB)
+  if (difference === undefined) return []
+
+  const members = `${memberKey(a.self)} and ${memberKey(b.self)}`
+  return [`In ring ${a.ring} ${members} delivered messages in different orders: ${difference}`]
 }
 
-const keysIn = (stay: Stay): string[] => messagesIn(stay).map(({ key }) => key)
+/** Returns the keys of the messages that both stays contain, in the order of the first. */
+function listCommonKeys(stay: Stay, other: Stay): string[] {
+  const otherKeys = new Set(keysIn(other))
+  return keysIn(stay).filter((key) => otherKeys.has(key))
+}
 
-function firstDifference(a: readonly string[], b: readonly string[]): string | undefined {
+function keysIn(stay: Stay): string[] {
+  return messagesIn(stay).map(({ key }) => key)
+}
+
+function describeFirstDifference(a: readonly string[], b: readonly string[]): string | undefined {
   for (let index = 0; index < Math.max(a.length, b.length); index++) {
     if (a[index] !== b[index]) {
-      return `${a[index] ?? 'nothing'} against ${b[index] ?? 'nothing'} at place ${index}`
+      return `${a[index] ?? 'nothing'} versus ${b[index] ?? 'nothing'} at index ${index}`
     }
   }
   return undefined
 }
 
-function names(a: Stay, b: Stay): string {
-  return `${memberKey(a.self)} and ${memberKey(b.self)}`
+function listPairs(stays: readonly Stay[]): (readonly [Stay, Stay])[] {
+  return stays.flatMap((a, index) => stays.slice(index + 1).map((b) => [a, b] as const))
 }

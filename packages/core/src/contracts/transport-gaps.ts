@@ -2,10 +2,10 @@
 // to the guarantees in ports/transport.ts.
 //
 // When a ring breaks, each member can have its own gaps, and no event marks them [4]. The logs still prove
-// that a part of each stay (transport-log.ts) must be free of gaps, which this file calls the stay's
-// *prefix*. If the ring never broke, the prefix is the whole stay. Otherwise it ends where the member last
-// sent a message that was delivered in the same ring, because a message that is sent after a gap must wait
-// for a later ring.
+// that a part of each *stay* (the events that one member received in one ring) must be free of gaps, which
+// this file calls the stay's *prefix*. If the ring never broke, the prefix is the whole stay. Otherwise it
+// ends where the member last sent a message that was delivered in the same ring, because a message that is
+// sent after a gap must wait for a later ring.
 
 import { sameMember } from '../model/identity.ts'
 import type { View } from '../ports/transport.ts'
@@ -24,6 +24,7 @@ export interface RingHistory {
   readonly stays: readonly Stay[]
   readonly sent: SentMessages
   readonly hasBroken: boolean
+
   /** True if rings may have split and merged without any view. */
   readonly hasHiddenRings: boolean
 }
@@ -33,6 +34,7 @@ interface Prefix {
   readonly messages: readonly LoggedMessage[]
 }
 
+/** Describes every gap in one ring that the guarantees do not allow. */
 export function gapViolations(ring: RingHistory): string[] {
   const prefixes = ring.stays.map((stay) => findPrefix(stay, ring))
   const rule = ring.hasBroken
@@ -69,21 +71,21 @@ function findPrefix(stay: Stay, ring: RingHistory): Prefix {
 function findOrderedOwnMessages(stay: Stay, { stays }: RingHistory): Set<string> {
   // If a process joined twice during the ring, the other logs do not tell which membership sent a message.
   const hasRejoined = stays.some((other) => other !== stay && sameMember(other.self, stay.self))
-  const witnesses = hasRejoined ? [stay] : stays
+  const reliableStays = hasRejoined ? [stay] : stays
 
-  const own = witnesses.flatMap(messagesIn).filter(({ from }) => sameMember(from, stay.self))
-  return new Set(own.map(({ key }) => key))
+  const ownMessages = reliableStays.flatMap(messagesIn).filter(({ from }) => sameMember(from, stay.self))
+  return new Set(ownMessages.map(({ key }) => key))
 }
 
 /**
  * A gap never hides a member's own messages, which it delivers before it learns that the ring is over [4].
  */
 function findMissedOwnMessages(stay: Stay, ring: RingHistory): string[] {
-  const own = messagesIn(stay).filter(({ from }) => sameMember(from, stay.self))
-  const flaws = findSenderGaps(own, ring.sent)
+  const ownMessages = messagesIn(stay).filter(({ from }) => sameMember(from, stay.self))
+  const flaws = findSenderGaps(ownMessages, ring.sent)
   if (stay.endIndex === undefined) return flaws
 
-  const delivered = new Set(own.map(({ key }) => key))
+  const delivered = new Set(ownMessages.map(({ key }) => key))
   const missed = [...findOrderedOwnMessages(stay, ring)].filter((key) => !delivered.has(key))
   return [...flaws, ...missed.map((key) => `missed its own message ${key}, which another member delivered`)]
 }
@@ -116,19 +118,21 @@ function findSenderGaps(messages: readonly LoggedMessage[], sent: SentMessages):
  * Finds the first message that the other member delivered, and that `prefix` should contain but does not [4].
  */
 function findMissedMessage(prefix: Prefix, other: Prefix, ring: RingHistory): string[] {
-  const missed = findUndelivered(prefix.stay, other.stay, ring)[0]
+  const [missed] = findUndelivered(prefix.stay, other.stay, ring)
   if (missed === undefined) return []
 
-  const keys = new Set(prefix.messages.map(({ key }) => key))
+  // The gap lies within the prefix if the prefix contains a message that was ordered after the missed one.
+  const prefixKeys = new Set(prefix.messages.map(({ key }) => key))
   const isSkipped = messagesIn(other.stay).some(
-    ({ key, eventIndex }) => eventIndex > missed.eventIndex && keys.has(key),
+    ({ key, eventIndex }) => eventIndex > missed.eventIndex && prefixKeys.has(key),
   )
   if (isSkipped) return [`missed ${missed.key}, which ${memberKey(other.stay.self)} delivered`]
 
   // If each prefix has a message that the other member lacks, one of them has a gap, whichever message came
   // first.
-  const extra = findUndelivered(other.stay, prefix.stay, ring)[0]
-  if (extra === undefined || !keys.has(extra.key) || !other.messages.includes(missed)) return []
+  const [extra] = findUndelivered(other.stay, prefix.stay, ring)
+  if (extra === undefined || !prefixKeys.has(extra.key) || !other.messages.includes(missed)) return []
+
   return [`delivered ${extra.key} where ${memberKey(other.stay.self)} delivered ${missed.key}`]
 }
 
@@ -158,16 +162,17 @@ function findUndelivered(stay: Stay, other: Stay, ring: RingHistory): LoggedMess
  * `sender` since then. If the logs do not show the sender's previous ring, a merge is assumed.
  */
 function mayMissFirst(sender: string, receiver: Stay, ring: RingHistory): boolean {
-  if (receiver.before === undefined) return true
+  if (receiver.previous === undefined) return true
   if (sender === memberKey(receiver.self)) return false
   if (ring.hasHiddenRings) return true
 
-  let senderStay = ring.stays.find(({ self }) => memberKey(self) === sender)?.before
-  let receiverStay: Stay | undefined = receiver.before
+  // Walk back through the rings that the two have shared, looking for a message that got through.
+  let senderStay = ring.stays.find(({ self }) => memberKey(self) === sender)?.previous
+  let receiverStay: Stay | undefined = receiver.previous
   while (senderStay !== undefined && senderStay.ring === receiverStay?.ring) {
     if (messagesIn(receiverStay).some(({ from }) => memberKey(from) === sender)) return false
-    senderStay = senderStay.before
-    receiverStay = receiverStay.before
+    senderStay = senderStay.previous
+    receiverStay = receiverStay.previous
   }
   return true
 }

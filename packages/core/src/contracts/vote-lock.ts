@@ -6,20 +6,20 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { HeldVote, VoteLock, VoteName } from '../ports/vote-lock.ts'
 import type { ContractCase } from './transport.ts'
 
-type Scenes = Readonly<Record<string, (lock: VoteLock, vote: VoteName) => Promise<void>>>
+type Scenarios = Readonly<Record<string, (lock: VoteLock, vote: VoteName) => Promise<void>>>
 
 /**
- * Returns the tests of the guarantees in {@link VoteLock}, for any test framework. The tests use groups whose
- * names start with `prefix`, which nobody else may use.
+ * Returns tests for the guarantees of {@link VoteLock}, to run with any test framework. The tests use groups
+ * whose names start with `prefix`, which nobody else may use.
  *
  * ```ts
  * for (const { name, run } of voteLockContract(myVoteLock, `test-${process.pid}`)) test(name, run)
  * ```
  */
 export function voteLockContract(lock: VoteLock, prefix: string): ContractCase[] {
-  return Object.entries(scenes).map(([name, play], place) => ({
+  return Object.entries(scenarios).map(([name, scenario], index) => ({
     name,
-    run: () => play(lock, { group: `${prefix}-${place}`, nodeid: 1 }),
+    run: () => scenario(lock, { group: `${prefix}-${index}`, nodeid: 1 }),
   }))
 }
 
@@ -27,85 +27,109 @@ const mustNotWait = {
   waiting: (where: string): void => assert.fail(`The vote is free, but take() waits for ${where}`),
 }
 
-/** Pause in which a faulty lock would hand over a vote that is still held. */
-const settleMs = 50
+/** How long to watch for a faulty lock handing over a vote that is still held. */
+const observationMs = 50
 
-/** Asks for a vote. `reports` gets an item each time the lock calls `waiting`. */
-function queue(lock: VoteLock, vote: VoteName, signal?: AbortSignal) {
+/** Asks for a vote without waiting for it. `reports` collects the lock's calls to `waiting`. */
+function requestVote(lock: VoteLock, vote: VoteName, signal?: AbortSignal) {
   const reports: string[] = []
-  return { reports, taken: lock.take(vote, { signal, waiting: (where) => reports.push(where) }) }
+  const taken = lock.take(vote, { signal, waiting: (where) => reports.push(where) })
+  return { reports, taken }
 }
 
-const assertWaits = async (taken: Promise<HeldVote>): Promise<void> =>
-  assert.equal(await Promise.race([taken, sleep(settleMs)]), undefined)
+async function assertStillWaiting(taken: Promise<HeldVote>): Promise<void> {
+  const held = await Promise.race([taken, sleep(observationMs)])
+  assert.equal(held, undefined)
+}
 
-const scenes: Scenes = {
+async function releaseOnceTaken(taken: Promise<HeldVote>): Promise<void> {
+  const held = await taken
+  await held.release()
+}
+
+const scenarios: Scenarios = {
   async 'a free vote is taken immediately, and again after its release'(lock, vote) {
-    for (let i = 0; i < 3; i++) await (await lock.take(vote, mustNotWait)).release()
+    for (let i = 0; i < 3; i++) await releaseOnceTaken(lock.take(vote, mustNotWait))
   },
 
   async 'each node has its own vote in each group'(lock, { group }) {
-    // A group name has at most 127 bytes. These two names differ only in the last byte.
-    const long = group.padEnd(126, '-')
+    // A group name has at most 127 bytes, so the two long names differ only in the last possible byte.
+    const longPrefix = group.padEnd(126, '-')
     const names = [
-      ...[1, 2].map((nodeid) => ({ group, nodeid })),
-      ...['a', 'b'].map((last) => ({ group: `${long}${last}`, nodeid: 1 })),
+      { group, nodeid: 1 },
+      { group, nodeid: 2 },
+      { group: `${longPrefix}a`, nodeid: 1 },
+      { group: `${longPrefix}b`, nodeid: 1 },
       { group: `${group} `, nodeid: 1 },
     ]
+
     const held = await Promise.all(names.map((name) => lock.take(name, mustNotWait)))
-    for (const each of held) await each.release()
+    for (const vote of held) await vote.release()
   },
 
   async 'a waiting process is notified once, and gets the vote when the holder releases it'(lock, vote) {
     const first = await lock.take(vote, mustNotWait)
-    const second = queue(lock, vote)
+    const second = requestVote(lock, vote)
+
     while (second.reports.length === 0) await sleep(1)
-    await assertWaits(second.taken)
+    await assertStillWaiting(second.taken)
     assert.equal(second.reports.length, 1)
+
     await first.release()
-    await (await second.taken).release()
+    await releaseOnceTaken(second.taken)
     assert.equal(second.reports.length, 1)
   },
 
   async 'several waiting processes get the vote one after the other'(lock, vote) {
     const first = await lock.take(vote, mustNotWait)
     let holders = 1
-    const wait = async (): Promise<void> => {
-      const held = await queue(lock, vote).taken
-      assert.equal(++holders, 1)
+
+    async function holdBriefly(): Promise<void> {
+      const held = await requestVote(lock, vote).taken
+      holders += 1
+      assert.equal(holders, 1)
+
       await sleep(1)
       holders -= 1
       await held.release()
     }
-    const releaseFirst = async (): Promise<void> => {
-      await sleep(settleMs)
+
+    async function releaseFirst(): Promise<void> {
+      await sleep(observationMs)
       holders -= 1
       await first.release()
     }
-    await Promise.all([wait(), wait(), wait(), releaseFirst()])
+
+    await Promise.all([holdBriefly(), holdBriefly(), holdBriefly(), releaseFirst()])
   },
 
   async 'a second release does not take the vote from its next holder'(lock, vote) {
     const first = await lock.take(vote, mustNotWait)
     await first.release()
+
     const second = await lock.take(vote, mustNotWait)
     await first.release()
-    const third = queue(lock, vote)
-    await assertWaits(third.taken)
+
+    const third = requestVote(lock, vote)
+    await assertStillWaiting(third.taken)
+
     await second.release()
-    await (await third.taken).release()
+    await releaseOnceTaken(third.taken)
   },
 
   async 'a signal ends the wait with its reason, and the vote is not taken'(lock, vote) {
     const first = await lock.take(vote, mustNotWait)
     const controller = new AbortController()
-    const second = queue(lock, vote, controller.signal)
-    await sleep(settleMs)
+    const second = requestVote(lock, vote, controller.signal)
+    await sleep(observationMs)
+
     controller.abort('enough')
     assert.equal(await second.taken.catch((reason: unknown) => reason), 'enough')
-    const early = queue(lock, vote, controller.signal)
-    assert.equal(await early.taken.catch((reason: unknown) => reason), 'enough')
+
+    const alreadyAborted = requestVote(lock, vote, controller.signal)
+    assert.equal(await alreadyAborted.taken.catch((reason: unknown) => reason), 'enough')
+
     await first.release()
-    await (await lock.take(vote, mustNotWait)).release()
+    await releaseOnceTaken(lock.take(vote, mustNotWait))
   },
 }
