@@ -1,4 +1,9 @@
-// Serves the store with node:http alone. The path of a request is the key.
+// Serves the store using nothing but node:http. The path of a request is the key:
+//
+//   GET    /key                  returns the value and its revision
+//   GET    /key?watch            streams the entry whenever it changes
+//   PUT    /key[?ifRevision=N]   stores the request body
+//   DELETE /key[?ifRevision=N]   removes the key
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
@@ -6,11 +11,15 @@ import { isRejection, QuorateError, type Replica } from '@quorate/core'
 import { type Entry, machine, valueBytesCeiling } from './machine.ts'
 
 type Store = Replica<typeof machine>
-type Reply = [status: number, body?: unknown]
+
+interface Reply {
+  readonly status: number
+  readonly body?: unknown
+}
 
 const deadlineMs = 30_000
 
-/** A watcher that falls further behind is disconnected, so that it cannot fill the memory. */
+/** A watcher that falls further behind than this is disconnected, so that it cannot exhaust our memory. */
 const unsentBytesMax = 1_000_000
 
 export function createStoreServer(store: Store): Server {
@@ -20,7 +29,7 @@ export function createStoreServer(store: Store): Server {
       const url = new URL(request.url ?? '/', 'http://localhost')
       if (url.search === '?watch') return await watch(store, url.pathname, response)
 
-      const [status, body] = await handle(store, url, request)
+      const { status, body } = await handle(store, url, request)
       response.writeHead(status).end(JSON.stringify(body))
     } catch (error) {
       response.writeHead(chooseStatus(error)).end((error as Error).message)
@@ -37,18 +46,22 @@ async function handle(store: Store, url: URL, request: IncomingMessage): Promise
   switch (request.method) {
     case 'GET': {
       const entry = await group.read(({ entries }) => entries.get(key))
-      return entry === undefined ? [404] : [200, entry]
+      return entry === undefined ? { status: 404 } : { status: 200, body: entry }
     }
     case 'PUT': {
       const length = request.headers['content-length']
-      if (length === undefined) return [411]
-      if (Number(length) > valueBytesCeiling) return [413]
-      return [200, await group.submit.put({ key, value: await text(request), ifRevision })]
+      if (length === undefined) return { status: 411 }
+      if (Number(length) > valueBytesCeiling) return { status: 413 }
+
+      const revision = await group.submit.put({ key, value: await text(request), ifRevision })
+      return { status: 200, body: revision }
     }
-    case 'DELETE':
-      return (await group.submit.remove({ key, ifRevision })) ? [204] : [404]
+    case 'DELETE': {
+      const existed = await group.submit.remove({ key, ifRevision })
+      return { status: existed ? 204 : 404 }
+    }
     default:
-      return [405]
+      return { status: 405 }
   }
 }
 

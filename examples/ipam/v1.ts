@@ -1,16 +1,30 @@
-// Version 1 of an IP address allocator: pools of addresses, and leases that expire unless their owner renews
-// them. A running group has applied these reducers, so this file must not change any more. v2.ts continues
-// it.
+// Version 1 of an IP address allocator. It manages pools of addresses, and hands out leases that expire
+// unless their owner renews them.
+//
+// Once a running group has applied these reducers, their behaviour must never change. New features go into
+// v2.ts, which reuses what this file exports.
 
-import type { StateOf } from '@quorate/core'
-import { type Context, declareEvents, defineMachine, type EffectOutcome, Table } from '@quorate/core'
+import {
+  type Context,
+  declareEvents,
+  defineMachine,
+  type EffectOutcome,
+  type StateOf,
+  Table,
+} from '@quorate/core'
 import { defineService, query } from '@quorate/server'
 import { z } from 'zod'
 
+const hourMs = 3_600_000
+
 const name = z.string().min(1).max(100)
 const host = z.int().min(1).max(254)
-const forMs = z.int().min(100).max(86_400_000).default(3_600_000)
-const held = z.object({ address: z.ipv4(), token: z.int() })
+const forMs = z
+  .int()
+  .min(100)
+  .max(24 * hourMs)
+  .default(hourMs)
+const leaseHandle = z.object({ address: z.ipv4(), token: z.int() })
 
 /** The addresses from `${network}.${first}` to `${network}.${last}`. */
 const range = z.object({
@@ -26,12 +40,19 @@ export interface Lease {
   readonly address: string
   readonly pool: string
   readonly owner: string
-  /** Proves the ownership to `renew` and `release`. A later lease has a higher token. */
+
+  /** Proves ownership to `renew` and `release`. A later lease has a higher token. */
   readonly token: number
+
   readonly until: Date
 }
 
-/** The table of leases, by address. */
+export interface ExpiryNotice {
+  readonly webhook: string
+  readonly expired: Lease
+}
+
+/** Creates the table of leases, which is keyed by address. */
 export const newLeases = () => new Table<Lease>().indexedBy({ owner: (lease) => lease.owner })
 type Leases = ReturnType<typeof newLeases>
 
@@ -56,9 +77,11 @@ export function grant(
       }
     }
   }
+
   throw ctx.rejection('pool-full', `All addresses of '${pool}' are leased`)
 }
 
+/** Stores a lease with a new expiry time. The timer replaces any earlier one for the same address. */
 function extend(leases: Leases, lease: Omit<Lease, 'until'>, forMs: number, ctx: Context): Lease {
   const extended = { ...lease, until: new Date(ctx.timeOfDay + forMs) }
   leases.set(lease.address, extended)
@@ -66,7 +89,7 @@ function extend(leases: Leases, lease: Omit<Lease, 'until'>, forMs: number, ctx:
   return extended
 }
 
-function findLease(leases: Leases, { address, token }: z.infer<typeof held>, ctx: Context): Lease {
+function findLease(leases: Leases, { address, token }: z.infer<typeof leaseHandle>, ctx: Context): Lease {
   const lease = leases.get(address)
   if (lease?.token !== token) throw ctx.rejection('not-held', `The lease of ${address} has expired`)
   return lease
@@ -81,22 +104,25 @@ export const machine = defineMachine({
   inputs: {
     createPool: newPool,
     allocate: z.object({ pool: name, owner: name, forMs }),
-    renew: held.extend({ forMs }),
-    release: held,
+    renew: leaseHandle.extend({ forMs }),
+    release: leaseHandle,
   },
   effects: {
     notify: {
       timeoutMs: 10_000,
       retry: { attempts: 10 },
-      done(_: WithLeases, _input: { webhook: string; expired: Lease }, _outcome: EffectOutcome<void>) {},
+      // The outcome does not affect the state. The parameters only declare the effect's types.
+      done(_state: WithLeases, _input: ExpiryNotice, _outcome: EffectOutcome<void>) {},
     },
   },
   timers: {
     expire({ pools, leases }: WithLeases, address: string, ctx) {
       const expired = leases.get(address)
       if (expired === undefined) return
+
       leases.delete(address)
       ctx.emit({ expired })
+
       const webhook = pools.get(expired.pool)?.webhook
       if (webhook !== undefined) ctx.start(`${expired.token}`, 'notify', { webhook, expired })
     },
@@ -106,15 +132,21 @@ export const machine = defineMachine({
       if (pools.has(name)) throw ctx.rejection('pool-exists', `There is a pool '${name}' already`)
       pools.set(name, { range, webhook })
     },
+
     allocate({ pools, leases }, request, ctx) {
       const pool = pools.get(request.pool)
       if (pool === undefined) throw ctx.rejection('no-such-pool', `There is no pool '${request.pool}'`)
       return grant(leases, [pool.range], request, ctx)
     },
-    renew: ({ leases }: WithLeases, input, ctx) =>
-      extend(leases, findLease(leases, input, ctx), input.forMs, ctx),
+
+    renew({ leases }: WithLeases, input, ctx) {
+      const lease = findLease(leases, input, ctx)
+      return extend(leases, lease, input.forMs, ctx)
+    },
+
     release({ leases }: WithLeases, input, ctx) {
-      leases.delete(findLease(leases, input, ctx).address)
+      const lease = findLease(leases, input, ctx)
+      leases.delete(lease.address)
       ctx.cancel(input.address)
     },
   },
@@ -124,21 +156,17 @@ export const machine = defineMachine({
  * Tells a pool's webhook that a lease has expired. If this throws, the group tries again, if possible on
  * another node.
  */
-async function notify(
-  { webhook, expired }: { webhook: string; expired: Lease },
-  { signal }: { signal: AbortSignal },
-) {
-  const headers = { 'content-type': 'application/json' }
+async function notify({ webhook, expired }: ExpiryNotice, { signal }: { signal: AbortSignal }) {
   const response = await fetch(webhook, {
     method: 'POST',
-    headers,
+    headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ expired }),
     signal,
   })
   if (!response.ok) throw new Error(`${webhook} responded with ${response.status}`)
 }
 
-/** A function that names only the leases also fits later versions of the state. */
+/** Queries that depend only on the leases can be reused with later versions of the state. */
 type LeaseState = Pick<StateOf<typeof machine>, 'leases'>
 
 export const service = defineService({

@@ -1,9 +1,12 @@
-// Version 2 of the allocator: a pool can grow by further ranges. This file knows only the new shape of the
-// state. Until all nodes have this program, the group runs v1.ts.
+// Version 2 of the IP address allocator, in which a pool can have several ranges. The group keeps running
+// v1.ts until every node has this build, and then calls `migrate`, so the reducers here only ever see the new
+// state.
 
 import { defineMachine, Table } from '@quorate/core'
 import { defineService } from '@quorate/server'
 import * as v1 from './v1.ts'
+
+const rangesPerPoolMax = 100
 
 const { definition } = v1.machine
 
@@ -22,18 +25,27 @@ export const machine = defineMachine({
   rejections: [...definition.rejections, 'too-many-ranges'],
   inputs: { ...definition.inputs, addRange: v1.newPool.pick({ name: true, range: true }) },
   reducers: {
+    // These two do not depend on the shape of a pool.
     renew: definition.reducers.renew,
     release: definition.reducers.release,
+
     createPool({ pools }, { name, range, webhook }, ctx) {
       if (pools.has(name)) throw ctx.rejection('pool-exists', `There is a pool '${name}' already`)
       pools.set(name, { ranges: [range], webhook })
     },
+
     addRange({ pools }, { name, range }, ctx) {
       const pool = pools.get(name)
       if (pool === undefined) throw ctx.rejection('no-such-pool', `There is no pool '${name}'`)
-      if (pool.ranges.length === 100) throw ctx.rejection('too-many-ranges', 'A pool can have 100 ranges')
-      pools.update(name, ({ ranges }) => void ranges.push(range))
+      if (pool.ranges.length === rangesPerPoolMax) {
+        throw ctx.rejection('too-many-ranges', `A pool can have ${rangesPerPoolMax} ranges`)
+      }
+
+      pools.update(name, ({ ranges }) => {
+        ranges.push(range)
+      })
     },
+
     allocate({ pools, leases }, request, ctx) {
       const pool = pools.get(request.pool)
       if (pool === undefined) throw ctx.rejection('no-such-pool', `There is no pool '${request.pool}'`)

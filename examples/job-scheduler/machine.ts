@@ -49,7 +49,7 @@ export const machine = defineMachine({
     },
   },
   timers: {
-    // While the last run continues, `start` does nothing, so a job never overlaps itself.
+    // `start` does nothing while the previous run is still in progress, so a job never overlaps itself.
     due(_state, job: Job, ctx) {
       ctx.start(job.name, 'run', { ...job, dueAt: ctx.dueAt as number })
     },
@@ -61,9 +61,11 @@ export const machine = defineMachine({
     },
 
     remove({ jobs }, name, ctx) {
-      if (!jobs.delete(name)) throw ctx.rejection('not-found', `There is no job '${name}'`)
-      ctx.cancel(name)
-      ctx.stop(name)
+      if (!jobs.has(name)) throw ctx.rejection('not-found', `There is no job '${name}'`)
+
+      jobs.delete(name)
+      ctx.cancel(name) // Cancels the timer.
+      ctx.stop(name) // Stops a run that is in progress.
     },
   },
   onSettings: ({ history, settings }) => trimHistory(history, settings.historyMax),

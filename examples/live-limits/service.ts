@@ -16,10 +16,13 @@ const machine = defineMachine({
   rejections: ['sold-out'],
   inputs: { buy: z.string() },
   reducers: {
-    buy(state, who: string, ctx) {
+    /** Returns the number of the ticket, counting from 1. */
+    buy(state, buyer: string, ctx) {
       const { ticketsMax } = state.settings
       if (state.sold.length >= ticketsMax) throw ctx.rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
-      return state.sold.push(who)
+
+      state.sold.push(buyer)
+      return state.sold.length
     },
   },
 })

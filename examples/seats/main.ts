@@ -1,24 +1,28 @@
-// SEATS_SECRET=… npm run example -- seats --dev
+// Serves the seat service, and connects it to a payment provider.
+//
+//   SEATS_SECRET=… npm run example -- seats --dev
 
 import { serve } from '@quorate/server'
-import { seatService } from './service.ts'
+import { type Order, seatService } from './service.ts'
+
+const paymentDeclinedStatus = 402
 
 const { SEATS_SECRET: secret, SEATS_PAYMENT_URL: paymentUrl = 'http://127.0.0.1:9000/charges' } = process.env
 if (!secret) throw new Error('Set SEATS_SECRET to the secret that signs the JWTs of your users')
 
-const service = seatService({
-  secret: Buffer.from(secret),
-  async charge(order, signal) {
-    const headers = { 'content-type': 'application/json', 'idempotency-key': order.paymentId }
-    const { ok, status } = await fetch(paymentUrl, {
-      method: 'POST',
-      headers,
-      body: JSON.stringify(order),
-      signal,
-    })
-    if (!ok && status !== 402) throw new Error(`The payment provider responded with status ${status}`)
-    return ok
-  },
-})
+/** Returns whether the payment was accepted. Throws if the result is unknown, so that the group retries. */
+async function charge(order: Order, signal: AbortSignal): Promise<boolean> {
+  const response = await fetch(paymentUrl, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', 'idempotency-key': order.paymentId },
+    body: JSON.stringify(order),
+    signal,
+  })
 
+  if (response.ok) return true
+  if (response.status === paymentDeclinedStatus) return false
+  throw new Error(`The payment provider responded with status ${response.status}`)
+}
+
+const service = seatService({ secret: Buffer.from(secret), charge })
 await serve(service, { port: 8096, description: 'Sells seats.' })

@@ -1,5 +1,7 @@
-// Sells seats. A user holds a seat for ten minutes, and buys it meanwhile. The service charges the user
-// through a payment provider. Users prove their identity with a JWT, so they need no token of the group.
+// A service that sells seats. A user first *holds* a seat, and then has ten minutes to buy it. Buying starts
+// an effect that charges the user through a payment provider, and the seat is sold if the payment succeeds.
+// Users authenticate with a JWT from a separate login service, so they do not need one of the group's own
+// tokens.
 
 import { type Caller, defineMachine, type EffectOutcome, Rejection, Table } from '@quorate/core'
 import { defineService, query, type User } from '@quorate/server'
@@ -15,6 +17,7 @@ const seatName = z.enum(seatNames)
 export interface Seat {
   /** Missing while the seat is free. */
   readonly holder?: string
+
   readonly status: 'free' | 'held' | 'paying' | 'sold'
 }
 
@@ -23,11 +26,12 @@ const free: Seat = { status: 'free' }
 export interface Order {
   readonly seat: string
   readonly holder: string
+
   /** The same for all attempts, so that the payment provider charges only once. */
   readonly paymentId: string
 }
 
-function nameOf(caller: Caller | null): string {
+function requireCallerName(caller: Caller | null): string {
   if (caller === null) throw new Rejection('no-caller', 'Only a client of the service can do this')
   return caller.name
 }
@@ -42,35 +46,48 @@ export const machine = defineMachine({
     }),
   }),
   rejections: ['no-caller', 'taken', 'too-many', 'not-held'],
-  timers: { expire: ({ seats }, seat: string) => void seats.set(seat, free) },
+  timers: {
+    expire({ seats }, seat: string) {
+      seats.set(seat, free)
+    },
+  },
   effects: {
     charge: {
       done({ seats }, { seat, holder }: Order, outcome: EffectOutcome<boolean>) {
-        // Without a response, the user may have paid. The seat then stays reserved until somebody has
-        // checked.
+        // If the provider never responded, the user may still have paid, so the seat stays reserved until
+        // somebody has checked.
         if (outcome.status !== 'done') return
-        seats.set(seat, outcome.result ? { holder, status: 'sold' } : free)
+
+        const isPaid = outcome.result
+        seats.set(seat, isPaid ? { holder, status: 'sold' } : free)
       },
     },
   },
   inputs: { hold: seatName, buy: seatName },
   reducers: {
+    /** Returns the time at which the hold expires. */
     hold({ seats }, seat, ctx) {
-      const holder = nameOf(ctx.caller)
+      const holder = requireCallerName(ctx.caller)
       if (seats.get(seat)?.status !== 'free') throw ctx.rejection('taken', `${seat} is taken`)
-      if ([...seats.where('holder', holder)].length >= seatsPerUserMax) {
+
+      const seatsOfUser = [...seats.where('holder', holder)]
+      if (seatsOfUser.length >= seatsPerUserMax) {
         throw ctx.rejection('too-many', `You can have ${seatsPerUserMax} seats`)
       }
+
       seats.set(seat, { holder, status: 'held' })
       ctx.schedule(seat, { ttlMs: holdMs }, 'expire', seat)
       return new Date(ctx.timeOfDay + holdMs)
     },
+
+    /** Starts the payment. The caller learns its result by watching the seat's status. */
     buy({ seats }, seat, ctx) {
-      const holder = nameOf(ctx.caller)
-      const found = seats.get(seat)
-      if (found?.holder !== holder || found.status !== 'held') {
+      const holder = requireCallerName(ctx.caller)
+      const current = seats.get(seat)
+      if (current?.holder !== holder || current.status !== 'held') {
         throw ctx.rejection('not-held', `You do not hold ${seat}`)
       }
+
       seats.set(seat, { holder, status: 'paying' })
       ctx.cancel(seat)
       ctx.start(seat, 'charge', { seat, holder, paymentId: ctx.id() })
@@ -81,17 +98,19 @@ export const machine = defineMachine({
 export interface Environment {
   /** The secret with which the login service signs its JWTs. */
   readonly secret: Uint8Array
-  /** Returns whether the payment has succeeded. If it throws, the group tries again. */
+
+  /** Returns whether the payment succeeded. If it throws, the group tries again. */
   charge(order: Order, signal: AbortSignal): Promise<boolean>
 }
 
-/** A signature proves who has issued the claims, but not their types. */
-const login = z.object({ sub: z.string().min(1).max(200), exp: z.number() })
+/** A signature proves who issued the claims, but not that they have the expected types. */
+const loginClaims = z.object({ sub: z.string().min(1).max(200), exp: z.number() })
 
+/** Returns the user that a JWT identifies, or `null` if the token is invalid. */
 async function authenticate(token: string, secret: Uint8Array): Promise<User | null> {
   try {
     const { payload } = await jwtVerify(token, secret, { algorithms: ['HS256'], audience: 'seats' })
-    const { sub, exp } = login.parse(payload)
+    const { sub, exp } = loginClaims.parse(payload)
     return { name: sub, expiresAtMs: exp * 1000 }
   } catch (error) {
     if (error instanceof errors.JOSEError || error instanceof z.ZodError) return null
