@@ -1,25 +1,26 @@
-// The contents of a data directory, except for the payloads of the entries. Writing and reading apply the
-// same operations here, so both lead to the same contents.
+// An in-memory model of everything in a data directory except the payloads of the log entries. The writer
+// applies each disk operation here as it encodes it, and recovery applies the same operations as it reads
+// them back, so both arrive at the same contents. format.ts explains operations, segments and archives.
 
 import type { Index } from '@quorate/core'
 import type { Chain, Entry, Position, StorageWrite } from '@quorate/core/ports'
-import { beginning, Fifo } from '@quorate/core/ports'
+import { beginning } from '@quorate/core/ports'
+import { IndexedValues } from './indexed-values.ts'
 import {
   type DiskOperation,
   encodeOperation,
-  entryHeadBytes,
+  entryOverheadBytes,
   type Head,
   type SnapshotFile,
 } from './operations.ts'
 
-/** Consecutive entries in one segment. */
-interface Run {
+/** Consecutive entries that are stored in the same segment. A span ends where the next one starts. */
+interface Span {
   readonly segment: number
-  /** Index of its first entry. */
-  readonly first: Index
+  readonly firstIndex: Index
 }
 
-/** A write whose `StorageRecord` is encoded and whose snapshot is a file. */
+/** A write whose `StorageRecord` has been encoded and whose snapshot has been saved to a file. */
 export interface PreparedWrite extends Omit<StorageWrite, 'record' | 'snapshot'> {
   readonly record: Uint8Array | undefined
   readonly snapshot: SnapshotFile | undefined
@@ -36,138 +37,170 @@ export class Contents {
     end: beginning,
     archives: [],
   }
+
   #record: Uint8Array | null = null
-  /**
-   * Chains of the entries, kept because the operations `truncate` and `forget` contain the chain at their
-   * index.
-   */
+
+  /** The chain (running hash) at each index, which the `truncate` and `forget` operations must include. */
   readonly #chains = new IndexedValues<Chain>()
-  #runs: Run[] = []
+
+  /** Tracks which segment holds which entries, in log order. */
+  #spans: Span[] = []
 
   /** Everything except the `StorageRecord` and the entries. */
   get head(): Head {
     return this.#head
   }
 
-  /** The `StorageRecord`, as `encodeRecord` returns it. */
+  /** The encoded `StorageRecord`. */
   get record(): Uint8Array | null {
     return this.#record
   }
 
-  /** Number of the oldest segment with an entry of the log; `null` if the log is empty. */
-  get firstSegment(): number | null {
+  /**
+   * Stops tracking the segments whose entries have all been forgotten.
+   *
+   * @returns the oldest segment that still holds an entry, or `null` if the log is empty
+   */
+  pruneSegments(): number | null {
     const { start, end } = this.#head
-    if (end.index === start.index) this.#runs = []
-    while ((this.#runs[1]?.first ?? Infinity) <= start.index + 1) this.#runs.shift()
-    return this.#runs[0]?.segment ?? null
+    if (end.index === start.index) {
+      this.#spans = []
+      return null
+    }
+
+    // The first span is obsolete once the log starts in or after the second.
+    const firstLogIndex = start.index + 1
+    while (this.#spans[1] !== undefined && this.#spans[1].firstIndex <= firstLogIndex) {
+      this.#spans.shift()
+    }
+    return this.#spans[0]?.segment ?? null
   }
 
-  /** Returns the operations with which `segment` starts. */
-  beginSegment(segment: number): Buffer[] {
+  /** Switches to a new segment, and returns the encoded operations that it must start with. */
+  startSegment(segment: number): Buffer[] {
     this.#head.segment = segment
+
     const head = encodeOperation({ kind: 'head', value: this.#head })
-    return this.#record === null ? [head] : [head, encodeOperation({ kind: 'record', value: this.#record })]
+    if (this.#record === null) return [head]
+    return [head, encodeOperation({ kind: 'record', value: this.#record })]
   }
 
   /**
-   * Archives the contents, and continues with empty ones. The archive ends with `segment` and `lastBatch`.
-   * The caller must start a new segment. Returns whether there was anything to archive.
+   * Turns the current contents into an archive that ends with `segment` and `lastBatch`, and starts afresh.
+   * The caller must then start a new segment.
+   *
+   * @returns whether there was anything to archive
    */
   archive(segment: number, lastBatch: number): boolean {
     const { owner, snapshot, archives } = this.#head
-    const isArchived = owner !== null && this.#record !== null
-    if (isArchived) {
-      this.#head.archives = [...archives, { segment, lastBatch, snapshot: snapshot?.id ?? null }]
+    const hasData = owner !== null && this.#record !== null
+    if (hasData) {
+      const archive = { segment, lastBatch, snapshot: snapshot?.id ?? null }
+      this.#head.archives = [...archives, archive]
     }
+
     this.#head.owner = null
     this.#head.snapshot = null
     this.#record = null
-    this.#begin(beginning)
-    return isArchived
+    this.#resetLog(beginning)
+
+    return hasData
   }
 
-  /** Applies a write that was checked. Returns its operations, encoded. */
-  perform(write: PreparedWrite, segment: number): Buffer[] {
+  /** Applies a write that has passed `checkWrite`, and returns the encoded operations to add to `segment`. */
+  applyWrite(write: PreparedWrite, segment: number): Buffer[] {
     const { owner, record, snapshot, begin, truncate, append = [], forget } = write
+
     const encoded: Buffer[] = []
-    const run = (operation: DiskOperation): void => {
-      this.apply(operation, segment)
+    const emit = (operation: DiskOperation): void => {
+      this.applyOperation(operation, segment)
       encoded.push(encodeOperation(operation))
     }
-    if (owner !== undefined) run({ kind: 'owner', value: owner })
-    if (record !== undefined) run({ kind: 'record', value: record })
-    if (snapshot !== undefined) run({ kind: 'snapshot', value: snapshot })
-    if (begin !== undefined) run({ kind: 'begin', value: { index: begin.index, chain: begin.chain } })
-    if (truncate !== undefined) run({ kind: 'truncate', value: this.#positionAt(truncate) })
-    for (const entry of append) run({ kind: 'entry', value: entry })
+
+    if (owner !== undefined) emit({ kind: 'owner', value: owner })
+    if (record !== undefined) emit({ kind: 'record', value: record })
+    if (snapshot !== undefined) emit({ kind: 'snapshot', value: snapshot })
+
+    if (begin !== undefined) emit({ kind: 'begin', value: { index: begin.index, chain: begin.chain } })
+    if (truncate !== undefined) emit({ kind: 'truncate', value: this.#positionAt(truncate) })
+    for (const entry of append) emit({ kind: 'entry', value: entry })
     if (forget !== undefined && forget > this.#head.start.index) {
-      run({ kind: 'forget', value: this.#positionAt(forget) })
+      emit({ kind: 'forget', value: this.#positionAt(forget) })
     }
+
     return encoded
   }
 
-  apply({ kind, value }: DiskOperation, segment: number): void {
-    if (kind === 'entry') this.#append(value, segment)
-    else if (kind === 'record') this.#record = value
-    else if (kind === 'head') {
-      Object.assign(this.#head, value)
-      this.#record = null
-    } else if (kind === 'owner') this.#head.owner = value
-    else if (kind === 'snapshot') this.#head.snapshot = value
-    else if (kind === 'begin') this.#begin(value)
-    else if (kind === 'truncate') this.#head.end = value
-    else {
-      this.#head.start = value
-      this.#chains.values.dropBefore(value.index + 1)
+  /** Applies one operation, which is stored in `segment`. */
+  applyOperation({ kind, value }: DiskOperation, segment: number): void {
+    switch (kind) {
+      case 'entry':
+        this.#append(value, segment)
+        break
+      case 'record':
+        this.#record = value
+        break
+      case 'head':
+        Object.assign(this.#head, value)
+        this.#record = null
+        break
+      case 'owner':
+        this.#head.owner = value
+        break
+      case 'snapshot':
+        this.#head.snapshot = value
+        break
+      case 'begin':
+        this.#resetLog(value)
+        break
+      case 'truncate':
+        this.#head.end = value
+        break
+      case 'forget':
+        this.#head.start = value
+        this.#chains.dropBefore(value.index + 1)
+        break
     }
   }
 
-  #begin(position: Position): void {
+  #resetLog(position: Position): void {
     this.#head.start = position
     this.#head.end = position
-    this.#runs = []
+    this.#spans = []
   }
 
   #append({ chain }: Entry, segment: number): void {
     const index = this.#head.end.index + 1
     this.#head.end = { index, chain }
     this.#chains.set(index, chain)
-    while ((this.#runs.at(-1)?.first ?? 0) >= index) this.#runs.pop()
-    if (this.#runs.at(-1)?.segment !== segment) this.#runs.push({ segment, first: index })
+
+    // A truncation leaves the spans of the deleted entries behind, so discard them now.
+    let lastSpan = this.#spans.at(-1)
+    while (lastSpan !== undefined && lastSpan.firstIndex >= index) {
+      this.#spans.pop()
+      lastSpan = this.#spans.at(-1)
+    }
+
+    if (lastSpan?.segment !== segment) this.#spans.push({ segment, firstIndex: index })
   }
 
   #positionAt(index: Index): Position {
     const { start, end } = this.#head
     if (index === start.index) return start
     if (index === end.index) return end
-    return { index, chain: this.#chains.values.at(index) }
+    return { index, chain: this.#chains.at(index) }
   }
 }
+
+/** Allowance for all of a write's operations other than `entry` and `record`. */
+const metadataBytes = 1000
 
 /**
- * Estimates the size of a write's operations. The result can be too low if the name of the state machine has
- * hundreds of bytes.
+ * Estimates the encoded size of a write. The estimate can be too low if the state machine's name is hundreds
+ * of bytes long.
  */
-export function estimatedBytes({ record, append = [] }: PreparedWrite): number {
-  const entries = append.reduce((sum, { payload }) => sum + entryHeadBytes + payload.length, 0)
-  return otherBytes + (record?.length ?? 0) + entries
-}
-
-/** Estimated total size of all operations other than `entry` and `record`. */
-const otherBytes = 1000
-
-/** Values at consecutive indexes of the log. */
-export class IndexedValues<Value> {
-  values: Fifo<Value> = new Fifo()
-
-  /**
-   * Sets the value at `index`, and drops all later ones. If there is a gap before `index`, drops the earlier
-   * ones, too.
-   */
-  set(index: Index, value: Value): void {
-    const { start, end } = this.values
-    if (index < start || index > end) this.values = new Fifo(index)
-    else this.values.dropFrom(index)
-    this.values.push(value)
-  }
+export function estimateWriteBytes({ record, append = [] }: PreparedWrite): number {
+  const recordBytes = record?.length ?? 0
+  const entryBytes = append.reduce((sum, { payload }) => sum + entryOverheadBytes + payload.length, 0)
+  return metadataBytes + recordBytes + entryBytes
 }

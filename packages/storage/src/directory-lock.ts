@@ -1,76 +1,59 @@
-// Ensures that only one process uses a data directory. Each process listens on its own Unix socket in the
-// folder `lock`. It has the lock if no other process listens on a socket there. The kernel closes the socket
-// when the process ends, even by SIGKILL. The lock works across the containers of a host. Only users who can
-// enter the folder can take the lock.
+// Ensures that only one process at a time uses a data directory.
 //
-// Root takes the lock in the directories of other users, who can replace any name there with a symbolic link
-// at any moment. So this code reaches the folder only through a descriptor, and changes nothing through a
-// link.
+// A process that wants the lock listens on its own Unix socket in the `lock` folder, and then looks for
+// rivals, that is, other processes that listen there. If it finds none, it holds the lock. The kernel closes
+// the socket when the process exits, even after SIGKILL, so a crash never leaves the directory locked.
 //
-// The directory must not be on a network file system.
+// The lock works across the containers of a host, but not on a network file system. Only users who can enter
+// the folder can take it.
 
-import {
-  chmodSync,
-  closeSync,
-  constants,
-  existsSync,
-  fchownSync,
-  fstatSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs'
+import { readdirSync, renameSync } from 'node:fs'
 import { unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { allowAllUsers, type LockFolder, openLockFolder } from './lock-folder.ts'
 
 export interface DirectoryLock {
   release(): Promise<void>
 }
 
-/**
- * `TIME.PID` of the listening process. TIME is when it started to take the lock, in nanoseconds since boot.
- */
+/** `TIME.PID`, where TIME is when the process started to acquire the lock, in nanoseconds since boot. */
 type SocketName = `${bigint}.${number}`
 
-/**
- * Number of attempts to take the lock while another process has a newer socket. That process normally gives
- * up. If it stays until the last attempt, it already has the lock.
- */
+/** How many times to check whether a newer rival has given up, before concluding that it holds the lock. */
 const attemptsMax = 100
-const pauseMs = 10
+
+const retryDelayMs = 10
 
 /**
- * Takes the lock, or throws the error that `rejection` returns.
+ * Acquires the lock, or throws if another process holds it.
  *
- * @param folder the folder of the lock, in the storage's directory
- * @param rejection creates an error for a lock that is already taken. `found` says by which process
+ * @param folderPath the `lock` folder of the data directory
+ * @param createError turns a phrase such as "is in use by process 42" into the error to throw
  */
 export async function lockDirectory(
-  folder: string,
-  rejection: (found: string) => Error,
+  folderPath: string,
+  createError: (problem: string) => Error,
 ): Promise<DirectoryLock> {
-  const opened = openFolder(folder)
-  const name: SocketName = `${process.hrtime.bigint()}.${process.pid}`
-  const lock = await listen(opened, name)
+  const folder = openLockFolder(folderPath)
+  const startTime = process.hrtime.bigint()
+  const socketName: SocketName = `${startTime}.${process.pid}`
+  const lock = await listen(folder, socketName)
+
   try {
     for (let attempt = 1; ; attempt++) {
-      const other = await findOther(opened.path, name)
-      if (other === undefined) return lock
-      // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If
-      // that process stays, it already has the lock: it started after us, but searched before our socket
-      // existed.
-      if (timeOf(other) < timeOf(name) || attempt === attemptsMax) {
-        throw rejection(inUse(Number(other.split('.')[1])))
+      const rivalName = await sweepSockets(folder.path, socketName)
+      if (rivalName === undefined) return lock
+
+      // We yield to an older rival, and expect a newer rival to yield to us. If it never does, it must have
+      // searched the folder before our socket appeared, and already holds the lock.
+      const rival = parseSocketName(rivalName)
+      if (rival.startTime < startTime || attempt === attemptsMax) {
+        throw createError(describeHolder(rival.pid))
       }
-      await sleep(pauseMs)
+
+      await sleep(retryDelayMs)
     }
   } catch (error) {
     await lock.release()
@@ -79,146 +62,93 @@ export async function lockDirectory(
 }
 
 /**
- * Creates a socket under a temporary name, and renames it once this process listens there. Otherwise, another
- * process could find the socket before anybody listens there, and delete it. If this process is killed before
- * the renaming, the temporary name stays. It does no harm, because nobody searches for it.
+ * Listens on a new socket, and takes ownership of `folder`.
+ *
+ * The socket gets its final name only once it is listening, because a rival could otherwise mistake it for a
+ * stale socket and delete it. If we are killed before the rename, the temporary name stays behind, which is
+ * harmless because all processes ignore it.
  */
-async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLock> {
+async function listen(folder: LockFolder, name: SocketName): Promise<DirectoryLock> {
   const server = createServer((connection) => connection.destroy())
-  const temporary = join(folder.path, `new.${name}`)
-  const path = join(folder.path, name)
+  const temporaryPath = join(folder.path, `new.${name}`)
+  const finalPath = join(folder.path, name)
+
   try {
     await new Promise<void>((resolve, reject) => {
       server.on('error', reject)
       // `exclusive` keeps node:cluster from sharing the socket.
-      server.listen({ path: temporary, exclusive: true }, resolve)
+      server.listen({ path: temporaryPath, exclusive: true }, resolve)
     })
-    openToAll(temporary)
-    renameSync(temporary, path)
+
+    allowAllUsers(temporaryPath)
+    renameSync(temporaryPath, finalPath)
   } catch (error) {
     server.close()
     folder.close()
     throw error
   }
+
   server.unref()
+
   return {
     async release() {
-      // If the file system became read-only after an error, the name stays. The next process deletes it,
-      // since nobody listens there.
-      await unlink(path).catch(() => {})
-      await new Promise((closed) => server.close(closed))
+      // This fails if an error has made the file system read-only. The next process then deletes the socket.
+      await unlink(finalPath).catch(() => {})
+
+      await new Promise((resolve) => server.close(resolve))
       folder.close()
     },
   }
 }
 
-const hasProc = (): boolean => existsSync('/proc/self/fd')
-
-/**
- * Linux's O_PATH, which Node.js does not name. It opens a file of any kind, but not for reading or writing.
- */
-const onlyPath = 0o10000000
-
-/**
- * Lets all users connect to a socket, because they must notice a lock that root has taken. The option
- * `writableAll` of `listen` would follow a link that has replaced the socket, and make any file writable.
- */
-function openToAll(socket: string): void {
-  if (!hasProc()) {
-    chmodSync(socket, 0o777)
-    return
-  }
-  const fd = openSync(socket, onlyPath | constants.O_NOFOLLOW)
-  try {
-    // `bigint` avoids the fault of Node.js that `findOther` describes.
-    if (!fstatSync(fd, { bigint: true }).isSocket()) {
-      throw new Error('another process has replaced the socket of its lock')
-    }
-    chmodSync(`/proc/self/fd/${fd}`, 0o777)
-  } finally {
-    closeSync(fd)
-  }
-}
-
-/** Finds a socket on which another process listens, and deletes the sockets of dead processes. */
-async function findOther(folder: string, own: SocketName): Promise<SocketName | undefined> {
+/** Deletes the sockets of dead processes until it reaches a live rival, whose socket name it returns. */
+async function sweepSockets(folder: string, ownName: SocketName): Promise<SocketName | undefined> {
   for (const name of readdirSync(folder).filter(isSocketName)) {
-    if (name === own) continue
-    if (await isListening(join(folder, name))) return name
-    // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require`
-    // of a linked package fails (`statValues` in `fs.realpathSync`).
-    await unlink(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
-      // Another process has already deleted the socket.
-      if (error.code !== 'ENOENT') throw error
-    })
+    if (name === ownName) continue
+
+    const path = join(folder, name)
+    if (await isListening(path)) return name
+    await deleteStaleSocket(path)
   }
   return undefined
 }
 
 /**
- * Returns whether a process listens on a socket. An error such as EAGAIN, for a full queue, also means yes.
+ * Uses `unlink` because `rm` calls `stat` first, which triggers a Node.js bug: after a `stat` of a socket,
+ * the next `require` of a linked package fails (see `statValues` in `fs.realpathSync`).
  */
-function isListening(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const connection = connect(path, () => {
-      connection.destroy()
-      resolve(true)
-    })
-    connection.on('error', ({ code }: NodeJS.ErrnoException) =>
-      resolve(code !== 'ECONNREFUSED' && code !== 'ENOENT'),
-    )
+function deleteStaleSocket(path: string): Promise<void> {
+  return unlink(path).catch((error: NodeJS.ErrnoException) => {
+    // Another process may have deleted it first.
+    if (error.code !== 'ENOENT') throw error
   })
 }
 
-interface OpenFolder {
-  /**
-   * Leads to the folder even if its name is replaced. It is short, because a socket's path has at most 107
-   * bytes.
-   */
-  readonly path: string
-  close(): void
+function isListening(socketPath: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const connection = connect(socketPath, () => {
+      connection.destroy()
+      resolve(true)
+    })
+
+    connection.on('error', ({ code }: NodeJS.ErrnoException) => {
+      // Any other error, such as EAGAIN for a full backlog, counts as a live process.
+      const isDead = code === 'ECONNREFUSED' || code === 'ENOENT'
+      resolve(!isDead)
+    })
+  })
 }
 
-/** Opens the folder of the lock, and creates it if it is missing. @throws {Error} it is a symbolic link */
-function openFolder(folder: string): OpenFolder {
-  if (!hasProc()) return linkFolder(folder)
-  const isNew = mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined
-  const fd = openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW)
-  const path = `/proc/self/fd/${fd}`
-  try {
-    // If root reads the storage first, the folder must still belong to the replica's user.
-    if (isNew && process.getuid?.() === 0) {
-      const { uid, gid } = statSync(`${path}/..`)
-      fchownSync(fd, uid, gid)
-    }
-  } catch (error) {
-    closeSync(fd)
-    throw error
-  }
-  return { path, close: () => closeSync(fd) }
+function isSocketName(name: string): name is SocketName {
+  return /^\d+\.\d+$/.test(name)
 }
 
-/**
- * Without /proc, as on macOS, a link gives the short path. It follows names, so it is safe only in our own
- * directory.
- */
-function linkFolder(folder: string): OpenFolder {
-  const { uid } = statSync(dirname(folder))
-  if (uid !== process.getuid?.()) {
-    throw new Error(`it belongs to user ${uid}. On a system without /proc, run this as that user`)
-  }
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
-  const parent = mkdtempSync(join(tmpdir(), 'lock-'))
-  const path = join(parent, 'to')
-  symlinkSync(resolve(folder), path)
-  return { path, close: () => rmSync(parent, { recursive: true }) }
+function parseSocketName(name: SocketName): { startTime: bigint; pid: number } {
+  const [startTime, pid] = name.split('.')
+  return { startTime: BigInt(startTime as string), pid: Number(pid) }
 }
 
-const isSocketName = (name: string): name is SocketName => /^\d+\.\d+$/.test(name)
-const timeOf = (name: SocketName): bigint => BigInt(name.split('.')[0] as string)
-
-function inUse(pid: number): string {
-  return pid === process.pid
-    ? 'is open in this process already, or in a process with the same number in another container'
-    : `is in use by process ${pid}`
+function describeHolder(pid: number): string {
+  if (pid !== process.pid) return `is in use by process ${pid}`
+  return 'is open in this process already, or in a process with the same number in another container'
 }

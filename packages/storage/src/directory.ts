@@ -1,6 +1,6 @@
-// The directory of a replica. It contains `storage` and the folder `lock` (directory-lock.ts). A new
-// storage is built under another name, and renamed once it is complete. So a crash at any moment leaves a
-// directory that can be opened.
+// Validates and creates a replica's data directory, which has two folders: `storage` for the data (format.ts)
+// and `lock` (directory-lock.ts). A new `storage` folder is built under a temporary name and renamed once it
+// is complete, so that a crash at any moment leaves a directory that can be opened.
 
 import {
   accessSync,
@@ -17,72 +17,92 @@ import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { QuorateError } from '@quorate/core'
 import { Contents } from './contents.ts'
-import { syncFile } from './disk.ts'
-import { unusable } from './errors.ts'
+import { privateFileMode, privateFolderMode, syncPath } from './disk.ts'
+import { unusableDirectoryError } from './errors.ts'
 import { checkFormat, formatName, formatText, segmentName, storageFolder } from './format.ts'
-import { toSectors } from './sectors.ts'
+import { encodeSectors } from './sectors.ts'
 
 const unfinishedName = 'storage.unfinished'
-const names: readonly string[] = ['storage', unfinishedName, 'lock']
+const knownFolders: readonly string[] = ['storage', unfinishedName, 'lock']
 
-export const lockFolder = (path: string): string => join(path, 'lock')
+/** A service that runs with `--dev` keeps its separate data in the same directory, under this prefix. */
+const devPrefix = 'dev-'
 
-/** Lists a directory. Leaves out `lost+found`, which a dedicated disk has from the start. */
-export const listContents = (path: string): string[] =>
-  readdirSync(path).filter((name) => name !== 'lost+found')
+const firstSegment = 1
+const firstBatch = 1
 
-export const isStorage = (path: string): boolean => existsSync(join(storageFolder(path), formatName))
+export function lockFolder(path: string): string {
+  return join(path, 'lock')
+}
+
+/** Lists a directory without `lost+found`, which even a freshly formatted disk has. */
+export function listContents(path: string): string[] {
+  return readdirSync(path).filter((name) => name !== 'lost+found')
+}
+
+export function isDataDirectory(path: string): boolean {
+  return existsSync(join(storageFolder(path), formatName))
+}
 
 /**
- * Checks that the directory can be used, and creates it if it is missing.
+ * Creates the directory if it is missing, and checks that a replica can use it.
  *
- * @throws {QuorateError} `BadOption`: it cannot be used; `VersionTooNew`: it has a newer format; `Malformed`:
- * it is damaged
+ * @throws {QuorateError} `BadOption` if it cannot be used; `VersionTooNew` if it has a newer format;
+ * `Malformed` if it is damaged
  */
-export async function checkDirectory(path: string): Promise<void> {
-  await makeDirectory(path)
+export async function prepareDirectory(path: string): Promise<void> {
+  await ensureDirectory(path)
+
   checkAccess(path)
-  // A service's `--dev` keeps its separate data in the same directory.
-  const foreign = listContents(path).find((name) => !names.includes(name) && !name.startsWith('dev-'))
-  // A new directory with other files is probably the wrong one. But no stray file may keep a replica from
-  // starting.
-  if (foreign !== undefined && isStorage(path)) {
-    process.emitWarning(`${path} holds '${foreign}', which is not part of its data. Move it elsewhere`, {
-      code: 'QUORATE_UNKNOWN_FILE',
-    })
-  } else if (foreign !== undefined) {
-    throw unusable(
-      path,
-      `holds '${foreign}', which is not part of a data directory`,
-      'give a directory that is empty or does not exist',
-    )
-  }
-  rejectLinks(path, unusable)
+  checkForStrayFiles(path)
+  rejectLinks(path, unusableDirectoryError)
   if (existsSync(storageFolder(path))) checkFormat(path)
 }
 
-/**
- * Rejects a directory that contains a symbolic link, through which its owner could lead root to other files.
- * The directory itself may be a link.
- */
-export function rejectLinks(
-  path: string,
-  rejection: (path: string, found: string, hint: string) => QuorateError,
-): void {
-  const entries = ['', ...names].flatMap((folder) =>
-    listFolder(join(path, folder)).map((entry) => ({ entry, name: join(folder, entry.name) })),
-  )
-  const link = entries.find(({ entry }) => entry.isSymbolicLink())
-  if (link === undefined) return
-  const hint =
-    'find out who made the link, and replace it with the real file. To use another disk, link the whole directory'
-  throw rejection(path, `holds the symbolic link '${link.name}'`, hint)
+/** Creates an empty `storage` folder unless there already is one. The caller must hold the lock. */
+export async function ensureStorage(path: string): Promise<void> {
+  const unfinished = join(path, unfinishedName)
+  rmSync(unfinished, { recursive: true, force: true })
+  if (existsSync(storageFolder(path))) return
+
+  const writeOptions = { mode: privateFileMode, flush: true }
+  mkdirSync(unfinished, { mode: privateFolderMode })
+  await writeFile(join(unfinished, formatName), formatText, writeOptions)
+
+  // Write the first segment right away, so that a directory that lost its segments cannot pass for a new one.
+  const batch = Buffer.concat(new Contents().startSegment(firstSegment))
+  await writeFile(join(unfinished, segmentName(firstSegment)), encodeSectors(firstBatch, batch), writeOptions)
+
+  await syncPath(unfinished)
+  renameSync(unfinished, storageFolder(path))
 }
 
 /**
- * Returns nothing for a folder that is missing or closed to this user. Later steps report this if it matters.
+ * Throws if the directory contains a symbolic link, which its owner could use to trick root into accessing
+ * other files. The directory itself may be a link.
  */
-function listFolder(folder: string): Dirent[] {
+export function rejectLinks(
+  path: string,
+  createError: (path: string, problem: string, hint: string) => QuorateError,
+): void {
+  const [link] = ['.', ...knownFolders].flatMap((folder) => listLinks(path, folder))
+  if (link === undefined) return
+
+  const hint =
+    'find out who made the link, and replace it with the real file. ' +
+    'To use another disk, link the whole directory'
+  throw createError(path, `holds the symbolic link '${link}'`, hint)
+}
+
+/** Returns the symbolic links in one folder of the data directory, relative to `path`. */
+function listLinks(path: string, folder: string): string[] {
+  return listIfAccessible(join(path, folder))
+    .filter((entry) => entry.isSymbolicLink())
+    .map((entry) => join(folder, entry.name))
+}
+
+/** Treats a missing or inaccessible folder as empty. A later step reports the problem if it matters. */
+function listIfAccessible(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true })
   } catch (error) {
@@ -92,38 +112,24 @@ function listFolder(folder: string): Dirent[] {
   }
 }
 
-async function makeDirectory(path: string): Promise<void> {
-  try {
-    const found = statSync(path, { throwIfNoEntry: false })
-    if (found?.isDirectory()) return
-    if (found !== undefined) {
-      throw unusable(path, 'is not a directory', 'give the path of a directory, or one that does not exist')
-    }
-    // With the option `recursive`, Node would loop for ever where `mkdir` fails with ENOENT, as in /proc.
-    const missing = [path]
-    for (let above = dirname(path); !existsSync(above); above = dirname(above)) missing.unshift(above)
-    for (const folder of missing) makeFolder(folder)
-    statSync(path) // Fails if the path is a broken symbolic link.
-    // A sync of the folder above brings the name of a new folder to disk.
-    for (const folder of missing.reverse()) await syncFile(dirname(folder))
-  } catch (error) {
-    if (error instanceof QuorateError) throw error
-    throw unusable(
+/**
+ * Unrelated files in a new directory suggest that the path is wrong, so they are an error. In an existing
+ * data directory they only cause a warning, because a stray file must not keep a replica from starting.
+ */
+function checkForStrayFiles(path: string): void {
+  const stray = listContents(path).find((name) => !knownFolders.includes(name) && !name.startsWith(devPrefix))
+  if (stray === undefined) return
+
+  if (!isDataDirectory(path)) {
+    throw unusableDirectoryError(
       path,
-      `cannot be created (${(error as Error).message})`,
-      'correct the path, mount its disk, or let this user write there',
-      error,
+      `holds '${stray}', which is not part of a data directory`,
+      'give a directory that is empty or does not exist',
     )
   }
-}
 
-/** Creates a folder, unless another process has already done so. */
-function makeFolder(path: string): void {
-  try {
-    mkdirSync(path, { mode: 0o700 })
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-  }
+  const message = `${path} holds '${stray}', which is not part of its data. Move it elsewhere`
+  process.emitWarning(message, { code: 'QUORATE_UNKNOWN_FILE' })
 }
 
 function checkAccess(path: string): void {
@@ -132,9 +138,15 @@ function checkAccess(path: string): void {
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     if (code === 'EROFS') {
-      throw unusable(path, 'is on a file system that is mounted read-only', 'mount it for writing', error)
+      throw unusableDirectoryError(
+        path,
+        'is on a file system that is mounted read-only',
+        'mount it for writing',
+        error,
+      )
     }
-    throw unusable(
+
+    throw unusableDirectoryError(
       path,
       `cannot be read and written by user ${process.getuid?.()} (${message})`,
       'change its owner, or run the replica as its owner',
@@ -143,18 +155,54 @@ function checkAccess(path: string): void {
   }
 }
 
-/** Creates an empty storage if there is none. Only the process that holds the lock calls this. */
-export async function ensureStorage(path: string): Promise<void> {
-  const unfinished = join(path, unfinishedName)
-  rmSync(unfinished, { recursive: true, force: true })
-  if (existsSync(storageFolder(path))) return
-  mkdirSync(unfinished, { mode: 0o700 })
-  // The first segment is created right away. Otherwise a data directory that lost all segments would look
-  // like a new one.
-  const firstSegment = toSectors(1, Buffer.concat(new Contents().beginSegment(1)))
-  const options = { mode: 0o600, flush: true }
-  await writeFile(join(unfinished, formatName), formatText, options)
-  await writeFile(join(unfinished, segmentName(1)), firstSegment, options)
-  await syncFile(unfinished)
-  renameSync(unfinished, storageFolder(path))
+/** Works like `mkdir -p`, and also makes the new folders durable. */
+async function ensureDirectory(path: string): Promise<void> {
+  try {
+    const stats = statSync(path, { throwIfNoEntry: false })
+    if (stats?.isDirectory()) return
+    if (stats !== undefined) {
+      throw unusableDirectoryError(
+        path,
+        'is not a directory',
+        'give the path of a directory, or one that does not exist',
+      )
+    }
+
+    // Node's `recursive` option would loop forever where `mkdir` fails with ENOENT, as it does in /proc.
+    const missingFolders = [...findMissingAncestors(path), path]
+    for (const folder of missingFolders) createFolder(folder)
+
+    // This throws if the path is a dangling symbolic link.
+    statSync(path)
+
+    // A new folder is durable only after its parent has been synced.
+    for (const folder of missingFolders.toReversed()) await syncPath(dirname(folder))
+  } catch (error) {
+    if (error instanceof QuorateError) throw error
+
+    throw unusableDirectoryError(
+      path,
+      `cannot be created (${(error as Error).message})`,
+      'correct the path, mount its disk, or let this user write there',
+      error,
+    )
+  }
+}
+
+/** Returns the ancestors of `path` that do not exist, outermost first. */
+function findMissingAncestors(path: string): string[] {
+  const missing: string[] = []
+  for (let ancestor = dirname(path); !existsSync(ancestor); ancestor = dirname(ancestor)) {
+    missing.unshift(ancestor)
+  }
+  return missing
+}
+
+/** Creates a folder, unless another process has already done so. */
+function createFolder(path: string): void {
+  try {
+    mkdirSync(path, { mode: privateFolderMode })
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+  }
 }

@@ -1,63 +1,40 @@
-// The limit on the disk space of a data directory, and functions to read and sync files.
+// File system helpers that the log, the snapshots and the backups share.
 
+import { readdirSync, statSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
-import { TooLarge } from './errors.ts'
+import { join } from 'node:path'
 
-/** Fraction of the limit at which the process warns. */
-const nearlyFull = 0.8
+/** Stored data is not encrypted, so only its owner may access it. */
+export const privateFileMode = 0o600
+export const privateFolderMode = 0o700
 
-export class DiskSpace {
-  readonly #bytesMax: number
-  #bytes: number
-  #hasWarned = false
+/** Reads `length` bytes starting at `offset`. The result is shorter only if the file ends first. */
+export async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {
+  const buffer = Buffer.allocUnsafeSlow(length)
+  let filled = 0
 
-  /** @param bytes current size of the storage */
-  constructor(bytesMax: number, bytes: number) {
-    this.#bytesMax = bytesMax
-    this.#bytes = bytes
-    this.#warn()
-  }
-
-  /** @throws {TooLarge} the storage would exceed the limit */
-  take(bytes: number): void {
-    if (this.#bytes + bytes > this.#bytesMax) {
-      throw new TooLarge(`it would grow beyond diskBytesMax, ${this.#bytesMax} bytes`)
-    }
-    this.#bytes += bytes
-    this.#warn()
-  }
-
-  free(bytes: number): void {
-    this.#bytes -= bytes
-  }
-
-  #warn(): void {
-    if (this.#hasWarned || this.#bytes <= nearlyFull * this.#bytesMax) return
-    this.#hasWarned = true
-    process.emitWarning(
-      `The storage of a replica has ${this.#bytes} bytes. The replica stops when the storage needs more than ` +
-        `diskBytesMax (${this.#bytesMax} bytes). Raise diskBytesMax, or keep less in the state`,
-      { code: 'QUORATE_STORAGE_NEARLY_FULL' },
-    )
-  }
-}
-
-/** Reads bytes from a file. Returns fewer if the file ends earlier. */
-export async function bytesAt(file: FileHandle, at: number, length: number): Promise<Buffer> {
-  const bytes = Buffer.allocUnsafeSlow(length)
-  let count = 0
-  while (count < length) {
-    const { bytesRead } = await file.read(bytes, count, length - count, at + count)
+  while (filled < length) {
+    const { bytesRead } = await file.read(buffer, filled, length - filled, offset + filled)
     if (bytesRead === 0) break
-    count += bytesRead
+    filled += bytesRead
   }
-  return bytes.subarray(0, count)
+  return buffer.subarray(0, filled)
 }
 
 /**
- * Syncs a file, even if another process wrote it. For a folder, syncs its list of names, including deletions.
+ * Flushes a file to disk, even if another process wrote it. Syncing a folder makes the creation, renaming and
+ * deletion of its files durable.
  */
-export async function syncFile(path: string): Promise<void> {
+export async function syncPath(path: string): Promise<void> {
   await using file = await open(path, 'r')
   await file.sync()
+}
+
+/** Returns the total size in bytes of the files directly inside `folder`. */
+export function measureFolder(folder: string): number {
+  let totalBytes = 0
+  for (const name of readdirSync(folder)) {
+    totalBytes += statSync(join(folder, name)).size
+  }
+  return totalBytes
 }

@@ -1,19 +1,22 @@
-// The storage of a replica. While one batch of writes goes to disk, later writes wait for the next batch.
-// Design: docs/protocol, "Disk".
+// The file-based implementation of a replica's `Storage`. It uses group commit: while one batch of writes is
+// on its way to disk, new writes queue up to form the next batch. Once a write has failed, all later writes
+// fail with the same error.
+//
+// format.ts explains segments and archives, and the section "Disk" in docs/protocol covers the design.
 
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Storage } from '@quorate/core'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
 import { checkWrite, encodeRecord } from '@quorate/core/ports'
-import { type Contents, estimatedBytes, type PreparedWrite } from './contents.ts'
+import { type Contents, estimateWriteBytes, type PreparedWrite } from './contents.ts'
 import type { DirectoryLock } from './directory-lock.ts'
-import { writeFailed } from './errors.ts'
+import { writeFailedError } from './errors.ts'
 import type { LogWriter } from './log-writer.ts'
 import type { SnapshotFile } from './operations.ts'
 import { readArchives } from './recover.ts'
-import type { Snapshots } from './snapshots.ts'
+import type { SnapshotWriter } from './snapshots.ts'
 
-/** A batch takes no more writes once it has this size. This limits how long each write waits. */
+/** A batch accepts no more writes once it reaches this size, which bounds the latency of each write. */
 const batchBytesMax = 1024 * 1024
 
 interface PendingWrite {
@@ -21,44 +24,66 @@ interface PendingWrite {
   readonly done: (error?: Error) => void
 }
 
-/** Writes that go to disk together. */
-interface Batch {
-  readonly operations: Buffer[]
-  /** Size of the operations. */
-  bytes: number
-  /** Size of the snapshot chunks, which are written to a separate file. */
-  chunkBytes: number
-  /** Snapshots that can be deleted once the batch is on disk. */
-  readonly replaced: SnapshotFile[]
-}
-
+/** The parts that `openStorage` assembles. */
 interface OpenedStorage {
   readonly path: string
   readonly lock: DirectoryLock
   readonly log: LogWriter
-  readonly snapshots: Snapshots
+  readonly snapshots: SnapshotWriter
   readonly contents: Contents
+}
+
+/** Writes that go to disk together. */
+class Batch {
+  readonly operations: Buffer[] = []
+  operationBytes = 0
+  writeCount = 0
+
+  /** Size of the snapshot chunks, which are written to a separate file. */
+  chunkBytes = 0
+
+  /** Snapshots that can be deleted once the batch is on disk. */
+  readonly obsoleteSnapshots: SnapshotFile[] = []
+
+  get hasOperations(): boolean {
+    return this.operations.length > 0
+  }
+
+  get isFull(): boolean {
+    return this.operationBytes + this.chunkBytes >= batchBytesMax
+  }
+
+  addOperations(operations: readonly Buffer[]): void {
+    for (const operation of operations) {
+      this.operations.push(operation)
+      this.operationBytes += operation.length
+    }
+  }
 }
 
 export class FileStorage implements Storage {
   readonly #opened: OpenedStorage
-  /** Contents of the storage when it was opened; `undefined` after the first write. */
-  #stored: Stored | null | undefined
-  #pending: PendingWrite[] = []
-  #failure: Error | null = null
-  #working: Promise<void> | null = null
-  #closed: Promise<void> | null = null
+  readonly #pendingWrites: PendingWrite[] = []
   readonly #syncListeners: ((durationMs: number) => void)[] = []
+
+  /** What the storage contained when it was opened. The first write resets this to `undefined`. */
+  #initialContents: Stored | null | undefined
+
+  /** The running `#drain` loop, or `null` while there is nothing to write. */
+  #draining: Promise<void> | null = null
+
+  #closing: Promise<void> | null = null
+  #failure: Error | null = null
 
   /** Use `openStorage` instead. */
   constructor(opened: OpenedStorage, stored: Stored | null) {
     this.#opened = opened
-    this.#stored = stored
+    this.#initialContents = stored
   }
 
   async load(): Promise<Stored | null> {
-    if (this.#stored === undefined) throw new Error('load() must come before the first write.')
-    return this.#stored
+    if (this.#initialContents === undefined) throw new Error('load() must come before the first write.')
+    return this.#initialContents
   }
 
   /** Number of archives in this directory. Unlike `archives`, this reads nothing from the disk. */
@@ -66,38 +91,34 @@ export class FileStorage implements Storage {
     return this.#opened.contents.head.archives.length
   }
 
-  /**
-   * Returns the contents that replicas have archived in this directory, oldest first
-   * (`StorageWrite.archive`).
-   */
+  /** Reads the contents that were set aside with `StorageWrite.archive`, oldest first. */
   archives(): Promise<readonly Stored[]> {
     const { path, contents } = this.#opened
     return readArchives(path, contents.head.archives)
   }
 
-  /**
-   * Calls `listener` after each batch of writes, with the time that the disk took to write and sync it, in
-   * milliseconds. The listener must not throw.
-   */
+  /** Reports how long the disk takes to write and sync each batch. The listener must not throw. */
   onSync(listener: (durationMs: number) => void): void {
     this.#syncListeners.push(listener)
   }
 
   write(write: StorageWrite, done: (error?: Error) => void): void {
-    if (this.#closed !== null) throw new Error('The storage is closed; open it again to write.')
-    this.#stored = undefined
-    this.#pending.push({ write, done })
-    this.#working ??= this.#work()
+    if (this.#closing !== null) throw new Error('The storage is closed; open it again to write.')
+
+    this.#initialContents = undefined
+    this.#pendingWrites.push({ write, done })
+    this.#draining ??= this.#drain()
   }
 
   close(): Promise<void> {
-    this.#closed ??= this.#close()
-    return this.#closed
+    this.#closing ??= this.#close()
+    return this.#closing
   }
 
   async #close(): Promise<void> {
     const { snapshots, log, lock } = this.#opened
-    await this.#working
+    await this.#draining
+
     try {
       await snapshots.close()
       await log.close()
@@ -106,109 +127,129 @@ export class FileStorage implements Storage {
     }
   }
 
-  async #work(): Promise<void> {
-    // Wait until the caller has made all writes of this turn, so that they go to disk together.
+  async #drain(): Promise<void> {
+    // Yield once, so that all the writes that the caller makes synchronously can share the first batch.
     await null
-    while (this.#pending.length > 0) {
-      if (this.#failure === null) await this.#commit()
-      else await this.#settle(this.#pending.length, this.#failure)
+
+    while (this.#pendingWrites.length > 0) {
+      if (this.#failure === null) {
+        await this.#commitBatch()
+      } else {
+        await this.#completeWrites(this.#pendingWrites.length, this.#failure)
+      }
     }
-    this.#working = null
+
+    this.#draining = null
   }
 
-  /** Writes the first pending writes to disk as one batch. */
-  async #commit(): Promise<void> {
+  /** Commits the oldest pending writes as one batch. Records any error in `#failure` instead of throwing. */
+  async #commitBatch(): Promise<void> {
     const { log, snapshots, contents, path } = this.#opened
-    const batch: Batch = { operations: [], bytes: 0, chunkBytes: 0, replaced: [] }
-    let count = 0
+    const batch = new Batch()
     let failure: Error | null = null
+
+    // Fill the batch. If one write fails, the writes before it are still committed below.
     try {
-      while (count < this.#pending.length && batch.bytes + batch.chunkBytes < batchBytesMax) {
-        if (await this.#add((this.#pending[count] as PendingWrite).write, batch)) count += 1
-        else break
+      while (batch.writeCount < this.#pendingWrites.length && !batch.isFull) {
+        const { write } = this.#pendingWrites[batch.writeCount] as PendingWrite
+        const wasAdded = await this.#tryAddWrite(write, batch)
+        if (!wasAdded) break
+        batch.writeCount += 1
       }
     } catch (error) {
-      // The writes before the failed one are still confirmed.
       failure = error as Error
     }
+
     try {
-      const { operations } = batch
-      // While the disk is busy, check that the directory is still in its place. This check takes no extra
-      // time.
-      await Promise.all([operations.length > 0 && this.#append(Buffer.concat(operations)), log.checkPlace()])
-      await this.#settle(count)
-      for (const snapshot of batch.replaced) await snapshots.delete(snapshot)
-      await log.release(contents.firstSegment ?? log.segment)
-      log.prepareNext()
+      // The directory is checked while the disk is busy, so that the check adds no latency.
+      const appending = batch.hasOperations ? this.#appendToLog(Buffer.concat(batch.operations)) : null
+      await Promise.all([appending, log.checkDirectory()])
+      await this.#completeWrites(batch.writeCount)
+
+      // Now that the batch is durable, the files that it made obsolete can go.
+      for (const snapshot of batch.obsoleteSnapshots) await snapshots.delete(snapshot)
+      const oldestNeededSegment = contents.pruneSegments() ?? log.segment
+      await log.releaseSegmentsBefore(oldestNeededSegment)
+
+      log.prepareNextSegment()
     } catch (error) {
       failure = error as Error
     }
-    if (failure !== null) this.#failure = writeFailed(path, failure)
+
+    if (failure !== null) this.#failure = writeFailedError(path, failure)
   }
 
-  async #append(bytes: Buffer): Promise<void> {
+  async #appendToLog(bytes: Buffer): Promise<void> {
     const startMs = performance.now()
     await this.#opened.log.append(bytes)
     for (const listener of this.#syncListeners) listener(performance.now() - startMs)
   }
 
-  /** Adds a write to the batch. Returns false if the write must wait for the next batch. */
-  async #add(write: StorageWrite, batch: Batch): Promise<boolean> {
+  /** Adds a write to the batch, or returns false if the write must wait for the next batch. */
+  async #tryAddWrite(write: StorageWrite, batch: Batch): Promise<boolean> {
     const { log, snapshots, contents } = this.#opened
     const { start, end } = contents.head
     checkWrite(write, { start: start.index, end: end.index }, snapshots.receivedBytes)
+
     if (write.chunk !== undefined) {
-      await snapshots.receive(write.chunk)
+      await snapshots.writeChunk(write.chunk)
       batch.chunkBytes += write.chunk.bytes.length
       return true
     }
-    const isFirst = batch.operations.length === 0
-    // Snapshots and archives start a new batch. Otherwise earlier writes would wait until the snapshot is on
-    // disk, or be missing from the archive.
-    if (!isFirst && (write.archive || write.snapshot !== undefined)) return false
-    const prepared: PreparedWrite = {
-      ...write,
-      record: write.record && encodeRecord(write.record),
-      snapshot: write.snapshot && (await snapshots.complete(write.snapshot)),
+
+    // Earlier writes in the same batch would be missing from an archive, or delayed by a snapshot's sync.
+    const mustStartBatch = write.archive || write.snapshot !== undefined
+    if (mustStartBatch && batch.hasOperations) return false
+
+    const record = write.record && encodeRecord(write.record)
+    const snapshot = write.snapshot && (await snapshots.complete(write.snapshot))
+    const prepared: PreparedWrite = { ...write, record, snapshot }
+
+    // A batch cannot span two segments.
+    const fitsInSegment = log.hasRoom(batch.operationBytes + estimateWriteBytes(prepared))
+    if (!fitsInSegment && batch.hasOperations) return false
+
+    const previousSnapshot = contents.head.snapshot
+    let wasArchived = false
+    if (write.archive || !fitsInSegment) {
+      wasArchived = await this.#startSegment(write, batch)
     }
-    const replaced = contents.head.snapshot
-    const hasRoom = log.hasRoom(batch.bytes + estimatedBytes(prepared))
-    if (!isFirst && !hasRoom) return false
-    const isArchived = (write.archive || !hasRoom) && (await this.#startSegment(batch, write.archive))
-    add(batch, contents.perform(prepared, log.segment))
-    if (replaced !== null && contents.head.snapshot !== replaced && !isArchived) batch.replaced.push(replaced)
+    batch.addOperations(contents.applyWrite(prepared, log.segment))
+
+    const isSnapshotReplaced = previousSnapshot !== null && contents.head.snapshot !== previousSnapshot
+    if (isSnapshotReplaced && !wasArchived) batch.obsoleteSnapshots.push(previousSnapshot)
     return true
   }
 
   /**
-   * Starts a new segment. With `archive`, also archives the contents. Returns false if nothing was archived.
+   * Starts a new segment for `write`, and archives the old contents if the write asks for it.
+   *
+   * @returns whether an archive was created
    */
-  async #startSegment(batch: Batch, archive = false): Promise<boolean> {
+  async #startSegment(write: StorageWrite, batch: Batch): Promise<boolean> {
     const { log, contents } = this.#opened
-    const { segment, lastBatch } = log
+    const { segment: previousSegment, lastBatch } = log
+
+    // This must come first because it can throw, for example on a full disk. Had we already archived the
+    // contents, `#commitBatch` would see an empty log and delete segments that are still needed.
     await log.startNextSegment()
-    // Archive only after `startNextSegment`, which can throw, for example if the disk is full. If the
-    // contents were archived before the error, `#commit` would find an empty log, and delete segments that
-    // are still needed.
-    const isArchived = archive && contents.archive(segment, lastBatch)
-    add(batch, contents.beginSegment(log.segment))
-    if (isArchived) log.keepOlder()
-    return isArchived
+
+    let wasArchived = false
+    if (write.archive) wasArchived = contents.archive(previousSegment, lastBatch)
+
+    batch.addOperations(contents.startSegment(log.segment))
+    if (wasArchived) log.retainSealedSegments()
+    return wasArchived
   }
 
-  /** Calls `done` for the first `count` pending writes. */
-  async #settle(count: number, error?: Error): Promise<void> {
-    // `done` must not run in the same turn as `write`. After a failure, no disk access separates them, so
-    // wait here.
-    if (error !== undefined) await turn()
-    // Each callback runs separately: if one throws, the others are still called.
-    for (const { done } of this.#pending.splice(0, count)) queueMicrotask(() => done(error))
-  }
-}
+  /** Removes the oldest `count` writes from the queue, and reports their outcome. */
+  async #completeWrites(count: number, error?: Error): Promise<void> {
+    // `done` must not run in the same turn of the event loop as `write`. Disk I/O normally separates the two,
+    // but there is none after a failure.
+    if (error !== undefined) await nextTurn()
 
-function add(batch: Batch, operations: readonly Buffer[]): void {
-  for (const operation of operations) {
-    batch.operations.push(operation)
-    batch.bytes += operation.length
+    // Each callback gets its own microtask, so that one that throws cannot keep the others from running.
+    const completed = this.#pendingWrites.splice(0, count)
+    for (const { done } of completed) queueMicrotask(() => done(error))
   }
 }

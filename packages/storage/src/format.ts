@@ -1,102 +1,128 @@
-// The format of a data directory.
+// The on-disk format of a data directory.
 //
-// | file in `storage/`    | content                                                                                   |
-// | --------------------- | ----------------------------------------------------------------------------------------- |
-// | `format.json`         | number of this format; written once, and read first                                       |
-// | `0000000017.log`      | segment 17: batches, in sectors (sectors.ts), then zeros or remains of an older segment   |
-// | `0000000003.snapshot` | snapshot 3: chunks. Before each: length (4 bytes), CRC-32 of this and all earlier chunks  |
-// | `receiving`           | a snapshot that is not complete; deleted when the storage is opened                       |
-// | `spare`               | a segment that is being filled with zeros; deleted when the storage is opened             |
+// The log is split into numbered files called segments. A segment is a sequence of batches, and a batch holds
+// the writes that went to disk together: after a crash, either all of them are there or none is. Batches are
+// numbered consecutively across all segments.
 //
-// A batch contains the writes that went to disk together. After a crash, either all of them are there, or
-// none. A batch is a list of operations (operations.ts), each with its kind (1 byte) and length (4 bytes).
-// Batches are numbered without a gap, through all segments.
+// | file in `storage/`    | content                                                                     |
+// | --------------------- | --------------------------------------------------------------------------- |
+// | `format.json`         | the format version, which is written once and read before anything else     |
+// | `0000000017.log`      | segment 17: batches (sectors.ts), then zeros or remains of an older segment |
+// | `0000000003.snapshot` | snapshot 3: chunks, each preceded by a length and a checksum (snapshots.ts) |
+// | `receiving`           | an incomplete snapshot; deleted when the storage is opened                  |
+// | `spare`               | a segment being filled with zeros; deleted when the storage is opened       |
 //
-// | operation  | content                                         | effect                                     |
-// | ---------- | ----------------------------------------------- | ------------------------------------------ |
-// | `head`     | segment, owner, snapshot, log bounds, archives  | replaces everything except the entries     |
-// | `owner`    | JSON                                            | replaces the owner                         |
-// | `record`   | a `StorageRecord`, by `encodeRecord`            | replaces the `StorageRecord`               |
-// | `snapshot` | position, number, size and checksum of the file | replaces the snapshot                      |
-// | `begin`    | position P                                      | empties the log, which continues after P   |
-// | `truncate` | position P                                      | deletes the entries after P                |
-// | `entry`    | chain (8 bytes), payload                        | appends an entry                           |
-// | `forget`   | position P                                      | deletes the entries up to P                |
+// A batch is encoded as a list of operations (operations.ts), each preceded by its kind (1 byte) and its
+// length (4 bytes).
 //
-// Each segment starts with a `head`, and with a `record` if there is one. So an older segment is needed only
-// for its entries. Once all its entries are forgotten, the segment is deleted or reused. The oldest segments
-// go first.
+// | operation  | content                                         | effect                                   |
+// | ---------- | ----------------------------------------------- | ---------------------------------------- |
+// | `head`     | segment, owner, snapshot, log bounds, archives  | replaces everything except the entries   |
+// | `owner`    | JSON                                            | replaces the owner                       |
+// | `record`   | the result of `encodeRecord`                    | replaces the `StorageRecord`             |
+// | `snapshot` | position, number, size and checksum of the file | replaces the snapshot                    |
+// | `begin`    | position P                                      | empties the log, which continues after P |
+// | `truncate` | position P                                      | deletes the entries after P              |
+// | `entry`    | chain (8 bytes), payload                        | appends an entry                         |
+// | `forget`   | position P                                      | deletes the entries up to P              |
 //
-// A write with `archive` archives the content of the storage, and starts an empty log in a new segment. The
-// archived snapshot and segments are never deleted. Each `head` lists the archives, with the last segment of
-// each.
+// Every segment starts with a `head`, followed by a `record` if there is one, which means that older segments
+// are needed only for their entries. Segments whose entries have all been forgotten are deleted or reused,
+// oldest first.
 //
-// The last segment may have no complete batch yet. Its file then starts with zeros, with an incomplete
-// batch, or with a batch of the older segment whose file was reused.
+// A write with `archive` sets the current contents aside as an archive, and starts an empty log in a new
+// segment. An archive's snapshot and segments are never deleted. Every `head` lists the archives, along with
+// the last segment of each.
+//
+// The newest segment may not contain a complete batch yet. In that case its file starts with zeros, with an
+// incomplete batch or, if the file was reused, with a batch from the older segment.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { QuorateError } from '@quorate/core'
-import { Damage, damaged, unusable } from './errors.ts'
-
-/** Returns the folder of the files in the table above. `path` is the directory of the replica. */
-export const storageFolder = (path: string): string => join(path, 'storage')
+import { DamageError, damagedStorageError, unusableDirectoryError } from './errors.ts'
 
 export const formatName = 'format.json'
 export const receivingName = 'receiving'
 export const spareName = 'spare'
 
-const digits = 10
+/** Incremented with each change that an older build would misread. */
+const formatVersion = 1
 
-export const segmentName = (segment: number): string => `${`${segment}`.padStart(digits, '0')}.log`
-export const snapshotName = (id: number): string => `${`${id}`.padStart(digits, '0')}.snapshot`
+const formatDescription = 'the storage of a Quorate replica, by @quorate/storage'
 
-/** Returns the numbers of the files among `names` with this ending, in ascending order. */
-export function numbersOf(names: readonly string[], ending: 'log' | 'snapshot'): number[] {
-  const numbers = names.map((name) => Number(new RegExp(`^(\\d{${digits},})\\.${ending}$`).exec(name)?.[1]))
-  return numbers.filter((number) => !Number.isNaN(number)).sort((a, b) => a - b)
+/** The content of `format.json`. */
+export const formatText: string = `${JSON.stringify({ what: formatDescription, format: formatVersion })}\n`
+
+const fileNumberDigits = 10
+
+/** Returns the `storage/` folder of the data directory at `path`. */
+export function storageFolder(path: string): string {
+  return join(path, 'storage')
 }
 
-/** Incremented with each change that an older build would misread. */
-const format = 1
+export function segmentName(segment: number): string {
+  return `${padFileNumber(segment)}.log`
+}
 
-const what = 'the storage of a Quorate replica, by @quorate/storage'
+export function snapshotName(id: number): string {
+  return `${padFileNumber(id)}.snapshot`
+}
 
-export const formatText: string = `${JSON.stringify({ what, format })}\n`
+function padFileNumber(number: number): string {
+  return String(number).padStart(fileNumberDigits, '0')
+}
+
+/** Returns the numbers of the segments or snapshots in a directory listing, in ascending order. */
+export function parseFileNumbers(names: readonly string[], extension: 'log' | 'snapshot'): number[] {
+  const pattern = new RegExp(`^(\\d{${fileNumberDigits},})\\.${extension}$`)
+  const numbers: number[] = []
+
+  for (const name of names) {
+    const match = pattern.exec(name)
+    if (match !== null) numbers.push(Number(match[1]))
+  }
+  return numbers.sort((a, b) => a - b)
+}
 
 /**
- * @throws {QuorateError} `VersionTooNew`: the format is newer; `Malformed`: the file is unreadable or names
- * no format; `BadOption`: this user may not read the file
+ * Checks that this build understands the format of the data directory at `path`.
+ *
+ * @throws {QuorateError} `VersionTooNew` if the format is newer; `Malformed` if `format.json` is unreadable
+ * or names no format; `BadOption` if this user may not read it
  */
 export function checkFormat(path: string): void {
   const file = join(storageFolder(path), formatName)
-  const text = readText(path, file)
-  const found = /"format":(\d+)/.exec(text)?.[1]
-  if (found === undefined || !text.startsWith(`{"what":"${what}"`)) {
-    throw damaged(path, new Damage(`${file} does not name a format`))
+  const text = readFormatFile(path, file)
+
+  const version = /"format":(\d+)/.exec(text)?.[1]
+  if (version === undefined || !text.startsWith(`{"what":"${formatDescription}"`)) {
+    throw damagedStorageError(path, new DamageError(`${file} does not name a format`))
   }
-  if (Number(found) > format) {
+
+  if (Number(version) > formatVersion) {
     throw new QuorateError(
       'VersionTooNew',
-      `The storage in ${path} has format ${found}, and this build knows formats up to ${format}: use a ` +
-        'build with a newer @quorate/storage. Nothing in the storage was changed',
+      `The storage in ${path} has format ${version}, and this build knows formats up to ${formatVersion}: ` +
+        'use a build with a newer @quorate/storage. Nothing in the storage was changed',
     )
   }
 }
 
-function readText(path: string, file: string): string {
+function readFormatFile(path: string, file: string): string {
   try {
     return readFileSync(file, 'utf8')
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     if (code === 'EACCES') {
-      throw unusable(
+      throw unusableDirectoryError(
         path,
         `holds files that user ${process.getuid?.()} may not read (${message})`,
         'change the owner of all files in it, or run the replica as their owner',
         error,
       )
     }
-    throw damaged(path, new Damage(`${file} cannot be read (${message})`))
+
+    throw damagedStorageError(path, new DamageError(`${file} cannot be read (${message})`))
   }
 }

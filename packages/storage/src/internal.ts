@@ -1,4 +1,4 @@
-// Exports of `@quorate/storage/internal`: what only our own packages need. Any release may change them.
+// `@quorate/storage/internal` is meant only for Quorate's own packages, and may change in any release.
 
+export { checkBlocks } from './backup/check-backup.ts'
 export { openBackup } from './backup/read-backup.ts'
-export { checkBlocks } from './backup/write-backup.ts'

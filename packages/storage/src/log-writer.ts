@@ -1,52 +1,55 @@
-// Writes batches to segments. Node.js cannot reserve disk space, so a new segment is filled with zeros before
-// it is used. A write then does not change the file's length, and syncs only its own pages. Old segments are
-// reused, because they need no zeros.
+// Appends batches of writes to the log, and manages its segment files (format.ts).
+//
+// A segment is prepared in the background, then becomes the current segment, and is sealed when the next one
+// takes over. It is released once none of its entries is needed any more.
+//
+// Segments are preallocated, so that a write does not change the file's length and has to sync only its own
+// pages. Node.js has no call for reserving disk space, so we fill a new segment with zeros. Where possible,
+// we save that work by reusing the file of a released segment.
 
 import { closeSync, constants, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type DiskSpace, syncFile } from './disk.ts'
-import { DirectoryGone } from './errors.ts'
+import { privateFileMode, syncPath } from './disk.ts'
+import type { DiskSpace } from './disk-space.ts'
+import { DirectoryGoneError } from './errors.ts'
 import { segmentName, spareName } from './format.ts'
 import type { Recovered } from './recover.ts'
-import { bytesOnDisk, toSectors } from './sectors.ts'
+import { bytesOnDisk, encodeSectors } from './sectors.ts'
 
 /**
- * Size of a segment, unless one batch needs more. Larger segments would not fit small disks. Smaller ones
- * would often be full before the next segment is prepared.
+ * Size of a segment, unless a single batch needs more. Larger segments would not fit on small disks, and
+ * smaller ones would often fill up before the next segment is ready.
  */
 export const segmentBytes: number = 4 * 1024 * 1024
 
 interface OpenSegment {
   readonly number: number
   readonly file: FileHandle
-  /** Size of the file. */
-  bytes: number
-  /** Size of the batches in it. */
+  fileBytes: number
   usedBytes: number
 }
 
 export class LogWriter {
   readonly #folder: string
-  /**
-   * Descriptor of the folder. While it is open, a folder that replaces this one cannot get the same inode
-   * number.
-   */
-  readonly #folderDescriptor: number
   readonly #space: DiskSpace
   #lastBatch: number
-  /** Numbers of the completed segments since the last archive, oldest first. */
-  #older: number[]
-  /** Number of a segment whose entries are all forgotten. Its file becomes the next segment. */
+
+  /** Held open so that a folder that replaces ours cannot get the same inode number. */
+  readonly #folderDescriptor: number
+
+  /** Numbers of the sealed segments since the last archive, oldest first. */
+  #sealed: number[]
+
+  /** Number of the released segment whose file is kept for reuse. */
   #reusable: number | null = null
-  /**
-   * The segment in use; `null` until the first `startNextSegment`, since no segment is continued after a
-   * restart.
-   */
+
+  /** `null` until the first `startNextSegment`, because we never append to a segment from an earlier run. */
   #current: OpenSegment | null = null
+
   /**
-   * The next segment, which is prepared in the background. `null` while the current segment is empty, because
-   * recovery can skip one empty segment, but not two.
+   * The segment that is being prepared in the background. It stays `null` while the current segment is empty,
+   * because recovery can skip one empty segment but not two.
    */
   #next: Promise<OpenSegment> | null
 
@@ -55,103 +58,115 @@ export class LogWriter {
     this.#folderDescriptor = openSync(folder, 'r')
     this.#space = space
     this.#lastBatch = recovered.lastBatch
-    this.#older = [...recovered.segments]
+    this.#sealed = [...recovered.segments]
     this.#next = Promise.resolve(next)
   }
 
   static async open(folder: string, space: DiskSpace, recovered: Recovered): Promise<LogWriter> {
-    const next = await fill(folder, space, (recovered.segments.at(-1) as number) + 1)
+    const lastSegment = recovered.segments.at(-1) as number
+    const next = await createSegment(folder, space, lastSegment + 1)
     return new LogWriter(folder, space, recovered, next)
   }
 
-  /**
-   * Number of the segment in use. Before the first `startNextSegment`, number of the last segment with
-   * batches.
-   */
+  /** Number of the current segment or, before the first `startNextSegment`, of the last recovered one. */
   get segment(): number {
-    return this.#current?.number ?? (this.#older.at(-1) as number)
+    return this.#current?.number ?? (this.#sealed.at(-1) as number)
   }
 
   get lastBatch(): number {
     return this.#lastBatch
   }
 
-  hasRoom(bytes: number): boolean {
-    return this.#current !== null && this.#current.usedBytes + bytesOnDisk(bytes) <= this.#current.bytes
+  /** Returns whether a batch of this length fits into the current segment. */
+  hasRoom(batchLength: number): boolean {
+    if (this.#current === null) return false
+    return this.#current.usedBytes + bytesOnDisk(batchLength) <= this.#current.fileBytes
   }
 
-  /** Continues with the next segment. Its first batch must start with a `head` (format.ts). */
+  /** Seals the current segment and switches to the next, whose first batch must start with a `head`. */
   async startNextSegment(): Promise<void> {
     const number = this.segment + 1
-    // If the next segment could not be prepared, try again: there may be room now.
-    const next = (await this.#next?.catch(() => null)) ?? (await this.#prepare(number))
+
+    // If the background preparation failed, try again, because the disk may have room by now.
+    const prepared = await this.#next?.catch(() => null)
+    const next = prepared ?? (await this.#prepareSegment(number))
+
     if (this.#current !== null) {
-      this.#older.push(this.#current.number)
+      this.#sealed.push(this.#current.number)
       await this.#current.file.close()
     }
+
     this.#current = next
     this.#next = null
   }
 
-  /**
-   * Appends a batch. Resolves once it is on disk. Call it for one batch at a time, and not after an error.
-   */
+  /** Appends a batch, and resolves once it is durable. Calls must not overlap, or follow a failed call. */
   async append(batch: Buffer): Promise<void> {
     const segment = this.#current as OpenSegment
-    const bytes = toSectors(this.#lastBatch + 1, batch)
-    const grownBytes = Math.max(0, segment.usedBytes + bytes.length - segment.bytes)
-    this.#space.take(grownBytes)
-    segment.bytes += grownBytes
-    for (let at = 0; at < bytes.length; ) {
-      at += (await segment.file.write(bytes, at, bytes.length - at, segment.usedBytes + at)).bytesWritten
+    const sectors = encodeSectors(this.#lastBatch + 1, batch)
+
+    const growthBytes = Math.max(0, segment.usedBytes + sectors.length - segment.fileBytes)
+    this.#space.reserve(growthBytes)
+    segment.fileBytes += growthBytes
+
+    // The file was opened with O_DSYNC, so no separate sync is needed.
+    let offset = 0
+    while (offset < sectors.length) {
+      const position = segment.usedBytes + offset
+      const { bytesWritten } = await segment.file.write(sectors, offset, sectors.length - offset, position)
+      offset += bytesWritten
     }
+
     this.#lastBatch += 1
-    segment.usedBytes += bytes.length
+    segment.usedBytes += sectors.length
   }
 
   /**
-   * Prepares the next segment in the background. Call `checkPlace` first: if another storage has replaced
-   * this directory, the new segment would overwrite a segment of that storage.
+   * Starts preparing the next segment in the background. Call `checkDirectory` first: if another data
+   * directory has taken the place of ours, the new file would overwrite one of its segments.
    */
-  prepareNext(): void {
+  prepareNextSegment(): void {
     if (this.#next !== null || this.#current === null) return
-    this.#next = this.#prepare(this.#current.number + 1)
-    // An error matters only if it persists until the segment is needed.
+
+    // A failure can be ignored here, because `startNextSegment` retries when it needs the segment.
+    this.#next = this.#prepareSegment(this.#current.number + 1)
     this.#next.catch(() => {})
   }
 
   /**
-   * Checks that the directory is still at its path. A restart would lose all writes to a directory that was
-   * deleted, moved or replaced.
+   * Checks that the directory is still at its path. Writes to a directory that was deleted, moved or replaced
+   * would be lost at the next restart.
    *
-   * Never call `stat` for the segment in use. After a `stat`, Linux also stores the file's modification time
-   * with the next write, which then takes a quarter longer.
-   *
-   * @throws {DirectoryGone} the directory is no longer at its path
+   * @throws {DirectoryGoneError} if the directory is no longer at its path
    */
-  async checkPlace(): Promise<void> {
-    const found = statSync(this.#folder, { throwIfNoEntry: false })
-    const opened = fstatSync(this.#folderDescriptor)
-    const isHere = found?.dev === opened.dev && found.ino === opened.ino
-    if (!isHere || !existsSync(join(this.#folder, segmentName(this.segment)))) {
-      throw new DirectoryGone('its directory was deleted, moved or replaced while the replica was running')
+  async checkDirectory(): Promise<void> {
+    const actual = statSync(this.#folder, { throwIfNoEntry: false })
+    const expected = fstatSync(this.#folderDescriptor)
+    const isSameFolder = actual?.dev === expected.dev && actual.ino === expected.ino
+
+    // Never `stat` the current segment. Linux would then store the file's modification time along with the
+    // next write, which makes that write take 25% longer.
+    if (!isSameFolder || !existsSync(this.#segmentPath(this.segment))) {
+      throw new DirectoryGoneError(
+        'its directory was deleted, moved or replaced while the replica was running',
+      )
     }
   }
 
-  /** Keeps all completed segments for ever: they belong to an archive. */
-  keepOlder(): void {
-    this.#older = []
+  /** Ensures that the segments sealed so far are never released, because they now belong to an archive. */
+  retainSealedSegments(): void {
+    this.#sealed = []
   }
 
   /**
-   * Deletes or reuses the segments before `first`. The oldest go first, so that no gap arises. Readers would
-   * take a gap for the start of the log.
+   * Releases the segments before `oldestNeeded`, keeping the last of them for reuse. They are deleted oldest
+   * first, because recovery would mistake a gap for the start of the log.
    */
-  async release(first: number): Promise<void> {
-    while ((this.#older[0] ?? first) < first) {
-      const reusable = this.#reusable
-      this.#reusable = this.#older.shift() as number
-      if (reusable !== null) await this.#delete(reusable)
+  async releaseSegmentsBefore(oldestNeeded: number): Promise<void> {
+    while (this.#sealed[0] !== undefined && this.#sealed[0] < oldestNeeded) {
+      const surplus = this.#reusable
+      this.#reusable = this.#sealed.shift() as number
+      if (surplus !== null) await this.#deleteSegment(surplus)
     }
   }
 
@@ -162,54 +177,68 @@ export class LogWriter {
     closeSync(this.#folderDescriptor)
   }
 
-  async #delete(number: number): Promise<void> {
-    const file = join(this.#folder, segmentName(number))
-    const { size } = statSync(file)
-    await rm(file)
-    this.#space.free(size)
-  }
+  async #prepareSegment(number: number): Promise<OpenSegment> {
+    // An earlier attempt may have failed after it had already renamed its file.
+    const path = this.#segmentPath(number)
+    if (existsSync(path)) await this.#deleteSegment(number)
 
-  async #prepare(number: number): Promise<OpenSegment> {
-    // An earlier attempt may have failed after its file got this name.
-    if (existsSync(join(this.#folder, segmentName(number)))) await this.#delete(number)
     const reusable = this.#reusable
     this.#reusable = null
+
     if (reusable !== null) {
-      const file = join(this.#folder, segmentName(reusable))
-      if (statSync(file).size === segmentBytes) {
-        await rename(file, join(this.#folder, segmentName(number)))
+      const reusablePath = this.#segmentPath(reusable)
+      if (statSync(reusablePath).size === segmentBytes) {
+        await rename(reusablePath, path)
         return openSegment(this.#folder, number)
       }
-      await this.#delete(reusable)
+
+      // The file has the wrong size, for example because it grew to hold a large batch.
+      await this.#deleteSegment(reusable)
     }
-    return fill(this.#folder, this.#space, number)
+
+    return createSegment(this.#folder, this.#space, number)
+  }
+
+  async #deleteSegment(number: number): Promise<void> {
+    const path = this.#segmentPath(number)
+    const { size } = statSync(path)
+
+    await rm(path)
+    this.#space.release(size)
+  }
+
+  #segmentPath(number: number): string {
+    return join(this.#folder, segmentName(number))
   }
 }
 
-/** Creates a segment. It gets its name once all of its zeros are on disk. */
-async function fill(folder: string, space: DiskSpace, number: number): Promise<OpenSegment> {
-  space.take(segmentBytes)
-  const spare = join(folder, spareName)
+/** Creates a zero-filled segment. The file gets its final name only once all the zeros are on disk. */
+async function createSegment(folder: string, space: DiskSpace, number: number): Promise<OpenSegment> {
+  space.reserve(segmentBytes)
+
+  const sparePath = join(folder, spareName)
   try {
-    await writeZeros(spare)
-    await rename(spare, join(folder, segmentName(number)))
+    await writeZeros(sparePath)
+    await rename(sparePath, join(folder, segmentName(number)))
   } catch (error) {
-    await rm(spare, { force: true })
-    space.free(segmentBytes)
+    await rm(sparePath, { force: true })
+    space.release(segmentBytes)
     throw error
   }
+
   return openSegment(folder, number)
 }
 
 async function writeZeros(path: string): Promise<void> {
-  await using file = await open(path, 'w', 0o600)
+  await using file = await open(path, 'w', privateFileMode)
   await file.writeFile(Buffer.alloc(segmentBytes))
   await file.sync()
 }
 
-/** Syncs the name of a segment, and opens the segment for writing. */
+/** Makes a segment's new name durable, and opens the segment for writing. */
 async function openSegment(folder: string, number: number): Promise<OpenSegment> {
-  await syncFile(folder)
+  await syncPath(folder)
+
   const file = await open(join(folder, segmentName(number)), constants.O_WRONLY | constants.O_DSYNC)
-  return { number, file, bytes: segmentBytes, usedBytes: 0 }
+  return { number, file, fileBytes: segmentBytes, usedBytes: 0 }
 }

@@ -1,38 +1,48 @@
-// The operations of a batch, and their encoding. contents.ts applies them; format.ts describes them.
+// Encodes and decodes disk operations. An operation is a single change to the stored data, such as appending
+// a log entry, and the operations that go to disk together form a batch. format.ts describes what each
+// operation does, and contents.ts applies them.
+//
+// An encoded operation is its kind (1 byte), the length of its body (4 bytes) and the body. Entries and
+// records have binary bodies, and all other bodies are JSON.
 
 import type { Chain, Entry, EntryBody, Position, StorageOwner } from '@quorate/core/ports'
 import { storedBody } from '@quorate/core/ports'
-import { Damage } from './errors.ts'
+import { DamageError } from './errors.ts'
 
-/** The file of a snapshot, with the position whose state it contains. */
+/** A reference to a snapshot's file, along with the log position at which the snapshot was taken. */
 export interface SnapshotFile extends Position {
   readonly id: number
   readonly bytes: number
+
   /** CRC-32 of all chunks. */
   readonly checksum: number
 }
 
-/** Old content of the storage, which is kept so that it can be examined later. */
+/** Earlier contents of the storage, kept so that they can be examined later. */
 export interface Archive {
-  /** Number of its last segment. */
+  /** Number of the archive's last segment. */
   readonly segment: number
+
+  /** Number of the last batch in that segment. */
   readonly lastBatch: number
-  /** Number of its snapshot; `null` if it has none. */
+
+  /** Id of the archive's snapshot, or `null` if it has none. */
   readonly snapshot: number | null
 }
 
-/**
- * First operation of a segment. Repeats what the storage contains, except the `StorageRecord` and the
- * entries.
- */
+/** A segment's first operation, which restates everything but the `StorageRecord` and the entries. */
 export interface Head {
   readonly segment: number
   readonly owner: StorageOwner | null
   readonly snapshot: SnapshotFile | null
+
   /** Position before the first entry of the log. */
   readonly start: Position
+
+  /** Position of the last entry, which equals `start` if the log is empty. */
   readonly end: Position
-  /** Oldest first. */
+
+  /** All archives, oldest first. */
   readonly archives: readonly Archive[]
 }
 
@@ -44,77 +54,108 @@ export type DiskOperation =
   | { readonly kind: 'begin' | 'truncate' | 'forget'; readonly value: Position }
   | { readonly kind: 'entry'; readonly value: Entry }
 
-/** Kinds of operations. On disk, a kind is its index in this list. */
+/** A kind is stored as its index in this list, so the order must not change. */
 const kinds = ['head', 'owner', 'record', 'snapshot', 'begin', 'truncate', 'forget', 'entry'] as const
 
-const headBytes = 1 + 4
-const chainBytes = 8
+const uint32Bytes = 4
+const uint32Range = 2 ** 32
 
-/** Size of an `entry` operation without the payload. */
-export const entryHeadBytes: number = headBytes + chainBytes
+const kindBytes = 1
+const headerBytes = kindBytes + uint32Bytes
 
-export function encodeOperation(operation: DiskOperation): Buffer {
-  const { kind, value } = operation
+/** An entry's chain, the running hash of the log up to that entry, is stored as a high and a low word. */
+const chainBytes = 2 * uint32Bytes
+
+/** Size of an `entry` operation without its payload. */
+export const entryOverheadBytes: number = headerBytes + chainBytes
+
+export function encodeOperation({ kind, value }: DiskOperation): Buffer {
   if (kind === 'entry') return encodeEntry(value)
+
   const body = kind === 'record' ? value : Buffer.from(JSON.stringify(value))
-  const bytes = withHead(kind, body.length)
-  bytes.set(body, headBytes)
+  const bytes = allocateOperation(kind, body.length)
+  bytes.set(body, headerBytes)
   return bytes
 }
 
 function encodeEntry({ chain, payload }: Entry): Buffer {
-  const bytes = withHead('entry', chainBytes + payload.length)
-  bytes.writeUInt32BE(Math.floor(chain / 2 ** 32), headBytes)
-  bytes.writeUInt32BE(chain >>> 0, headBytes + 4)
-  bytes.set(payload, entryHeadBytes)
+  const highWord = Math.floor(chain / uint32Range)
+  const lowWord = chain >>> 0
+
+  const bytes = allocateOperation('entry', chainBytes + payload.length)
+  bytes.writeUInt32BE(highWord, headerBytes)
+  bytes.writeUInt32BE(lowWord, headerBytes + uint32Bytes)
+  bytes.set(payload, entryOverheadBytes)
   return bytes
 }
 
-function withHead(kind: DiskOperation['kind'], length: number): Buffer {
-  const bytes = Buffer.allocUnsafe(headBytes + length)
+/** Returns a buffer with the header filled in. The body is uninitialized, and the caller must fill it. */
+function allocateOperation(kind: DiskOperation['kind'], bodyLength: number): Buffer {
+  const bytes = Buffer.allocUnsafe(headerBytes + bodyLength)
   bytes[0] = kinds.indexOf(kind)
-  bytes.writeUInt32BE(length, 1)
+  bytes.writeUInt32BE(bodyLength, kindBytes)
   return bytes
 }
 
-/** Decodes the operations of a batch. Entries refer to `bytes`, which must not change. */
-export function* operationsIn(bytes: Buffer): Generator<DiskOperation> {
-  for (let at = 0; at < bytes.length; ) {
-    const number = bytes[at] as number
-    const kind = kinds[number]
-    const from = at + headBytes
-    at = from + bytes.readUInt32BE(at + 1)
-    if (kind === 'entry') yield { kind, value: new LazyEntry(bytes, from, at) }
-    else if (kind === 'record') yield { kind, value: bytes.subarray(from, at) }
-    else if (kind !== undefined) yield { kind, value: JSON.parse(bytes.toString('utf8', from, at)) }
-    else throw new Damage(`a batch has an operation of kind ${number}, which does not exist`)
+/**
+ * Yields the operations of a batch. Entries and records point into `batch`, which must not change afterwards.
+ *
+ * @throws {DamageError} if an operation is of an unknown kind
+ */
+export function* decodeOperations(batch: Buffer): Generator<DiskOperation> {
+  let offset = 0
+
+  while (offset < batch.length) {
+    const kindIndex = batch[offset] as number
+    const bodyStart = offset + headerBytes
+    const bodyEnd = bodyStart + batch.readUInt32BE(offset + kindBytes)
+
+    const kind = kinds[kindIndex]
+    if (kind === undefined) {
+      throw new DamageError(`a batch has an operation of kind ${kindIndex}, which does not exist`)
+    }
+
+    yield decodeOperation(kind, batch, bodyStart, bodyEnd)
+    offset = bodyEnd
   }
 }
 
-/** An entry that decodes its fields on demand, since a log may have a million entries. */
-class LazyEntry implements Entry {
-  readonly #bytes: Buffer
-  readonly #from: number
-  readonly #to: number
+function decodeOperation(
+  kind: DiskOperation['kind'],
+  batch: Buffer,
+  bodyStart: number,
+  bodyEnd: number,
+): DiskOperation {
+  if (kind === 'entry') return { kind, value: new LazyEntry(batch, bodyStart, bodyEnd) }
+  if (kind === 'record') return { kind, value: batch.subarray(bodyStart, bodyEnd) }
+  return { kind, value: JSON.parse(batch.toString('utf8', bodyStart, bodyEnd)) }
+}
 
-  constructor(bytes: Buffer, from: number, to: number) {
-    this.#bytes = bytes
-    this.#from = from
-    this.#to = to
+/** An entry that decodes its fields on demand, because a log may have a million entries. */
+class LazyEntry implements Entry {
+  readonly #batch: Buffer
+  readonly #start: number
+  readonly #end: number
+
+  constructor(batch: Buffer, start: number, end: number) {
+    this.#batch = batch
+    this.#start = start
+    this.#end = end
   }
 
   get chain(): Chain {
-    return (this.#bytes.readUInt32BE(this.#from) * 2 ** 32 +
-      this.#bytes.readUInt32BE(this.#from + 4)) as Chain
+    const highWord = this.#batch.readUInt32BE(this.#start)
+    const lowWord = this.#batch.readUInt32BE(this.#start + uint32Bytes)
+    return (highWord * uint32Range + lowWord) as Chain
   }
 
   get payload(): Uint8Array {
-    const { buffer, byteOffset } = this.#bytes
-    const from = this.#from + chainBytes
-    return new Uint8Array(buffer, byteOffset + from, this.#to - from)
+    const { buffer, byteOffset } = this.#batch
+    const payloadStart = this.#start + chainBytes
+    return new Uint8Array(buffer, byteOffset + payloadStart, this.#end - payloadStart)
   }
 
-  /** @throws {QuorateError} `Malformed`: the payload cannot be decoded */
+  /** @throws {QuorateError} `Malformed` if the payload cannot be decoded */
   get body(): EntryBody {
     return storedBody(this.payload)
   }

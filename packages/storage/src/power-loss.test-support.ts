@@ -102,17 +102,26 @@ export function afterPowerLoss(
     if (event.kind === 'write') files.set(event.file, written(files.get(event.file), event, isOnDisk))
     else if (!isOnDisk(0)) continue
     else if (event.kind === 'truncate') files.set(event.file, resized(files.get(event.file), event.length))
-    else {
-      if (event.from !== null) names.delete(event.from)
-      if (event.file === null) names.delete(event.name)
-      else {
-        names.set(event.name, event.file)
-        // Even an empty file needs an entry. Otherwise, the next new file would get the same number.
-        if (!files.has(event.file)) files.set(event.file, Buffer.alloc(0))
-      }
-    }
+    else applyNameChange(event, files, names)
   }
   return { files, names }
+}
+
+function applyNameChange(
+  { name, file, from }: Extract<Change, { kind: 'name' }>,
+  files: Map<number, Buffer>,
+  names: Map<string, number>,
+): void {
+  if (from !== null) names.delete(from)
+  if (file === null) {
+    names.delete(name)
+    return
+  }
+
+  names.set(name, file)
+
+  // Even an empty file needs an entry. Otherwise, the next new file would get the same number.
+  if (!files.has(file)) files.set(file, Buffer.alloc(0))
 }
 
 export const lastReport = (events: readonly DiskEvent[]): number =>

@@ -140,6 +140,12 @@ test('the simulated disk does not confuse an empty file with a file that is crea
   }
 })
 
+/** Returns the number of events before a loss. Half of the losses come while the storage is being opened. */
+function drawLossMoment(random: (limit: number) => number, pastCount: number, eventCount: number): number {
+  const countMax = random(2) === 0 ? 40 : eventCount
+  return pastCount + random(Math.min(countMax, eventCount - pastCount) + 1)
+}
+
 for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) {
   const seed = 500 + first
   test(`confirmed writes survive power losses, with seed ${seed}`, async () => {
@@ -167,9 +173,7 @@ for (let first = 0; first < losses; first += lossesPerLife * livesPerDirectory) 
         for (let loss = 1; loss <= lossesPerLife; loss++) {
           // Every second life ends with a kill of the process instead of a power loss.
           const isKill = loss === lossesPerLife && life % 2 === 1
-          // Half of the losses come while the storage is being opened.
-          const countMax = random(2) === 0 ? 40 : events.length
-          const length = past.length + random(Math.min(countMax, events.length - past.length) + 1)
+          const length = drawLossMoment(random, past.length, events.length)
           const until = events.slice(0, isKill ? afterWrite(events, length) : length)
           const lost = afterPowerLoss(
             before,

@@ -1,81 +1,98 @@
-// Opens a data directory for reading only. Nothing in the storage is changed, and no replica can open it
-// meanwhile.
+// Read-only access to the data directory of a stopped replica. Unlike `openStorage`, this never changes the
+// stored data, but it takes the same lock, so that no replica can start while the directory is being read.
 
 import { accessSync, constants, statSync } from 'node:fs'
 import type { Stored } from '@quorate/core/ports'
 import { lockFolder, rejectLinks } from './directory.ts'
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts'
-import { openFailed, unreadable } from './errors.ts'
+import { measureFolder } from './disk.ts'
+import { openFailedError, unreadableDirectoryError } from './errors.ts'
 import { checkFormat, storageFolder } from './format.ts'
-import { bytesIn } from './open-storage.ts'
-import { readArchives, readCurrent, storedOf } from './recover.ts'
+import { readArchives, recover, toStored } from './recover.ts'
+
+/** A data directory that is open for reading. See {@link readStorage}. */
+export interface StorageReader extends AsyncDisposable {
+  /** Total size of the stored files. */
+  readonly diskBytes: number
+
+  /** Returns the stored data, as `Storage.load` does. The snapshot can be read until the reader is closed. */
+  load(): Promise<Stored | null>
+
+  /** Reads the archives, as `FileStorage.archives` does. */
+  archives(): Promise<readonly Stored[]>
+
+  /** Releases the lock. Repeated calls return the same promise. */
+  close(): Promise<void>
+}
+
+/** Stands in for the lock on a read-only file system, where it cannot be taken. */
+const noLock: DirectoryLock = { release: async () => {} }
 
 /**
- * Opens the storage in a directory for reading. No replica can use it until the reader is closed. If the file
- * system is mounted read-only, the reader cannot lock the storage. Then make sure that no replica uses it
- * through another mount.
+ * Opens a data directory for reading, and locks it until the reader is closed. A directory on a read-only
+ * mount cannot be locked, so in that case you must make sure that no replica uses it through another mount.
  *
  * ```ts
  * await using reader = await readStorage('/var/lib/service/replica')
  * const stored = await reader.load()
  * ```
  *
- * @throws {QuorateError} `BadOption`: there is no storage, it contains a symbolic link, this user may not
- * open it, or another process uses it; `VersionTooNew`: it has a newer format; `Malformed`: it is damaged;
- * `StorageFailed`: it cannot be read
+ * @throws {QuorateError} with one of these codes:
+ * - `BadOption` if the storage is missing, contains a symbolic link, is not accessible to this user, or is in
+ *   use by another process
+ * - `VersionTooNew` if it has a newer format
+ * - `Malformed` if it is damaged
+ * - `StorageFailed` if it cannot be read
  */
 export async function readStorage(path: string): Promise<StorageReader> {
-  checkThere(path)
-  return readLocked(path).catch((error: Error) => {
-    throw openFailed(path, error)
+  checkDataDirectory(path)
+  checkFormat(path)
+
+  return lockAndRead(path).catch((error: Error) => {
+    throw openFailedError(path, error)
   })
 }
 
-/** An open storage. See {@link readStorage}. */
-export interface StorageReader extends AsyncDisposable {
-  /** Size of all files of the storage. */
-  readonly diskBytes: number
-  /** Returns what is stored, as `Storage.load` does. The snapshot can be read until the reader is closed. */
-  load(): Promise<Stored | null>
-  /** Like `FileStorage.archives`. */
-  archives(): Promise<readonly Stored[]>
-  /** A second call waits for the first one. */
-  close(): Promise<void>
-}
+function checkDataDirectory(path: string): void {
+  const hint = 'give the directory in which a node keeps its data'
 
-function checkThere(path: string): void {
-  const todo = 'give the directory in which a node keeps its data'
   try {
-    const found = statSync(path, { throwIfNoEntry: false })
-    if (found === undefined) throw unreadable(path, 'does not exist', todo)
-    if (!found.isDirectory()) throw unreadable(path, 'is not a directory', todo)
-    rejectLinks(path, unreadable)
-    if (!statSync(storageFolder(path), { throwIfNoEntry: false })) {
-      throw unreadable(path, 'holds no storage', todo)
-    }
+    const stats = statSync(path, { throwIfNoEntry: false })
+    if (stats === undefined) throw unreadableDirectoryError(path, 'does not exist', hint)
+    if (!stats.isDirectory()) throw unreadableDirectoryError(path, 'is not a directory', hint)
+
+    rejectLinks(path, unreadableDirectoryError)
+
+    const storageStats = statSync(storageFolder(path), { throwIfNoEntry: false })
+    if (storageStats === undefined) throw unreadableDirectoryError(path, 'holds no storage', hint)
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
-    throw unreadable(
+    const { code, message } = error as NodeJS.ErrnoException
+    if (code !== 'EACCES') throw error
+
+    throw unreadableDirectoryError(
       path,
-      `cannot be read by this user (${(error as Error).message})`,
+      `cannot be read by this user (${message})`,
       'read it as the user of the replica, or as root',
     )
   }
-  checkFormat(path)
 }
 
-async function readLocked(path: string): Promise<StorageReader> {
-  const lock = isMountedReadOnly(path) ? noLock : await lockToRead(path)
+async function lockAndRead(path: string): Promise<StorageReader> {
+  const access = checkAccess(path)
+  const lock = access === 'writable' ? await acquireLock(path) : noLock
+
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => {
+    closing ??= lock.release()
+    return closing
+  }
+
   try {
-    const recovered = await readCurrent(path)
-    const stored = storedOf(path, recovered)
-    let closed: Promise<void> | undefined
-    const close = (): Promise<void> => {
-      closed ??= lock.release()
-      return closed
-    }
+    const recovered = await recover(path)
+    const stored = toStored(path, recovered)
+
     return {
-      diskBytes: bytesIn(storageFolder(path)),
+      diskBytes: measureFolder(storageFolder(path)),
       load: async () => stored,
       archives: () => readArchives(path, recovered.contents.head.archives),
       close,
@@ -87,26 +104,26 @@ async function readLocked(path: string): Promise<StorageReader> {
   }
 }
 
-const lockToRead = (path: string): Promise<DirectoryLock> =>
-  lockDirectory(lockFolder(path), (found) => unreadable(path, found, inUse))
-
-const inUse =
-  'stop that replica first. The other replicas of the group continue. To back up a running replica, use backUp'
-
-/** Stands for the lock on a read-only file system, where nobody can take one. */
-const noLock: DirectoryLock = { release: async () => {} }
-
-function isMountedReadOnly(path: string): boolean {
+/** Taking the lock requires write access. Throws if we lack it for any reason but a read-only mount. */
+function checkAccess(path: string): 'writable' | 'read-only-mount' {
   try {
     accessSync(path, constants.W_OK)
-    return false
+    return 'writable'
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'EROFS') return true
-    throw unreadable(
+    if (code === 'EROFS') return 'read-only-mount'
+
+    throw unreadableDirectoryError(
       path,
       `cannot be locked by user ${process.getuid?.()} (${message})`,
       'read it as its owner',
     )
   }
+}
+
+function acquireLock(path: string): Promise<DirectoryLock> {
+  const hint =
+    'stop that replica first. The other replicas of the group continue. ' +
+    'To back up a running replica, use backUp'
+  return lockDirectory(lockFolder(path), (problem) => unreadableDirectoryError(path, problem, hint))
 }

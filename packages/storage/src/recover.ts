@@ -1,182 +1,235 @@
-// Recovers the contents of a data directory, or of an archive, from its segments. Nothing in the storage is
-// changed.
+// Rebuilds the contents of a data directory, or of one of its archives, by replaying the operations in its
+// log segments (format.ts). Recovery only reads. It tolerates an incomplete last batch, which a crash can
+// leave behind, and reports any other inconsistency in the log as damage.
 
 import { readdirSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Entry, Stored } from '@quorate/core/ports'
 import { chainAfter, decodeRecord } from '@quorate/core/ports'
-import { Contents, IndexedValues } from './contents.ts'
-import { Damage, openFailed } from './errors.ts'
-import { numbersOf, segmentName, snapshotName, storageFolder } from './format.ts'
-import { type Archive, type Head, operationsIn } from './operations.ts'
+import { Contents } from './contents.ts'
+import { DamageError, openFailedError } from './errors.ts'
+import { parseFileNumbers, segmentName, snapshotName, storageFolder } from './format.ts'
+import { IndexedValues } from './indexed-values.ts'
+import { type Archive, decodeOperations, type Head, type SnapshotFile } from './operations.ts'
 import { SectorReader } from './sectors.ts'
-import { storedSnapshot } from './snapshots.ts'
+import { toStoredSnapshot } from './snapshots.ts'
 
-/**
- * After this many operations, the event loop gets a turn, so that other replicas of this process can
- * continue.
- */
-const operationsInTurn = 500
+/** Recovery yields to the event loop this often, so that it does not stall other replicas in this process. */
+const operationsPerTurn = 500
 
 export interface Recovered {
   readonly contents: Contents
   readonly entries: readonly Entry[]
-  /** Segments that were read, oldest first. */
+
+  /** Numbers of the segments that were replayed, oldest first. Never empty. */
   readonly segments: readonly number[]
+
+  /** Number of the last complete batch. */
   readonly lastBatch: number
-  /** Size of the batches in the last segment. */
-  readonly usedBytes: number
+
+  /** Size of the complete batches in the last segment. */
+  readonly lastSegmentBytes: number
 }
 
 /**
- * Reads the current contents of the storage in a directory.
+ * Recovers the current contents of the data directory at `path`.
  *
- * @throws {Damage} a segment is damaged or missing
+ * @throws {DamageError} if a segment is damaged or missing
  */
-export async function readCurrent(path: string): Promise<Recovered> {
+export async function recover(path: string): Promise<Recovered> {
   const folder = storageFolder(path)
-  const segments = numbersOf(readdirSync(folder), 'log')
-  const newest = segments.at(-1)
-  if (newest === undefined) throw new Damage(`${folder} has no segment`)
+  const existing = parseFileNumbers(readdirSync(folder), 'log')
+  const newest = existing.at(-1)
+  if (newest === undefined) throw new DamageError(`${folder} has no segment`)
+
+  // The newest segment is created ahead of time, so the log may still end in the one before it.
   for (const last of [newest, newest - 1]) {
-    const head = segments.includes(last) ? await readHead(folder, last) : undefined
+    if (!existing.includes(last)) continue
+
+    const head = await readHead(folder, last)
     if (head === undefined) continue
-    const recovered = await read(folder, segmentsAfter(segments, head.archives.at(-1), last))
-    // If the newest segment has no complete batch, check that damage is not the cause.
-    if (last < newest) (await readerOf(folder, newest)).checkRest(recovered.lastBatch + 1)
+
+    const segments = selectSegments(existing, head.archives.at(-1), last)
+    const recovered = await replaySegments(folder, segments)
+
+    // Make sure that the segment we skipped is really unused, and not damaged.
+    if (last < newest) {
+      const skipped = await loadSegment(folder, newest)
+      skipped.checkTail(recovered.lastBatch + 1)
+    }
     return recovered
   }
-  throw new Damage(`${join(folder, segmentName(newest - 1))} is missing or incomplete`)
+
+  throw new DamageError(`${segmentPath(folder, newest - 1)} is missing or incomplete`)
 }
 
 /**
- * Reads the archives, oldest first.
+ * Reads the contents of each archive, oldest first.
  *
- * @throws {QuorateError} `Malformed`: an archive is damaged; `StorageFailed`: it cannot be read
+ * @throws {QuorateError} `Malformed` if an archive is damaged; `StorageFailed` if it cannot be read
  */
 export async function readArchives(path: string, archives: readonly Archive[]): Promise<readonly Stored[]> {
   const folder = storageFolder(path)
-  const segments = numbersOf(readdirSync(folder), 'log')
-  const all: Stored[] = []
+  const existing = parseFileNumbers(readdirSync(folder), 'log')
+  const results: Stored[] = []
+
   try {
-    for (const [place, { segment, lastBatch }] of archives.entries()) {
-      const recovered = await read(folder, segmentsAfter(segments, archives[place - 1], segment))
+    for (const [index, { segment, lastBatch }] of archives.entries()) {
+      const segments = selectSegments(existing, archives[index - 1], segment)
+      const recovered = await replaySegments(folder, segments)
       if (recovered.lastBatch !== lastBatch) {
-        throw new Damage(`${join(folder, segmentName(segment))} does not end with batch ${lastBatch}`)
+        throw new DamageError(`${segmentPath(folder, segment)} does not end with batch ${lastBatch}`)
       }
-      // Only contents with an owner and a `StorageRecord` are archived.
-      all.push(storedOf(path, recovered) as Stored)
+
+      // The result is never `null`, because only contents with an owner and a record are archived.
+      results.push(toStored(path, recovered) as Stored)
     }
-    return all
   } catch (error) {
-    throw openFailed(path, error as Error)
+    throw openFailedError(path, error as Error)
   }
+
+  return results
 }
 
 /**
- * Returns the contents as `Storage.load` does.
+ * Converts recovered contents into the result of `Storage.load`.
  *
- * @throws {Damage} the record cannot be decoded, or the snapshot is missing or has another size
+ * @throws {DamageError} if the record cannot be decoded, or the snapshot is missing or has the wrong size
  */
-export function storedOf(path: string, { contents, entries }: Recovered): Stored | null {
+export function toStored(path: string, { contents, entries }: Recovered): Stored | null {
   const { owner, start, snapshot } = contents.head
   if (owner === null || contents.record === null) return null
+
   const record = decodeRecord(contents.record)
-  if (record === undefined) throw new Damage('its record cannot be decoded')
-  if (snapshot !== null) checkSize(join(storageFolder(path), snapshotName(snapshot.id)), snapshot.bytes)
-  return { owner, record, start, entries, snapshot: snapshot && storedSnapshot(path, snapshot) }
+  if (record === undefined) throw new DamageError('its record cannot be decoded')
+
+  if (snapshot !== null) checkSnapshotSize(path, snapshot)
+  return { owner, record, start, entries, snapshot: snapshot && toStoredSnapshot(path, snapshot) }
 }
 
-function checkSize(name: string, bytes: number): void {
-  const size = statSync(name, { throwIfNoEntry: false })?.size
-  if (size === undefined) throw new Damage(`${name} is missing`)
-  if (size !== bytes) throw new Damage(`${name} has ${size} bytes instead of ${bytes}`)
+function checkSnapshotSize(path: string, { id, bytes }: SnapshotFile): void {
+  const file = join(storageFolder(path), snapshotName(id))
+  const stats = statSync(file, { throwIfNoEntry: false })
+
+  if (stats === undefined) throw new DamageError(`${file} is missing`)
+  if (stats.size !== bytes) throw new DamageError(`${file} has ${stats.size} bytes instead of ${bytes}`)
 }
 
 /**
- * Returns the segments after `archive`, up to `last`. The oldest ones may have been deleted, so this counts
- * back from `last` to the first number that is missing.
+ * Returns the segments of the log that ends in segment `last`, oldest first. Its oldest segments may have
+ * been deleted, so we count back until we reach a missing segment or the previous archive.
  */
-function segmentsAfter(segments: readonly number[], archive: Archive | undefined, last: number): number[] {
-  const numbers: number[] = []
-  for (let number = last; number > (archive?.segment ?? 0) && segments.includes(number); number--) {
-    numbers.unshift(number)
+function selectSegments(
+  existing: readonly number[],
+  previousArchive: Archive | undefined,
+  last: number,
+): number[] {
+  const lastArchived = previousArchive?.segment ?? 0
+  const selected: number[] = []
+
+  for (let segment = last; segment > lastArchived && existing.includes(segment); segment--) {
+    selected.unshift(segment)
   }
-  return numbers
+  return selected
 }
 
-async function readerOf(folder: string, segment: number): Promise<SectorReader> {
-  const name = join(folder, segmentName(segment))
-  return new SectorReader(name, await readFile(name))
+function segmentPath(folder: string, segment: number): string {
+  return join(folder, segmentName(segment))
 }
 
-/**
- * Returns the head of a segment, or `undefined` if it has no complete batch since it was created or reused.
- */
+async function loadSegment(folder: string, segment: number): Promise<SectorReader> {
+  const file = segmentPath(folder, segment)
+  return new SectorReader(file, await readFile(file))
+}
+
+/** Returns a segment's head, or `undefined` if no batch was completed since it was created or reused. */
 async function readHead(folder: string, segment: number): Promise<Head | undefined> {
-  const reader = await readerOf(folder, segment)
-  return headIn(reader.next(reader.number), segment)
+  const reader = await loadSegment(folder, segment)
+  const firstBatch = reader.readBatch(reader.peekBatchNumber())
+  return decodeHead(firstBatch, segment)
 }
 
-/** Returns the head in a segment's first batch; `undefined` if the batch is left from an older segment. */
-function headIn(batch: Buffer | undefined, segment: number): Head | undefined {
-  if (batch === undefined) return undefined
-  const [first] = operationsIn(batch)
-  return first?.kind === 'head' && first.value.segment === segment ? first.value : undefined
+function decodeHead(firstBatch: Buffer | undefined, segment: number): Head | undefined {
+  if (firstBatch === undefined) return undefined
+
+  const [operation] = decodeOperations(firstBatch)
+  if (operation?.kind !== 'head') return undefined
+
+  // A reused file may still start with the head of the older segment.
+  return operation.value.segment === segment ? operation.value : undefined
 }
 
-async function read(folder: string, segments: readonly number[]): Promise<Recovered> {
-  if (segments.length === 0) throw new Damage('the segments of an archive are missing')
+async function replaySegments(folder: string, segments: readonly number[]): Promise<Recovered> {
+  if (segments.length === 0) throw new DamageError('the segments of an archive are missing')
+
   const contents = new Contents()
   const entries = new IndexedValues<Entry>()
   let lastBatch = 0
-  let usedBytes = 0
+  let lastSegmentBytes = 0
+
   for (const segment of segments) {
-    const reader = await readerOf(folder, segment)
-    if (lastBatch === 0) lastBatch = reader.number - 1
-    let batch = reader.next(lastBatch + 1)
-    if (headIn(batch, segment) === undefined) {
-      throw new Damage(`${join(folder, segmentName(segment))} does not start with batch ${lastBatch + 1}`)
+    const reader = await loadSegment(folder, segment)
+
+    // The first segment may start with any batch number. From there on, the numbers must be consecutive.
+    if (lastBatch === 0) lastBatch = reader.peekBatchNumber() - 1
+
+    let batch = reader.readBatch(lastBatch + 1)
+    if (decodeHead(batch, segment) === undefined) {
+      throw new DamageError(`${segmentPath(folder, segment)} does not start with batch ${lastBatch + 1}`)
     }
-    for (; batch !== undefined; batch = reader.next(lastBatch + 1)) {
-      await redo(batch, segment, contents, entries)
+
+    while (batch !== undefined) {
+      await replayBatch(batch, segment, contents, entries)
       lastBatch += 1
+      batch = reader.readBatch(lastBatch + 1)
     }
-    usedBytes = reader.position
-    if (segment === segments.at(-1)) reader.checkRest(lastBatch + 1)
+
+    lastSegmentBytes = reader.position
+    if (segment === segments.at(-1)) reader.checkTail(lastBatch + 1)
   }
-  const log = entries.values.slice(contents.head.start.index + 1, contents.head.end.index + 1)
-  await checkLog(contents.head, log)
-  return { contents, entries: log, segments, lastBatch, usedBytes }
+
+  const { head } = contents
+  const log = entries.slice(head.start.index + 1, head.end.index + 1)
+  await checkLog(head, log)
+
+  return { contents, entries: log, segments, lastBatch, lastSegmentBytes }
 }
 
-async function redo(
+async function replayBatch(
   batch: Buffer,
   segment: number,
   contents: Contents,
   entries: IndexedValues<Entry>,
 ): Promise<void> {
-  let count = 0
-  for (const operation of operationsIn(batch)) {
-    contents.apply(operation, segment)
-    if (operation.kind === 'entry') entries.set(contents.head.end.index, operation.value)
-    else if (operation.kind === 'forget') entries.values.dropBefore(contents.head.start.index + 1)
-    if (++count % operationsInTurn === 0) await turn()
+  let operationCount = 0
+
+  for (const operation of decodeOperations(batch)) {
+    contents.applyOperation(operation, segment)
+    if (operation.kind === 'entry') {
+      entries.set(contents.head.end.index, operation.value)
+    } else if (operation.kind === 'forget') {
+      entries.dropBefore(contents.head.start.index + 1)
+    }
+
+    operationCount += 1
+    if (operationCount % operationsPerTurn === 0) await nextTurn()
   }
 }
 
-/** Checks that the log has all its entries, and that their chains are right. */
+/** Checks that no entry is missing, and that each entry's chain (the running hash of the log) is correct. */
 async function checkLog({ start, end }: Head, log: readonly Entry[]): Promise<void> {
   if (log.length !== end.index - start.index) {
-    throw new Damage(`it has only ${log.length} of the entries ${start.index + 1} to ${end.index}`)
+    throw new DamageError(`it has only ${log.length} of the entries ${start.index + 1} to ${end.index}`)
   }
+
   let { index, chain } = start
   for (const entry of log) {
     index += 1
     chain = chainAfter(chain, entry.payload)
-    if (entry.chain !== chain) throw new Damage(`entry ${index} does not follow the one before it`)
-    if (index % operationsInTurn === 0) await turn()
+    if (entry.chain !== chain) throw new DamageError(`entry ${index} does not follow the one before it`)
+
+    if (index % operationsPerTurn === 0) await nextTurn()
   }
 }

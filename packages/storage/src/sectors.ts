@@ -1,135 +1,177 @@
-// A batch (format.ts) is stored in sectors of 512 bytes. Each sector has a checksum, the batch's number, and
-// its place in the batch.
+// Stores a batch of writes (format.ts) as a series of 512-byte sectors, each of which is laid out as follows:
 //
-// A disk writes a sector as a whole or not at all. So after a power loss, each sector of an unfinished write
-// is either new or unchanged, and a wrong checksum always means damage. With one checksum for the whole
-// batch, a damaged last batch would look like an unfinished write. It would be dropped, although it may be a
-// confirmed write.
+//   checksum (4 bytes) | batch number (6 bytes) | index of the sector in its batch (4 bytes) | content
 //
-// Batches are padded to sectors, not to pages of 4 KiB: a million small batches take 0.5 GB instead of 4 GB.
-// So the page of a new batch may also contain confirmed batches, and the disk writes their unchanged bytes
-// again. That is safe if the disk writes whole sectors. Otherwise, the checksums reveal the damage.
+// Every sector has its own checksum so that we can tell damage from an interrupted write. A disk writes a
+// sector either completely or not at all, so after a power loss each sector is either new or unchanged, and a
+// wrong checksum always means damage. With a single checksum per batch, a damaged last batch would look like
+// an interrupted write, and we would drop it even though it may have been confirmed.
+//
+// Batches are padded to sectors rather than to 4 KiB pages, so that a million small batches take 0.5 GB
+// instead of 4 GB. As a result, a new batch may share a page with confirmed batches, whose unchanged bytes
+// are then written again. This is safe on a disk that writes whole sectors, and on any other disk the
+// checksums reveal the damage.
 
 import { crc32 } from 'node:zlib'
-import { Damage } from './errors.ts'
+import { DamageError } from './errors.ts'
 
 export const sectorBytes = 512
 
-// A sector contains a checksum (4 bytes), the number of the batch (6), the place of the sector in the batch
-// (4), and content. These are their offsets.
-const numberAt = 4
-const placeAt = 10
-const contentAt = 14
-const contentBytes = sectorBytes - contentAt
+const batchNumberOffset = 4
+const batchNumberBytes = 6
+const sectorIndexOffset = 10
+const contentOffset = 14
+const contentBytes = sectorBytes - contentOffset
 
-/** Each batch starts with the length of its content. */
-const lengthBytes = 4
+/** The content of a batch's first sector starts with the length of the batch. */
+const batchLengthBytes = 4
 
-const zeros = Buffer.alloc(sectorBytes)
+const emptySector = Buffer.alloc(sectorBytes)
 
-/** Returns the size on disk of a batch with `length` bytes. */
-export const bytesOnDisk = (length: number): number =>
-  Math.ceil((lengthBytes + length) / contentBytes) * sectorBytes
-
-export function toSectors(number: number, batch: Buffer): Buffer {
-  const bytes = Buffer.alloc(bytesOnDisk(batch.length))
-  bytes.writeUInt32BE(batch.length, contentAt)
-  for (let at = 0, place = 0, from = 0; at < bytes.length; at += sectorBytes, place++) {
-    from += batch.copy(bytes, at + contentAt + (place === 0 ? lengthBytes : 0), from, from + room(place))
-    bytes.writeUIntBE(number, at + numberAt, 6)
-    bytes.writeUInt32BE(place, at + placeAt)
-    bytes.writeUInt32BE(crc32(bytes.subarray(at + numberAt, at + sectorBytes)), at)
-  }
-  return bytes
+/** Returns the size of a batch including its sector headers and padding. */
+export function bytesOnDisk(batchLength: number): number {
+  const sectorCount = Math.ceil((batchLengthBytes + batchLength) / contentBytes)
+  return sectorCount * sectorBytes
 }
 
-const room = (place: number): number => (place === 0 ? contentBytes - lengthBytes : contentBytes)
+/** Splits a batch into sectors, ready to be appended to a segment. */
+export function encodeSectors(batchNumber: number, batch: Buffer): Buffer {
+  const sectors = Buffer.alloc(bytesOnDisk(batch.length))
+  sectors.writeUInt32BE(batch.length, contentOffset)
 
-/** Reads the batches of one file in order. */
+  const sectorCount = sectors.length / sectorBytes
+  let copiedBytes = 0
+
+  for (let index = 0; index < sectorCount; index++) {
+    const start = index * sectorBytes
+    const end = start + sectorBytes
+    const capacity = sectorCapacity(index)
+    copiedBytes += batch.copy(sectors, end - capacity, copiedBytes, copiedBytes + capacity)
+
+    sectors.writeUIntBE(batchNumber, start + batchNumberOffset, batchNumberBytes)
+    sectors.writeUInt32BE(index, start + sectorIndexOffset)
+    sectors.writeUInt32BE(computeChecksum(sectors, start), start)
+  }
+  return sectors
+}
+
+/** Returns how many bytes of a batch fit into one of its sectors. */
+function sectorCapacity(sectorIndex: number): number {
+  return sectorIndex === 0 ? contentBytes - batchLengthBytes : contentBytes
+}
+
+/** The checksum covers everything that follows it in the sector. */
+function computeChecksum(sectors: Buffer, sectorStart: number): number {
+  return crc32(sectors.subarray(sectorStart + batchNumberOffset, sectorStart + sectorBytes))
+}
+
+/** Reads the batches of one segment in order. It takes ownership of the buffer, and overwrites it. */
 export class SectorReader {
-  readonly #name: string
+  readonly #filePath: string
   readonly #bytes: Buffer
-  #at = 0
-  /** End of the content that `#unpack` has moved to the front of `#bytes`. */
-  #unpacked = 0
+  #position = 0
 
-  constructor(name: string, bytes: Buffer) {
-    this.#name = name
-    // After a power loss, a file that was growing may end within a sector.
-    this.#bytes = bytes.subarray(0, bytes.length - (bytes.length % sectorBytes))
+  /** End of the batches that `#unpack` has moved to the front of `#bytes`. */
+  #unpackedEnd = 0
+
+  constructor(filePath: string, bytes: Buffer) {
+    this.#filePath = filePath
+
+    // After a power loss, a file that was growing may end in the middle of a sector.
+    const partialSectorBytes = bytes.length % sectorBytes
+    this.#bytes = bytes.subarray(0, bytes.length - partialSectorBytes)
   }
 
-  /** Size of all batches that were read. */
+  /** File offset just past the last batch that was read. */
   get position(): number {
-    return this.#at
-  }
-
-  /** Number of the next batch; 0 if nothing was ever written there. */
-  get number(): number {
-    return this.#at < this.#bytes.length ? this.#numberAt(this.#at) : 0
+    return this.#position
   }
 
   /**
-   * Returns the next batch if it has this number and is complete.
+   * Returns the batch number in the next sector, or 0 if nothing was ever written there.
    *
-   * @throws {Damage} one of its sectors is damaged
+   * @throws {DamageError} if the sector is damaged
    */
-  next(number: number): Buffer | undefined {
-    if (!this.#holds(this.#at, number, 0)) return undefined
-    const length = this.#bytes.readUInt32BE(this.#at + contentAt)
-    const end = this.#at + bytesOnDisk(length)
-    if (end > this.#bytes.length) return undefined
-    for (let at = this.#at + sectorBytes, place = 1; at < end; at += sectorBytes, place++) {
-      if (!this.#holds(at, number, place)) return undefined
-    }
-    return this.#unpack(end, length)
+  peekBatchNumber(): number {
+    return this.#position < this.#bytes.length ? this.#readBatchNumber(this.#position) : 0
   }
 
   /**
-   * Joins the content of the sectors up to `end` in place. Allocating memory for each of a million batches
-   * would be slow.
-   */
-  #unpack(end: number, length: number): Buffer {
-    const begin = this.#unpacked
-    for (let place = 0; this.#at < end; place++) {
-      this.#at += sectorBytes
-      this.#unpacked += this.#bytes.copy(this.#bytes, this.#unpacked, this.#at - room(place), this.#at)
-    }
-    this.#unpacked = begin + length
-    return this.#bytes.subarray(begin, this.#unpacked)
-  }
-
-  /**
-   * Checks the sectors after the last batch. A reused segment still has older batches there. After a power
-   * loss, there may also be an unfinished write.
+   * Reads the next batch. Returns `undefined` if it is incomplete or does not have the expected number.
    *
-   * @param number number that the next batch would have
-   * @throws {Damage} a sector is damaged, or belongs to a later batch
+   * @throws {DamageError} if one of its sectors is damaged
    */
-  checkRest(number: number): void {
-    for (let at = this.#at; at < this.#bytes.length; at += sectorBytes) {
-      if (this.#numberAt(at) > number) {
-        throw new Damage(`${this.#name} has batch ${this.#numberAt(at)}, but batch ${number} is missing`)
+  readBatch(batchNumber: number): Buffer | undefined {
+    const start = this.#position
+    if (!this.#hasSector(start, batchNumber, 0)) return undefined
+
+    const batchLength = this.#bytes.readUInt32BE(start + contentOffset)
+    const diskBytes = bytesOnDisk(batchLength)
+    if (start + diskBytes > this.#bytes.length) return undefined
+
+    const sectorCount = diskBytes / sectorBytes
+    for (let index = 1; index < sectorCount; index++) {
+      if (!this.#hasSector(start + index * sectorBytes, batchNumber, index)) return undefined
+    }
+
+    return this.#unpack(sectorCount, batchLength)
+  }
+
+  /**
+   * Checks the sectors after the last complete batch. They may legitimately hold older batches if the segment
+   * was reused, or part of the next batch if a power loss interrupted its write.
+   *
+   * @throws {DamageError} if a sector is damaged, or belongs to a batch after `nextBatchNumber`
+   */
+  checkTail(nextBatchNumber: number): void {
+    for (let start = this.#position; start < this.#bytes.length; start += sectorBytes) {
+      const batchNumber = this.#readBatchNumber(start)
+      if (batchNumber > nextBatchNumber) {
+        throw new DamageError(
+          `${this.#filePath} has batch ${batchNumber}, but batch ${nextBatchNumber} is missing`,
+        )
       }
     }
   }
 
-  #holds(at: number, number: number, place: number): boolean {
+  /**
+   * Consumes the sectors of one batch and joins their content. This is done in place, because allocating a
+   * buffer for each of a million batches would be slow.
+   */
+  #unpack(sectorCount: number, batchLength: number): Buffer {
+    const batchStart = this.#unpackedEnd
+    let target = batchStart
+
+    for (let index = 0; index < sectorCount; index++) {
+      const sectorEnd = this.#position + sectorBytes
+      target += this.#bytes.copy(this.#bytes, target, sectorEnd - sectorCapacity(index), sectorEnd)
+      this.#position = sectorEnd
+    }
+
+    this.#unpackedEnd = batchStart + batchLength
+    return this.#bytes.subarray(batchStart, this.#unpackedEnd)
+  }
+
+  #hasSector(start: number, batchNumber: number, sectorIndex: number): boolean {
     return (
-      at < this.#bytes.length &&
-      this.#numberAt(at) === number &&
-      this.#bytes.readUInt32BE(at + placeAt) === place
+      start < this.#bytes.length &&
+      this.#readBatchNumber(start) === batchNumber &&
+      this.#bytes.readUInt32BE(start + sectorIndexOffset) === sectorIndex
     )
   }
 
-  #numberAt(at: number): number {
-    const end = at + sectorBytes
-    const checksum = this.#bytes.readUInt32BE(at)
-    // Most sectors of a new segment are zeros, and comparing them is faster than computing their checksum.
-    if (checksum === 0 && this.#bytes.compare(zeros, 0, sectorBytes, at, end) === 0) return 0
-    if (checksum === crc32(this.#bytes.subarray(at + numberAt, end))) {
-      return this.#bytes.readUIntBE(at + numberAt, 6)
+  /** Verifies the sector at `start` and returns its batch number, which is 0 for an empty sector. */
+  #readBatchNumber(start: number): number {
+    const checksum = this.#bytes.readUInt32BE(start)
+
+    // Most sectors of a new segment are empty, and comparing them is faster than computing their checksum.
+    const end = start + sectorBytes
+    const isEmpty = checksum === 0 && this.#bytes.compare(emptySector, 0, sectorBytes, start, end) === 0
+    if (isEmpty) return 0
+
+    if (checksum !== computeChecksum(this.#bytes, start)) {
+      throw new DamageError(`${this.#filePath} is damaged at byte ${start}`)
     }
-    throw new Damage(`${this.#name} is damaged at byte ${at}`)
+    return this.#bytes.readUIntBE(start + batchNumberOffset, batchNumberBytes)
   }
 }

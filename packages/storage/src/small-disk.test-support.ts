@@ -13,14 +13,19 @@ import { entry, owner, record, written } from './storage.test-support.ts'
 export interface FillResult {
   /** Number of log entries that were confirmed before the first error. */
   readonly done: number
+
   /** Errors of the writes that failed. */
   readonly errors: readonly string[]
+
   /** After space was freed: the stored commit, the number of entries, and whether a write succeeded. */
   readonly commit: number
+
   readonly entries: number
   readonly isWritten: boolean
+
   /** Error of `openStorage` on a full disk. */
   readonly noRoom: string
+
   /** Error of `openStorage` on a read-only disk. */
   readonly readOnly: string
 }

@@ -1,38 +1,45 @@
-// Snapshots, each in its own file. The bytes of a new snapshot go to disk first, then its file name, then the
-// reference to it in the log. Only then is the file of the previous snapshot deleted.
+// Writes and reads snapshot files. Each snapshot has its own file, which is a sequence of chunks:
+//
+//   length (4 bytes) | CRC-32 of this and all earlier chunks (4 bytes) | content
+//
+// To be safe from crashes, a new snapshot is made durable in a fixed order: first its content, then its file
+// name, and finally the reference to it in the log. Only then is the previous snapshot deleted.
 
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Position, SnapshotChunk, StoredSnapshot } from '@quorate/core/ports'
-import { bytesAt, type DiskSpace, syncFile } from './disk.ts'
-import { Damage, damaged } from './errors.ts'
+import { privateFileMode, readAt, syncPath } from './disk.ts'
+import type { DiskSpace } from './disk-space.ts'
+import { DamageError, damagedStorageError } from './errors.ts'
 import { receivingName, snapshotName, storageFolder } from './format.ts'
 import type { SnapshotFile } from './operations.ts'
 
-/** Size of the length and checksum before each chunk. */
-const headBytes = 8
+const checksumOffset = 4
+const chunkHeaderBytes = 8
 
-/** A background sync starts after this many bytes. This shortens the last sync, for which all writes wait. */
+/** Syncing in the background after this many bytes shortens the final sync, which holds up all writes. */
 const unsyncedBytesMax = 8 * 1024 * 1024
 
 /** A snapshot whose chunks are still arriving. */
-interface Receiving {
+interface PartialSnapshot {
   readonly file: FileHandle
-  /** Size of the file. */
-  bytes: number
-  /** Size of the snapshot, without the heads of its chunks. */
+  fileBytes: number
+
+  /** Size of the chunks so far, without their headers. */
   contentBytes: number
+
   checksum: number
   unsyncedBytes: number
-  syncing: Promise<void>
+  backgroundSync: Promise<void>
 }
 
-export class Snapshots {
+/** Creates and deletes the snapshot files of a data directory. It writes one snapshot at a time. */
+export class SnapshotWriter {
   readonly #folder: string
   readonly #space: DiskSpace
   #lastId: number
-  #receiving: Receiving | null = null
+  #partial: PartialSnapshot | null = null
 
   constructor(folder: string, space: DiskSpace, lastId: number) {
     this.#folder = folder
@@ -40,104 +47,135 @@ export class Snapshots {
     this.#lastId = lastId
   }
 
-  /** Size of the incomplete snapshot; 0 if there is none. */
+  /** Size of the partial snapshot, or 0 if there is none. */
   get receivedBytes(): number {
-    return this.#receiving?.contentBytes ?? 0
+    return this.#partial?.contentBytes ?? 0
   }
 
-  /** Writes a chunk, without waiting for the disk: an incomplete snapshot is deleted at a restart anyway. */
-  async receive({ offset, bytes }: SnapshotChunk): Promise<void> {
-    if (offset === 0) await this.#begin()
-    const receiving = this.#receiving as Receiving
-    const checksum = crc32(bytes, receiving.checksum)
-    const framed = Buffer.allocUnsafe(headBytes + bytes.length)
-    framed.writeUInt32BE(bytes.length)
-    framed.writeUInt32BE(checksum, 4)
-    framed.set(bytes, headBytes)
-    this.#space.take(framed.length)
-    for (let at = 0; at < framed.length; ) {
-      at += (await receiving.file.write(framed, at, framed.length - at, receiving.bytes + at)).bytesWritten
+  /**
+   * Appends a chunk to the partial snapshot, or starts a new snapshot if the chunk's offset is 0. The chunk
+   * need not be durable yet, because a restart discards a partial snapshot anyway.
+   */
+  async writeChunk({ offset, bytes }: SnapshotChunk): Promise<void> {
+    if (offset === 0) await this.#startSnapshot()
+    const partial = this.#partial as PartialSnapshot
+
+    const checksum = crc32(bytes, partial.checksum)
+    const encoded = encodeChunk(bytes, checksum)
+    this.#space.reserve(encoded.length)
+
+    let written = 0
+    while (written < encoded.length) {
+      const position = partial.fileBytes + written
+      const { bytesWritten } = await partial.file.write(encoded, written, encoded.length - written, position)
+      written += bytesWritten
     }
-    receiving.checksum = checksum
-    receiving.bytes += framed.length
-    receiving.contentBytes += bytes.length
-    await syncSometimes(receiving, framed.length)
+
+    partial.checksum = checksum
+    partial.fileBytes += encoded.length
+    partial.contentBytes += bytes.length
+    partial.unsyncedBytes += encoded.length
+    await startSyncIfDue(partial)
   }
 
-  /** Turns the chunks that have arrived into a snapshot, and waits until it is on disk. */
+  /** Finishes the partial snapshot, and resolves once it is durable under its final name. */
   async complete({ index, chain }: Position): Promise<SnapshotFile> {
-    const { file, bytes, checksum, syncing } = this.#receiving as Receiving
-    await syncing
+    const { file, fileBytes, checksum, backgroundSync } = this.#partial as PartialSnapshot
+    await backgroundSync
     await file.sync()
     await file.close()
-    this.#receiving = null
-    const id = ++this.#lastId
+    this.#partial = null
+
+    this.#lastId += 1
+    const id = this.#lastId
     await rename(join(this.#folder, receivingName), join(this.#folder, snapshotName(id)))
-    await syncFile(this.#folder)
-    return { index, chain, id, bytes, checksum }
+    await syncPath(this.#folder)
+
+    return { index, chain, id, bytes: fileBytes, checksum }
   }
 
   async delete({ id, bytes }: SnapshotFile): Promise<void> {
     await rm(join(this.#folder, snapshotName(id)))
-    this.#space.free(bytes)
+    this.#space.release(bytes)
   }
 
+  /** Abandons the partial snapshot, if there is one, and closes its file. */
   async close(): Promise<void> {
-    await this.#receiving?.syncing.catch(() => {})
-    await this.#receiving?.file.close()
-    this.#receiving = null
+    await this.#partial?.backgroundSync.catch(() => {})
+    await this.#partial?.file.close()
+    this.#partial = null
   }
 
-  async #begin(): Promise<void> {
-    this.#space.free(this.#receiving?.bytes ?? 0)
+  async #startSnapshot(): Promise<void> {
+    // The new snapshot overwrites any earlier one that was never completed.
+    if (this.#partial !== null) this.#space.release(this.#partial.fileBytes)
     await this.close()
-    const file = await open(join(this.#folder, receivingName), 'w', 0o600)
-    this.#receiving = {
+
+    const file = await open(join(this.#folder, receivingName), 'w', privateFileMode)
+    this.#partial = {
       file,
-      bytes: 0,
+      fileBytes: 0,
       contentBytes: 0,
       checksum: 0,
       unsyncedBytes: 0,
-      syncing: Promise.resolve(),
+      backgroundSync: Promise.resolve(),
     }
   }
 }
 
-/**
- * Starts a sync in the background after each `unsyncedBytesMax` bytes. Waits if the previous one still runs.
- */
-async function syncSometimes(receiving: Receiving, bytes: number): Promise<void> {
-  receiving.unsyncedBytes += bytes
-  if (receiving.unsyncedBytes < unsyncedBytesMax) return
-  await receiving.syncing
-  receiving.unsyncedBytes = 0
-  receiving.syncing = receiving.file.datasync()
-  // `complete` or the next sync reports the error.
-  receiving.syncing.catch(() => {})
+function encodeChunk(content: Uint8Array, checksum: number): Buffer {
+  const encoded = Buffer.allocUnsafe(chunkHeaderBytes + content.length)
+  encoded.writeUInt32BE(content.length)
+  encoded.writeUInt32BE(checksum, checksumOffset)
+  encoded.set(content, chunkHeaderBytes)
+  return encoded
 }
 
-/** Returns a snapshot as `Storage.load` does. Its chunks are read on demand. */
-export function storedSnapshot(path: string, file: SnapshotFile): StoredSnapshot {
-  const { index, chain } = file
-  return { index, chain, chunks: { [Symbol.asyncIterator]: () => chunksOf(path, file) } }
+/** Starts a background sync once enough has been written, after waiting for the previous one to finish. */
+async function startSyncIfDue(partial: PartialSnapshot): Promise<void> {
+  if (partial.unsyncedBytes < unsyncedBytesMax) return
+
+  await partial.backgroundSync
+  partial.unsyncedBytes = 0
+  partial.backgroundSync = partial.file.datasync()
+
+  // A failure surfaces later, when `complete` or the next sync awaits this promise.
+  partial.backgroundSync.catch(() => {})
 }
 
-async function* chunksOf(path: string, snapshot: SnapshotFile): AsyncGenerator<Uint8Array> {
+/** Returns a snapshot in the form that `Storage.load` uses. Its chunks are read and verified on demand. */
+export function toStoredSnapshot(path: string, snapshot: SnapshotFile): StoredSnapshot {
+  const chunks = { [Symbol.asyncIterator]: () => readChunks(path, snapshot) }
+  return { index: snapshot.index, chain: snapshot.chain, chunks }
+}
+
+async function* readChunks(path: string, snapshot: SnapshotFile): AsyncGenerator<Uint8Array> {
   const filePath = join(storageFolder(path), snapshotName(snapshot.id))
+  const damageAt = (offset: number): Error =>
+    damagedStorageError(path, new DamageError(`${filePath} is damaged at byte ${offset}`))
+
   await using file = await open(filePath, 'r')
-  const damageAt = (at: number): Error => damaged(path, new Damage(`${filePath} is damaged at byte ${at}`))
   let checksum = 0
-  for (let at = 0; at < snapshot.bytes; ) {
-    const head = await bytesAt(file, at, headBytes)
-    if (head.length < headBytes) throw damageAt(at)
-    const length = head.readUInt32BE()
-    // A damaged length may be up to 4 GB. Check it before memory is allocated for the chunk.
-    if (at + headBytes + length > snapshot.bytes) throw damageAt(at)
-    const chunk = await bytesAt(file, at + headBytes, length)
+  let offset = 0
+
+  while (offset < snapshot.bytes) {
+    const header = await readAt(file, offset, chunkHeaderBytes)
+    if (header.length < chunkHeaderBytes) throw damageAt(offset)
+
+    // A damaged length can be as large as 4 GB, so check it before allocating memory for the chunk.
+    const length = header.readUInt32BE()
+    const chunkEnd = offset + chunkHeaderBytes + length
+    if (chunkEnd > snapshot.bytes) throw damageAt(offset)
+
+    const chunk = await readAt(file, offset + chunkHeaderBytes, length)
     checksum = crc32(chunk, checksum)
-    if (chunk.length < length || checksum !== head.readUInt32BE(4)) throw damageAt(at)
+    if (chunk.length < length || checksum !== header.readUInt32BE(checksumOffset)) throw damageAt(offset)
+
     yield chunk
-    at += headBytes + length
+    offset = chunkEnd
   }
-  if (checksum !== snapshot.checksum) throw damaged(path, new Damage(`${filePath} has a wrong checksum`))
+
+  if (checksum !== snapshot.checksum) {
+    throw damagedStorageError(path, new DamageError(`${filePath} has a wrong checksum`))
+  }
 }

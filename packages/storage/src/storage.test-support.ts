@@ -19,8 +19,10 @@ export const owner = { group: 'group', nodeid: 1, machine: 'machine' }
 export interface TestFolder {
   /** Path for a storage. Nothing exists there yet. */
   readonly path: string
+
   /** Copies the directory as it is now, and returns the path of the copy. */
   copy(name: string): string
+
   remove(): void
 }
 

@@ -22,6 +22,7 @@ const test = folderSuite('a storage compared with the in-memory disk')
 
 const seedAlone = process.env['QUORATE_SEED']
 const runs = process.env['QUORATE_TEST_ALL'] === '1' ? 12 : 4
+
 /** How many times each run opens the storage. */
 const lives = 5
 const writesPerLife = 30

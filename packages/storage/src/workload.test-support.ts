@@ -14,6 +14,7 @@ export class Workload {
   #count = 0
   #start: Position = { index: 0, chain: emptyChain }
   #entries: Entry[] = []
+
   /**
    * Remaining writes of a snapshot. No other write comes between them. So a test that continues after the
    * last stored `StorageRecord` repeats all chunks of an unfinished snapshot.

@@ -11,9 +11,10 @@ import type { Stored } from '@quorate/core/ports'
 import { ledger, note, openStored, smallLog, TestFolder } from '@quorate/test-support/ledger'
 import { suite } from 'uvu'
 import { equal, instance, is, match, ok } from 'uvu/assert'
+import { encodeBackup } from './encode-backup.ts'
 import { digestBytes } from './format.ts'
 import { openBackup } from './read-backup.ts'
-import { backUp, encodeBackup, writeBackup } from './write-backup.ts'
+import { backUp, writeBackup } from './write-backup.ts'
 
 const test = suite('backups')
 const folder = new TestFolder()

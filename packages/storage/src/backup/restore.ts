@@ -1,6 +1,6 @@
-// Restores a backup as the storage of a new group. The storage is built in a folder inside the target
-// directory, and moved into place when it is complete. So a replica cannot start with half of it. Files that
-// another process creates in the directory meanwhile stay unchanged.
+// Restores a backup as the data directory of a new group. The data is written to a staging folder inside the
+// target directory and moved into place only when it is complete, so that a replica can never start from a
+// partial restore. Any files that another process creates in the directory in the meantime are left alone.
 
 import { randomUUID } from 'node:crypto'
 import {
@@ -19,17 +19,27 @@ import { checkSignalOption, QuorateError, type Storage } from '@quorate/core'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/internal/tools'
 import type { Entry, StorageWrite, Stored } from '@quorate/core/ports'
 import { listContents } from '../directory.ts'
-import { syncFile } from '../disk.ts'
+import { syncPath } from '../disk.ts'
 import { openStorage } from '../open-storage.ts'
-import type { LongWork } from './write-backup.ts'
+import type { LongWork } from './long-work.ts'
+
+const rootUid = 0
+
+/** Entries are written in batches of about this size, because larger writes would need too much memory. */
+const batchPayloadBytes = 1024 * 1024
+
+interface EntryBatch {
+  readonly entries: Entry[]
+  payloadBytes: number
+}
 
 /**
- * Creates a data directory from a backup that was already checked. If it fails, it deletes the unfinished
- * storage.
+ * Creates a data directory from a backup that has already been verified. A failed restore deletes the data
+ * that it has written.
  *
  * @param path absolute path of the directory, which must be empty or missing
- * @throws {QuorateError} `BadOption`: an option is wrong, the directory is not empty, or root would write in
- * a folder of another user; and the errors of `openStorage`
+ * @throws {QuorateError} `BadOption` if an option is invalid, the directory is not empty, or root would be
+ * writing to another user's folder; any error of `openStorage`
  * @throws the signal's reason, if the signal fires
  */
 export async function restore(
@@ -39,124 +49,155 @@ export async function restore(
   work: LongWork = {},
 ): Promise<NewGroup> {
   checkSignalOption(work)
-  checkOwners(path)
+  checkSafeForRoot(path)
   const group = newGroup(stored, options)
-  const before = namesIn(path)
-  if (before !== null && before.length > 0) fail(`${path} is not empty`)
-  const unfinished = join(path, `unfinished-restore-${randomUUID()}`)
+
+  const initialState = inspectTarget(path)
+  if (initialState === 'occupied') throw wouldOverwriteError(`${path} is not empty`)
+
+  const stagingFolder = join(path, `unfinished-restore-${randomUUID()}`)
   try {
-    const storage = await openStorage({ path: unfinished })
-    await writeAll(storage, stored, group, work).finally(() => storage.close())
-    await moveUp(unfinished, path)
+    const storage = await openStorage({ path: stagingFolder })
+    await fillStorage(storage, stored, group, work).finally(() => storage.close())
+
+    await moveIntoPlace(stagingFolder, path)
     return group
   } catch (error) {
-    if (existsSync(unfinished)) rmSync(unfinished, { recursive: true })
-    if (before === null && namesIn(path)?.length === 0) rmdirSync(path)
-    throw reworded(path, error)
+    if (existsSync(stagingFolder)) rmSync(stagingFolder, { recursive: true })
+    if (initialState === 'missing' && inspectTarget(path) === 'empty') rmdirSync(path)
+
+    throw toRestoreError(path, error)
   }
 }
 
 /**
- * Keeps root out of the folders of other users. They could replace a name with a link, and lead root to any
- * file.
+ * Keeps root from restoring anywhere below another user's folder. That user could replace part of the path
+ * with a symbolic link, and so redirect root's writes to any file.
  */
-function checkOwners(path: string): void {
-  if (process.geteuid?.() !== 0) return
+function checkSafeForRoot(path: string): void {
+  if (process.geteuid?.() !== rootUid) return
+
   for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
-    // Both the owner of a link and the owner of its target count.
-    const owners = existsSync(folder) ? [lstatSync(folder).uid, statSync(folder).uid] : []
-    const other = owners.find((uid) => uid !== 0)
-    if (other === undefined) continue
-    throw new QuorateError(
-      'BadOption',
-      `${folder} belongs to user ${other}, who could lead root to other files. Restore as that user, or into a ` +
-        'directory that belongs to root, like all folders above it',
-    )
+    if (!existsSync(folder)) continue
+
+    // If the folder is a link, both the link and its target must belong to root.
+    const owners = [lstatSync(folder).uid, statSync(folder).uid]
+    const otherUser = owners.find((uid) => uid !== rootUid)
+    if (otherUser !== undefined) {
+      throw new QuorateError(
+        'BadOption',
+        `${folder} belongs to user ${otherUser}, who could lead root to other files. ` +
+          'Restore as that user, or into a directory that belongs to root, like all folders above it',
+      )
+    }
   }
 }
 
-/** Rewords the storage error for a failed write, because its advice is meant for a running replica. */
-function reworded(path: string, error: unknown): unknown {
-  if (!(error instanceof QuorateError) || error.code !== 'StorageFailed') return error
-  const { message: problem } = types.isNativeError(error.cause) ? error.cause : error
-  const message = `${path} could not be written: ${problem}. Nothing was left there. Correct the cause, then restore again`
-  return new QuorateError('StorageFailed', message, { cause: error })
+/** @throws {QuorateError} `BadOption` if `path` exists but is not a directory */
+function inspectTarget(path: string): 'missing' | 'empty' | 'occupied' {
+  if (!existsSync(path)) return 'missing'
+  if (!statSync(path).isDirectory()) throw wouldOverwriteError(`${path} is not a directory`)
+
+  return listContents(path).length === 0 ? 'empty' : 'occupied'
 }
 
-/** Returns the names in a directory, or `null` if it does not exist. */
-function namesIn(path: string): string[] | null {
-  if (!existsSync(path)) return null
-  return statSync(path).isDirectory() ? listContents(path) : fail(`${path} is not a directory`)
-}
-
-/**
- * Moves the finished storage into place, starting with the folder `lock`. This first rename fails if a
- * process already uses the directory: the `lock` folder there then contains a socket, and a rename replaces
- * only an empty folder.
- */
-async function moveUp(unfinished: string, path: string): Promise<void> {
-  const moved: string[] = []
-  try {
-    for (const name of readdirSync(unfinished).sort()) {
-      renameSync(join(unfinished, name), join(path, name))
-      moved.push(name)
-    }
-    await syncFile(path)
-    rmdirSync(unfinished)
-    await syncFile(path)
-  } catch (error) {
-    // XFS reports `EEXIST`, and most other file systems `ENOTEMPTY`. If another restore has finished first,
-    // our `lock` folder may have replaced the one from that restore. Do not move `lock` back: a replica may
-    // already use it.
-    if (['EEXIST', 'ENOTEMPTY'].includes(`${(error as NodeJS.ErrnoException).code}`)) {
-      fail(`${path} is not empty`)
-    }
-    mkdirSync(unfinished, { recursive: true })
-    for (const name of moved) renameSync(join(path, name), join(unfinished, name))
-    throw error
-  }
-}
-
-/** A write is full when its payloads reach this size. Larger writes would need too much memory. */
-const writeBytes = 2 ** 20
-
-async function writeAll(
+async function fillStorage(
   storage: Storage,
   stored: Stored,
   group: NewGroup,
   { progress, signal }: LongWork,
 ): Promise<void> {
-  const { snapshot, start, entries } = stored
-  let offset = 0
-  for await (const bytes of snapshot?.chunks ?? []) {
+  const write: (write: StorageWrite) => Promise<void> = promisify(storage.write.bind(storage))
+  let writtenBytes = 0
+
+  for await (const bytes of stored.snapshot?.chunks ?? []) {
     signal?.throwIfAborted()
-    await writeTo(storage, { chunk: { offset, bytes } })
-    offset += bytes.length
-    progress?.(offset)
+    await write({ chunk: { offset: writtenBytes, bytes } })
+    writtenBytes += bytes.length
+    progress?.(writtenBytes)
   }
-  const at = snapshot && { index: snapshot.index, chain: snapshot.chain }
-  await writeTo(storage, { ...group, ...(at && { snapshot: at }), begin: start })
-  for (let count = 0; count < entries.length; ) {
+
+  await write(createMetadataWrite(stored, group))
+
+  for (const batch of splitIntoBatches(stored.entries)) {
     signal?.throwIfAborted()
-    const append: Entry[] = []
-    for (let bytes = 0; bytes < writeBytes && count < entries.length; count++) {
-      const entry = entries[count] as Entry
-      append.push(entry)
-      bytes += entry.payload.length
-      offset += entry.payload.length
-    }
-    await writeTo(storage, { append })
-    progress?.(offset)
+    await write({ append: batch.entries })
+    writtenBytes += batch.payloadBytes
+    progress?.(writtenBytes)
   }
+
   signal?.throwIfAborted()
 }
 
-const writeTo = (storage: Storage, write: StorageWrite): Promise<void> =>
-  promisify(storage.write.bind(storage))(write)
+/** Returns the write that records the new group, completes the snapshot and sets the start of the log. */
+function createMetadataWrite({ snapshot, start }: Stored, group: NewGroup): StorageWrite {
+  if (snapshot === null) return { ...group, begin: start }
+  return { ...group, snapshot: { index: snapshot.index, chain: snapshot.chain }, begin: start }
+}
 
-function fail(found: string): never {
-  throw new QuorateError(
-    'BadOption',
-    `${found}. Choose another directory: a restore never overwrites anything`,
-  )
+function* splitIntoBatches(entries: readonly Entry[]): Generator<EntryBatch> {
+  let batch: EntryBatch = { entries: [], payloadBytes: 0 }
+
+  for (const entry of entries) {
+    batch.entries.push(entry)
+    batch.payloadBytes += entry.payload.length
+
+    if (batch.payloadBytes >= batchPayloadBytes) {
+      yield batch
+      batch = { entries: [], payloadBytes: 0 }
+    }
+  }
+
+  if (batch.entries.length > 0) yield batch
+}
+
+/**
+ * Moves the contents of the staging folder into the target directory.
+ *
+ * The names are sorted so that `lock` moves first. If another process is already using the directory, its
+ * `lock` folder contains a socket, and our rename fails because it can only replace an empty folder.
+ */
+async function moveIntoPlace(stagingFolder: string, path: string): Promise<void> {
+  const movedNames: string[] = []
+
+  try {
+    for (const name of readdirSync(stagingFolder).sort()) {
+      renameSync(join(stagingFolder, name), join(path, name))
+      movedNames.push(name)
+    }
+    await syncPath(path)
+
+    rmdirSync(stagingFolder)
+    await syncPath(path)
+  } catch (error) {
+    // Do not roll back after a conflict. If a concurrent restore finished first, our `lock` folder may have
+    // replaced the one it created, and a replica may already be using ours.
+    if (isNotEmptyError(error)) throw wouldOverwriteError(`${path} is not empty`)
+
+    mkdirSync(stagingFolder, { recursive: true })
+    for (const name of movedNames) renameSync(join(path, name), join(stagingFolder, name))
+    throw error
+  }
+}
+
+/** A rename onto a non-empty folder fails with EEXIST on XFS, and ENOTEMPTY on most other file systems. */
+function isNotEmptyError(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'EEXIST' || code === 'ENOTEMPTY'
+}
+
+function wouldOverwriteError(problem: string): QuorateError {
+  const message = `${problem}. Choose another directory: a restore never overwrites anything`
+  return new QuorateError('BadOption', message)
+}
+
+/** Rewords a `StorageFailed` error, whose advice is meant for a running replica. Others pass through. */
+function toRestoreError(path: string, error: unknown): unknown {
+  if (!(error instanceof QuorateError) || error.code !== 'StorageFailed') return error
+
+  const rootCause = types.isNativeError(error.cause) ? error.cause : error
+  const message =
+    `${path} could not be written: ${rootCause.message}. ` +
+    'Nothing was left there. Correct the cause, then restore again'
+  return new QuorateError('StorageFailed', message, { cause: error })
 }

@@ -1,0 +1,8 @@
+/** Options for monitoring and cancelling a long-running task, such as a backup or a restore. */
+export interface LongWork {
+  /** Called periodically with the number of bytes processed so far. */
+  readonly progress?: ((bytes: number) => void) | undefined
+
+  /** Cancels the task, which then fails with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
+}
