@@ -1,48 +1,64 @@
-// Authenticates the daemon. Corosync's sockets are abstract, so any local user can bind their names while
-// they are free. Corosync checks its clients, but its libraries trust every process that listens.
+// Authenticates the Corosync daemon. Its sockets live in Linux's abstract namespace, where any local user can
+// bind a name that is free. The daemon checks who its clients are, but its client libraries trust whichever
+// process is listening, so we have to check for an impostor ourselves.
 
 import { existsSync } from 'node:fs'
 import { CorosyncError } from './errors.ts'
-import { type UnixPeer, unixListener } from './unix-sockets.ts'
+import { socketNameBytesMax, type UnixPeer, unixListener } from './unix-sockets.ts'
 
-/** Corosync's services. Each has a socket with its name. */
+/** Corosync's services, each of which listens on a socket of the same name. */
 export const corosyncServices = ['cfg', 'cmap', 'cpg', 'quorum', 'votequorum'] as const
 
-/** Name of a service, which is also the name of its socket. */
 export type CorosyncService = (typeof corosyncServices)[number]
 
-/** Returns the socket that libqb, Corosync's IPC library, connects to. It pads abstract names with NULs. */
-const locateSocket = (service: CorosyncService): string =>
-  existsSync('/etc/libqb/force-filesystem-sockets') ? `/var/run/${service}` : `@${service.padEnd(107, '\0')}`
+const rootUid = 0
 
 /**
- * Returns the daemon that listens on a service's socket, or `null` if no process does. Sends nothing, and
- * never blocks.
+ * Returns the daemon that listens on a service's socket, or `null` if nothing is listening. The probe sends
+ * no data and never blocks.
  *
- * Call it immediately before you run one of Corosync's tools, and do not run the tool after `null`. An
- * impostor can take a free name at any moment, and libqb's handshake alone lets it truncate the client's
- * files.
+ * Call this immediately before running one of Corosync's tools, and do not run the tool if the result is
+ * `null`. An impostor can claim a free name at any moment, and the handshake of libqb (Corosync's IPC
+ * library) is all it needs to truncate the client's files.
  *
  * @param call what the caller is about to run, for the error message
- * @throws {CorosyncError} `CS_ERR_SECURITY`: the listener is neither root nor this process's user;
- * `CS_ERR_TRY_AGAIN`: it accepts no connections
+ * @throws {CorosyncError} `CS_ERR_SECURITY` if the listener runs neither as root nor as our own user;
+ * `CS_ERR_TRY_AGAIN` if it is not accepting connections
  */
 export function findDaemon(service: CorosyncService, call: string): UnixPeer | null {
-  let listener: UnixPeer | null
-  try {
-    listener = unixListener(locateSocket(service))
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
-    const hint = `The process that listens on Corosync's socket @${service} accepts no connections. Find it with "ss -xlp".`
-    throw new CorosyncError('CS_ERR_TRY_AGAIN', call, hint)
-  }
+  const listener = findListener(service, call)
   if (listener !== null) checkPeer(listener, service, call)
   return listener
 }
 
-/** @throws {CorosyncError} `CS_ERR_SECURITY`: the peer is neither root nor this process's user */
+/** @throws {CorosyncError} `CS_ERR_SECURITY` if the peer runs neither as root nor as our own user */
 export function checkPeer({ pid, uid }: UnixPeer, service: CorosyncService, call: string): void {
-  if (uid === 0 || uid === process.geteuid?.()) return
-  const problem = `Rejected the process on Corosync's socket @${service} (uid ${uid}, pid ${pid}), because it does not run as root`
-  throw new CorosyncError('CS_ERR_SECURITY', call, `${problem}. Kill it, and restart Corosync.`)
+  const isTrusted = uid === rootUid || uid === process.geteuid?.()
+  if (isTrusted) return
+
+  const hint =
+    `Rejected the process on Corosync's socket @${service} (uid ${uid}, pid ${pid}), ` +
+    'because it does not run as root. Kill it, and restart Corosync.'
+  throw new CorosyncError('CS_ERR_SECURITY', call, hint)
+}
+
+function findListener(service: CorosyncService, call: string): UnixPeer | null {
+  try {
+    return unixListener(locateSocket(service))
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
+
+    const hint =
+      `The process that listens on Corosync's socket @${service} accepts no connections. ` +
+      'Find it with "ss -xlp".'
+    throw new CorosyncError('CS_ERR_TRY_AGAIN', call, hint)
+  }
+}
+
+/** Returns the name of the socket that libqb would connect to. */
+function locateSocket(service: CorosyncService): string {
+  if (existsSync('/etc/libqb/force-filesystem-sockets')) return `/var/run/${service}`
+
+  // libqb pads abstract names to their maximum length.
+  return `@${service.padEnd(socketNameBytesMax, '\0')}`
 }

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs'
 import { explainMissingHeader, findHeader } from '@quorate/test-support/unpack-corosync'
 import { test } from 'uvu'
 import { equal, instance, is, match, not, throws } from 'uvu/assert'
-import { CorosyncError, statusCode, statuses, unwrap } from './errors.ts'
+import { CorosyncError, checkStatus, statusCode, statuses } from './errors.ts'
 
 function failure(status: number): CorosyncError {
   try {
-    unwrap(status, 'cpg_join')
+    checkStatus(status, 'cpg_join')
   } catch (error) {
     instance(error, CorosyncError)
     return error as CorosyncError
@@ -15,7 +15,7 @@ function failure(status: number): CorosyncError {
 }
 
 test('CS_OK does not throw', () => {
-  unwrap(statuses.CS_OK, 'cpg_join')
+  checkStatus(statuses.CS_OK, 'cpg_join')
 })
 
 test('every status but CS_OK throws an error that names the status and the C function', () => {
@@ -71,7 +71,7 @@ test('an error without a cause has no property `cause`', () => {
 })
 
 test('an unknown status throws CS_ERR_LIBRARY', () => {
-  throws(() => unwrap(Number.NaN, 'cpg_join'), /CS_ERR_LIBRARY/)
+  throws(() => checkStatus(Number.NaN, 'cpg_join'), /CS_ERR_LIBRARY/)
 })
 
 const header = findHeader('corotypes.h') ?? ''

@@ -1,60 +1,7 @@
+// Corosync's C functions report failure through a numeric status. This file turns such a status into a
+// `CorosyncError` with a readable code and, for the common failures, a hint for the operator.
+
 import { recognizeCopies } from '@quorate/util'
-
-/**
- * Name of a `cs_error_t` in corosync/corotypes.h, or one of Quorate's codes. `LIBRARY_MISSING`: the shared
- * library or a function of it is not installed. `CLOSED`: the handle was closed.
- */
-export type CorosyncErrorCode = StatusCode | 'LIBRARY_MISSING' | 'CLOSED'
-
-const hints: Partial<Record<CorosyncErrorCode, string>> = {
-  CS_ERR_LIBRARY: 'Is corosync running on this node? (systemctl status corosync; corosync-cfgtool -s)',
-  CS_ERR_ACCESS:
-    // The line breaks are necessary: with `uidgid` on one line, Corosync neither reloads nor starts.
-    "Only root and admitted users may use Corosync. To admit the user NAME, run as root: printf 'uidgid {\\n  uid: NAME\\n}\\n' > /etc/corosync/uidgid.d/NAME && corosync-cfgtool -R",
-  CS_ERR_TRY_AGAIN: 'Flow control or a membership change is in progress. Try again after some milliseconds.',
-  CS_ERR_EXIST:
-    'This process is already in the group. A process can join a group only once, and two containers of one host need different process ids (--pid=host).',
-  CS_ERR_NO_RESOURCES: 'Are file descriptors or space in /dev/shm exhausted? (ulimit -n; df /dev/shm)',
-  CS_ERR_NO_SPACE: 'Is /dev/shm full? (df /dev/shm)',
-}
-
-/** The functions that connect to the daemon, and so open the files that it creates in /dev/shm. */
-const connectingCalls = /^[a-z]+(_model)?_initialize/
-
-function findHint(code: CorosyncErrorCode, call: string): string | undefined {
-  if (code === 'CS_ERR_NOT_EXIST' && connectingCalls.test(call)) {
-    return "Does this process see Corosync's /dev/shm? A container must share it with the host (--ipc=host)."
-  }
-  return hints[code]
-}
-
-/** A call to corosync failed. */
-export class CorosyncError extends Error {
-  override readonly name = 'CorosyncError'
-  readonly code: CorosyncErrorCode
-  /** Name of the C function that failed, such as `cpg_join`. */
-  readonly call: string
-  /** Advice on what to do. */
-  readonly hint: string | undefined
-
-  constructor(
-    code: CorosyncErrorCode,
-    call: string,
-    hint: string | undefined = findHint(code, call),
-    cause?: unknown,
-  ) {
-    super(`${call}: ${code}${hint === undefined ? '' : `. ${hint}`}`, cause === undefined ? {} : { cause })
-    this.code = code
-    this.call = call
-    this.hint = hint
-  }
-}
-
-recognizeCopies(CorosyncError, 'CorosyncError')
-
-export function unwrap(status: number, call: string): void {
-  if (status !== statuses.CS_OK) throw new CorosyncError(statusCode(status), call)
-}
 
 /** `cs_error_t` in corosync/corotypes.h. */
 export const statuses = {
@@ -92,11 +39,81 @@ export const statuses = {
 
 export type StatusCode = Exclude<keyof typeof statuses, 'CS_OK'>
 
-const codes = new Map(Object.entries(statuses).map(([code, status]) => [status as number, code]))
-
 /**
- * Returns the name of `status`. An unknown value, which a newer library may return, becomes `CS_ERR_LIBRARY`.
+ * The name of a `cs_error_t` in corosync/corotypes.h, or one of Quorate's own codes:
+ *
+ * - `LIBRARY_MISSING`: the shared library is not installed, or lacks the function.
+ * - `CLOSED`: the handle was closed.
  */
+export type CorosyncErrorCode = StatusCode | 'LIBRARY_MISSING' | 'CLOSED'
+
+/** A failed call to Corosync. */
+export class CorosyncError extends Error {
+  override readonly name = 'CorosyncError'
+  readonly code: CorosyncErrorCode
+
+  /** Name of the C function that failed, such as `cpg_join`. */
+  readonly call: string
+
+  /** Advice on how to fix the problem, which is also part of the message. */
+  readonly hint: string | undefined
+
+  constructor(
+    code: CorosyncErrorCode,
+    call: string,
+    hint: string | undefined = findHint(code, call),
+    cause?: unknown,
+  ) {
+    const summary = `${call}: ${code}`
+    const message = hint === undefined ? summary : `${summary}. ${hint}`
+    super(message, cause === undefined ? {} : { cause })
+
+    this.code = code
+    this.call = call
+    this.hint = hint
+  }
+}
+
+// Keeps `instanceof` working if an application loads more than one copy of this package.
+recognizeCopies(CorosyncError, 'CorosyncError')
+
+/** Throws a `CorosyncError` unless the C function `call` returned `CS_OK`. */
+export function checkStatus(status: number, call: string): void {
+  if (status !== statuses.CS_OK) throw new CorosyncError(statusCode(status), call)
+}
+
+const codesByStatus = new Map<number, string>(
+  Object.entries(statuses).map(([code, status]) => [status, code]),
+)
+
+/** Returns the name of a status. An unknown status, perhaps from a newer library, is `CS_ERR_LIBRARY`. */
 export function statusCode(status: number): StatusCode {
-  return (codes.get(status) ?? 'CS_ERR_LIBRARY') as StatusCode
+  return (codesByStatus.get(status) ?? 'CS_ERR_LIBRARY') as StatusCode
+}
+
+const defaultHints: Partial<Record<CorosyncErrorCode, string>> = {
+  CS_ERR_LIBRARY: 'Is corosync running on this node? (systemctl status corosync; corosync-cfgtool -s)',
+
+  // Keep the line breaks in this command. Corosync neither reloads nor starts if `uidgid` is on one line.
+  CS_ERR_ACCESS:
+    'Only root and admitted users may use Corosync. To admit the user NAME, run as root: ' +
+    "printf 'uidgid {\\n  uid: NAME\\n}\\n' > /etc/corosync/uidgid.d/NAME && corosync-cfgtool -R",
+
+  CS_ERR_TRY_AGAIN: 'Flow control or a membership change is in progress. Try again after some milliseconds.',
+  CS_ERR_EXIST:
+    'This process is already in the group. A process can join a group only once, ' +
+    'and two containers of one host need different process ids (--pid=host).',
+  CS_ERR_NO_RESOURCES: 'Are file descriptors or space in /dev/shm exhausted? (ulimit -n; df /dev/shm)',
+  CS_ERR_NO_SPACE: 'Is /dev/shm full? (df /dev/shm)',
+}
+
+/** Matches the functions that connect to the daemon, which involves opening its files in /dev/shm. */
+const connectCallPattern = /^[a-z]+(_model)?_initialize/
+
+function findHint(code: CorosyncErrorCode, call: string): string | undefined {
+  if (code === 'CS_ERR_NOT_EXIST' && connectCallPattern.test(call)) {
+    return "Does this process see Corosync's /dev/shm? A container must share it with the host (--ipc=host)."
+  }
+
+  return defaultHints[code]
 }

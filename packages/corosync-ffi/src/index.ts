@@ -1,14 +1,16 @@
+// Low-level access to Corosync's C libraries, for use by the other Quorate packages. Applications should use
+// `@quorate/cpg-transport` and `@quorate/cmap-config` instead.
+
 export { checkObject, checkType, encodeFlags, lookUp, rejectArgument } from './arguments.ts'
+export { callHandler, trampoline } from './callbacks.ts'
 export { type CorosyncService, corosyncServices, findDaemon } from './daemon.ts'
 export { CorosyncError, type CorosyncErrorCode } from './errors.ts'
 export {
-  callHandler,
   checkHandleOptions,
   type DispatchFlag,
   Handle,
   type HandleOptions,
   type OpenedHandle,
-  trampoline,
 } from './handle.ts'
 export { createHandle } from './handle-lifetime.ts'
 export { addressOf, copyMemory, copyUint32s } from './libc.ts'

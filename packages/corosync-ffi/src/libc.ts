@@ -1,6 +1,8 @@
+// The libc functions that Node.js does not expose, and helpers for exchanging memory with C code. A C pointer
+// is represented as a bigint.
+
 import { Library, loadKoffi } from './library.ts'
 
-/** Functions of the C library that Node does not offer. */
 export const libc: Library = new Library({
   soname: 'libc.so.6',
   debianPackage: 'libc6',
@@ -18,20 +20,22 @@ export const libc: Library = new Library({
   ],
 })
 
-function fill<T extends ArrayBufferView>(copy: T, pointer: bigint): T {
-  if (copy.byteLength > 0) libc.native('memcpy')(copy, pointer, copy.byteLength)
-  return copy
-}
-
+/** Copies `length` bytes of native memory into a new buffer. */
 export function copyMemory(pointer: bigint, length: number): Buffer {
-  return fill(Buffer.allocUnsafe(length), pointer)
+  return copyInto(Buffer.allocUnsafe(length), pointer)
 }
 
-/** Returns the C address of `bytes`. It is valid as long as something refers to `bytes`. */
+/** Copies a native array of `count` uint32 values. */
+export function copyUint32s(pointer: bigint, count: number): Uint32Array {
+  return copyInto(new Uint32Array(count), pointer)
+}
+
+/** Returns the C address of `bytes`, which is valid only for as long as you keep a reference to `bytes`. */
 export function addressOf(bytes: ArrayBufferView): bigint {
   return loadKoffi().address(bytes)
 }
 
-export function copyUint32s(pointer: bigint, count: number): Uint32Array {
-  return fill(new Uint32Array(count), pointer)
+function copyInto<T extends ArrayBufferView>(target: T, source: bigint): T {
+  if (target.byteLength > 0) libc.native('memcpy')(target, source, target.byteLength)
+  return target
 }

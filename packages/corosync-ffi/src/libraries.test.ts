@@ -6,7 +6,7 @@ import { explainMissingHeader, findHeader } from '@quorate/test-support/unpack-c
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { libcmap, libcpg, libquorum, libvotequorum } from './libraries.ts'
-import { parsePrototype } from './library.ts'
+import { parsePrototype } from './prototypes.ts'
 
 const headers = [
   { library: libcmap, header: 'cmap.h' },

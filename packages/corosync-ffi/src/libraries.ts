@@ -1,8 +1,9 @@
-// Corosync's client libraries. The prototypes are copied word for word from Corosync's headers.
+// Declares the functions and callback types that we use from Corosync's four client libraries. Each prototype
+// is copied verbatim from Corosync's headers, and is parsed by prototypes.ts.
 
 import { Library } from './library.ts'
 
-/** libcpg, closed process groups: cpg_overview(3). */
+/** Closed process groups, which provide membership and ordered multicast. See cpg_overview(3). */
 export const libcpg: Library = new Library({
   soname: 'libcpg.so.4',
   debianPackage: 'libcpg4',
@@ -29,7 +30,7 @@ export const libcpg: Library = new Library({
   ],
 })
 
-/** libquorum, the quorum of this node: quorum_overview(3). */
+/** Reports whether this node is quorate. See quorum_overview(3). */
 export const libquorum: Library = new Library({
   soname: 'libquorum.so.5',
   debianPackage: 'libquorum5',
@@ -48,7 +49,7 @@ export const libquorum: Library = new Library({
   ],
 })
 
-/** libvotequorum, the votes behind the quorum: votequorum_overview(3). */
+/** Reports the votes on which the quorum is based. See votequorum_overview(3). */
 export const libvotequorum: Library = new Library({
   soname: 'libvotequorum.so.8',
   debianPackage: 'libvotequorum8',
@@ -63,7 +64,7 @@ export const libvotequorum: Library = new Library({
   ],
 })
 
-/** libcmap, the daemon's configuration map: cmap_overview(3). */
+/** Reads, writes and tracks the daemon's configuration map. See cmap_overview(3). */
 export const libcmap: Library = new Library({
   soname: 'libcmap.so.4',
   debianPackage: 'libcmap4',

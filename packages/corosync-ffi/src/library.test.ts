@@ -5,7 +5,8 @@ import { createRequire } from 'node:module'
 import { test } from 'uvu'
 import { equal, instance, is, match, throws } from 'uvu/assert'
 import { CorosyncError, statuses } from './errors.ts'
-import { Library, parsePrototype } from './library.ts'
+import { Library } from './library.ts'
+import { parsePrototype } from './prototypes.ts'
 
 const missing = new Library({
   soname: 'libquorate-does-not-exist.so.1',

@@ -15,6 +15,7 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-poll-'))
 process.on('exit', () => rmSync(folder, { recursive: true }))
 
 let fifos = 0
+
 /** Returns one descriptor for both ends of a pipe. */
 function openPipe(): number {
   const path = join(folder, String(++fifos))

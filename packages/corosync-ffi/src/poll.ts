@@ -1,144 +1,168 @@
+// Watches a file descriptor that belongs to a C library, which Node.js has no API for. There are two
+// implementations: `LoopWatch` adds the descriptor to the event loop through koffi, our FFI library, and
+// `ThreadWatch` falls back on calling poll(2) in libuv's thread pool.
+
 import { fstatSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
 import { libc } from './libc.ts'
 import { loadKoffi } from './library.ts'
 
-/** Watches one descriptor. The callback is called again as long as there is something to read. */
+/** A watch is level-triggered: its callback keeps being called for as long as there is something to read. */
 export interface Watch {
   /** Resumes the watch after `stop`. A new watch is already running. */
   start(): void
+
   /** Pauses the watch. A paused watch keeps the process alive for at most `pollTimeoutMs`. */
   stop(): void
-  /** Stops the watch. Call this before you close the descriptor. */
+
+  /** Stops the watch for good. Call this before you close the descriptor. */
   close(): void
 }
 
-/** Undocumented interface of koffi 3.3.4. koffi's own types for it are wrong. */
+/** An undocumented interface of koffi 3.3.4, declared here because koffi's own types for it are wrong. */
 interface KoffiPoll extends Omit<Watch, 'start'> {
   start(options: { readable: boolean }, callback: () => void): void
 }
 
+const koffiPollOptions = { readable: true }
+
+// POLLIN and POLLOUT in poll.h.
+const pollIn = 1
+const pollOut = 4
+
+/** Bounds how long a stopped `ThreadWatch` occupies its thread and keeps the process alive. */
+const pollTimeoutMs = 200
+
 /**
- * Calls `onReadable` when `fd` is readable. By default, the main thread waits on its event loop if koffi
- * supports it. In all other cases, the watch uses one of libuv's threads.
+ * Calls `onReadable` whenever `fd` is readable.
  *
- * @throws {Error} `EBADF`: `fd` is not open
+ * @param waitOn the preferred implementation. Worker threads always use `thread`.
+ * @throws {Error} `EBADF` if `fd` is not open
  */
 export function watchReadable(
   fd: number,
   onReadable: () => void,
-  on: 'loop' | 'thread' = typeof loadKoffi().node?.poll === 'function' ? 'loop' : 'thread',
+  waitOn: 'loop' | 'thread' = defaultWaitMode(),
 ): Watch {
-  // fstat throws if `fd` is not open, whereas libuv aborts the process. `bigint` avoids a bug of Node: after
-  // a plain fstat of a socket, the next `fs.realpathSync` stops at the first symbolic link. So the next
-  // import of a linked package would fail.
-  fstatSync(fd, { bigint: true })
-  // In a worker thread, koffi's watch could outlive the thread, call code that is gone, and crash the
-  // process.
-  const onLoop = on === 'loop' && isMainThread
-  return onLoop ? new LoopWatch(fd, onReadable) : new ThreadWatch(fd, onReadable)
+  checkOpen(fd)
+
+  // In a worker, koffi's watch could outlive the thread and crash the process by calling code that is gone.
+  if (waitOn === 'loop' && isMainThread) return new LoopWatch(fd, onReadable)
+  return new ThreadWatch(fd, onReadable)
 }
 
-const readable = { readable: true }
+/** Returns a function that tells whether a write to `fd` would succeed or fail without blocking. */
+export function createWritableCheck(fd: number): () => boolean {
+  const pollfd = encodePollfd(fd, pollOut)
 
-/**
- * Defers `onReadable` with setImmediate, because koffi's callback must not throw. Also, Node 26 runs no
- * microtasks after koffi's callback.
- */
+  return () => {
+    // The result is -1 if a signal arrives while `fd` is not writable.
+    const readyCount = libc.native('poll')(pollfd, 1, 0)
+    return readyCount > 0
+  }
+}
+
+function defaultWaitMode(): 'loop' | 'thread' {
+  const supportsLoop = typeof loadKoffi().node?.poll === 'function'
+  return supportsLoop ? 'loop' : 'thread'
+}
+
+/** Throws if `fd` is not open, in which case libuv would abort the whole process. */
+function checkOpen(fd: number): void {
+  // `bigint` avoids a Node.js bug: after a plain fstat of a socket, the next `fs.realpathSync` stops at the
+  // first symbolic link, which breaks the next import of a linked package.
+  fstatSync(fd, { bigint: true })
+}
+
+/** Returns a `struct pollfd { int fd; short events; short revents; }`. */
+function encodePollfd(fd: number, events: number): Int32Array {
+  const pollfd = Int32Array.of(fd, 0)
+  const eventFields = new Int16Array(pollfd.buffer, Int32Array.BYTES_PER_ELEMENT)
+  eventFields[0] = events
+  return pollfd
+}
+
 class LoopWatch implements Watch {
   readonly #poll: KoffiPoll
-  readonly #ready: () => void
-  #soon: NodeJS.Immediate | undefined
+  readonly #onReadable: () => void
+  #scheduledCallback: NodeJS.Immediate | undefined
 
   constructor(fd: number, onReadable: () => void) {
-    this.#ready = () => {
-      this.#soon ??= setImmediate(() => {
-        this.#soon = undefined
-        onReadable()
-      })
-    }
-    this.#poll = loadKoffi().node.poll(fd, readable, this.#ready) as unknown as KoffiPoll
+    this.#onReadable = onReadable
+    this.#poll = loadKoffi().node.poll(fd, koffiPollOptions, this.#scheduleCallback) as unknown as KoffiPoll
   }
 
   start(): void {
-    this.#poll.start(readable, this.#ready)
+    this.#poll.start(koffiPollOptions, this.#scheduleCallback)
   }
 
   stop(): void {
-    this.#cancel()
+    this.#cancelCallback()
     this.#poll.stop()
   }
 
   close(): void {
-    this.#cancel()
+    this.#cancelCallback()
     this.#poll.close()
   }
 
-  #cancel(): void {
-    clearImmediate(this.#soon)
-    this.#soon = undefined
+  /** Defers `onReadable`, because koffi's callback must not throw and Node 26 runs no microtasks after it. */
+  readonly #scheduleCallback = (): void => {
+    if (this.#scheduledCallback !== undefined) return
+
+    this.#scheduledCallback = setImmediate(() => {
+      this.#scheduledCallback = undefined
+      this.#onReadable()
+    })
+  }
+
+  #cancelCallback(): void {
+    clearImmediate(this.#scheduledCallback)
+    this.#scheduledCallback = undefined
   }
 }
 
-const pollIn = 1
-const pollOut = 4
-/**
- * Timeout of each poll(2). A stopped watch occupies its thread, and keeps the process alive, for at most this
- * time.
- */
-const pollTimeoutMs = 200
-
-/** Returns a `struct pollfd`: int fd, short events, short revents. */
-function pollfdOf(fd: number, events: number): Int32Array {
-  const pollfd = Int32Array.of(fd, 0)
-  new Int16Array(pollfd.buffer)[2] = events
-  return pollfd
-}
-
-/** Returns a function that checks whether a write to `fd` returns immediately, with success or an error. */
-export function writableCheck(fd: number): () => boolean {
-  const pollfd = pollfdOf(fd, pollOut)
-  // poll(2) returns -1 if a signal arrives while `fd` is not writable.
-  return () => libc.native('poll')(pollfd, 1, 0) > 0
-}
-
-/** Calls poll(2) again and again, on one of libuv's threads. */
 class ThreadWatch implements Watch {
   readonly #pollfd: Int32Array
   readonly #onReadable: () => void
-  #running = false
-  #waiting = false
+  #isRunning = false
+
+  /** A poll(2) cannot be cancelled, so it may still be in flight after `stop`. */
+  #isPollInFlight = false
 
   constructor(fd: number, onReadable: () => void) {
-    this.#pollfd = pollfdOf(fd, pollIn)
+    this.#pollfd = encodePollfd(fd, pollIn)
     this.#onReadable = onReadable
     this.start()
   }
 
   start(): void {
-    this.#running = true
-    this.#wait()
+    this.#isRunning = true
+    this.#poll()
   }
 
   stop(): void {
-    this.#running = false
+    this.#isRunning = false
   }
 
   close(): void {
     this.stop()
   }
 
-  #wait(): void {
-    if (this.#waiting) return
-    this.#waiting = true
-    libc.native('poll').async(this.#pollfd, 1, pollTimeoutMs, (error, ready) => {
-      this.#waiting = false
+  #poll(): void {
+    if (this.#isPollInFlight) return
+    this.#isPollInFlight = true
+
+    libc.native('poll').async(this.#pollfd, 1, pollTimeoutMs, (error, readyCount) => {
+      this.#isPollInFlight = false
       if (error !== null) throw error
-      if (!this.#running) return
+      if (!this.#isRunning) return
+
       try {
-        if (ready > 0) this.#onReadable()
+        if (readyCount > 0) this.#onReadable()
       } finally {
-        if (this.#running) this.#wait()
+        // The callback may have stopped the watch.
+        if (this.#isRunning) this.#poll()
       }
     })
   }

@@ -1,62 +1,67 @@
+// Keeps a connection to the Corosync daemon alive across restarts of the daemon. When the connection is lost,
+// a `Reconnector` reports the outage and retries with exponential backoff until it succeeds or is closed.
+
 import { CorosyncError } from './errors.ts'
 import { within } from './timeouts.ts'
 
-/**
- * The pause between attempts doubles from `firstPauseMs` up to `pauseMsMax`. Each pause is shortened at
- * random, by at most half, so that many processes do not reconnect at the same time.
- */
-const firstPauseMs = 100
-const pauseMsMax = 5000
-/** How long `close` waits for an attempt to which a hung daemon does not respond. */
-const closeWaitMs = 2000
+const initialBackoffMs = 100
+const backoffMsMax = 5000
+
+/** How long `close` waits for a connection attempt that is stuck on a hung daemon. */
+const closeTimeoutMs = 2000
 
 interface ReconnectorOptions<Connection> {
-  /** Connects, and calls `ended` if the connection closes unexpectedly. */
+  /** Opens a connection, which must call `ended` if it later closes unexpectedly. */
   connect(ended: (error: Error) => void): Promise<Connection>
-  /** Prepares a new connection. `current` already returns it. If `resume` fails, the connection is closed. */
+
+  /** Sets up a new connection, which is already `current`. If this fails, the connection is closed. */
   resume(connection: Connection): Promise<void>
-  /**
-   * Called when a connection has closed or an attempt has failed. Repeated errors of `connect` are reported
-   * once.
-   */
+
+  /** Called when the connection is lost or an attempt fails, unless `connect` repeats the last error. */
   down(error: Error): void
+
   /** Called when a lost connection has been replaced and `resume` has finished. */
   up(): void
 }
 
-/** Keeps one connection open until `close`. If it closes, a new one is made after a pause. */
 export class Reconnector<Connection extends { close(): Promise<void> }> {
   readonly #options: ReconnectorOptions<Connection>
   #current: Connection | undefined
-  /** The latest attempt to reconnect, or the closing of a connection that has ended. */
-  #work: Promise<void> = Promise.resolve()
-  #attempting = false
-  #timer: NodeJS.Timeout | undefined
-  #pauseMs = firstPauseMs
-  #lastFailure = ''
   #closing: Promise<void> | undefined
+
+  #isConnecting = false
+  #retryTimer: NodeJS.Timeout | undefined
+  #backoffMs = initialBackoffMs
+
+  /** The latest background task, which either closes a lost connection or attempts to reconnect. */
+  #backgroundTask: Promise<void> = Promise.resolve()
+
+  /** Code or message of the last error passed to `down`, used to suppress duplicates. */
+  #lastReportedFailure = ''
 
   constructor(options: ReconnectorOptions<Connection>) {
     this.#options = options
   }
 
+  /** The connection, or `undefined` during an outage. */
   get current(): Connection | undefined {
     return this.#current
   }
 
+  /** True as soon as `close` has been called. */
   get closed(): boolean {
     return this.#closing !== undefined
   }
 
-  /** Makes the first connection. If `connect` or `resume` fails, throws the error and does not try again. */
+  /** Makes the first connection. If `connect` or `resume` fails, this throws instead of retrying. */
   async open(): Promise<void> {
     await this.#connect()
-    if (this.#current === undefined) this.#retryLater()
+    if (this.#current === undefined) this.#scheduleReconnect()
   }
 
   /**
-   * Closes the connection within a few seconds. Call it only after `open` has finished. A second call waits,
-   * too.
+   * Stops reconnecting, and closes the connection within a few seconds. It must not be called until `open`
+   * has finished. Repeated calls return the same promise.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()
@@ -64,62 +69,73 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
   }
 
   async #close(): Promise<void> {
-    clearTimeout(this.#timer)
-    await within(closeWaitMs, this.#work, () => undefined)
+    clearTimeout(this.#retryTimer)
+    await within(closeTimeoutMs, this.#backgroundTask, () => undefined)
     await this.#current?.close()
   }
 
-  #ended(error: Error): void {
+  #handleConnectionLoss(error: Error): void {
     const connection = this.#current
     if (connection === undefined) return
+
     this.#current = undefined
-    if (!this.closed) this.#down(error)
-    // During an attempt, `#connect` closes the connection, and its caller tries again.
-    if (this.#attempting) return
-    this.#work = connection.close()
-    if (!this.closed) this.#retryLater()
+    this.#reportFailure(error)
+
+    // If an attempt is in progress, `#connect` closes the connection and its caller schedules the retry.
+    if (this.#isConnecting) return
+
+    this.#backgroundTask = connection.close()
+    if (!this.closed) this.#scheduleReconnect()
   }
 
-  #retryLater(): void {
-    const pauseMs = (this.#pauseMs * (1 + Math.random())) / 2
-    this.#pauseMs = Math.min(2 * this.#pauseMs, pauseMsMax)
-    this.#timer = setTimeout(() => {
-      this.#work = this.#work.then(() => this.#reconnect())
-    }, pauseMs)
+  #scheduleReconnect(): void {
+    // Wait for 50% to 100% of the backoff, so that the daemon's clients do not all reconnect together.
+    const jitter = (1 + Math.random()) / 2
+    const delayMs = this.#backoffMs * jitter
+    this.#backoffMs = Math.min(2 * this.#backoffMs, backoffMsMax)
+
+    this.#retryTimer = setTimeout(() => {
+      this.#backgroundTask = this.#backgroundTask.then(() => this.#reconnect())
+    }, delayMs)
   }
 
   async #reconnect(): Promise<void> {
     if (this.closed) return
+
     try {
       await this.#connect()
       if (this.#current !== undefined) {
-        this.#pauseMs = firstPauseMs
+        this.#backoffMs = initialBackoffMs
         this.#options.up()
       }
     } catch (error) {
-      if (!this.closed) this.#down(error as Error)
+      this.#reportFailure(error as Error)
     }
-    if (this.#current === undefined && !this.closed) this.#retryLater()
+
+    if (this.#current === undefined && !this.closed) this.#scheduleReconnect()
   }
 
   /**
-   * Makes a connection. Leaves `#current` undefined if the connection ends during `resume`, or `close` is
-   * called.
+   * Makes one connection attempt. Even without an error, `#current` ends up `undefined` if the connection is
+   * lost during `resume`, or if `close` is called in the meantime.
    */
   async #connect(): Promise<void> {
-    this.#attempting = true
+    this.#isConnecting = true
     let connection: Connection | undefined
     let isReady = false
+
     try {
-      connection = await this.#options.connect((error) => this.#ended(error))
+      connection = await this.#options.connect((error) => this.#handleConnectionLoss(error))
       this.#current = connection
-      // `resume` may already tell its user of the connection. So its failure is news, whatever was reported
-      // before.
-      this.#lastFailure = ''
+
+      // `resume` may tell the application about the new connection, so the next failure must be reported even
+      // if it is the same as the last one.
+      this.#lastReportedFailure = ''
+
       if (!this.closed) await this.#options.resume(connection)
       isReady = this.#current !== undefined && !this.closed
     } finally {
-      this.#attempting = false
+      this.#isConnecting = false
       if (!isReady) {
         this.#current = undefined
         await connection?.close()
@@ -127,10 +143,13 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
     }
   }
 
-  #down(error: Error): void {
+  #reportFailure(error: Error): void {
+    if (this.closed) return
+
     const failure = error instanceof CorosyncError ? error.code : error.message
-    if (failure === this.#lastFailure) return
-    this.#lastFailure = failure
+    if (failure === this.#lastReportedFailure) return
+
+    this.#lastReportedFailure = failure
     this.#options.down(error)
   }
 }

@@ -1,28 +1,40 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncError } from './errors.ts'
 
-const firstPauseMs = 5
-const pauseMsMax = 100
+const initialDelayMs = 5
+const delayMsMax = 100
 
 /**
- * Repeats `attempt` with growing pauses as long as it fails with CS_ERR_TRY_AGAIN. Calls get this error for
- * about 160 ms during a membership change, and after cpg_leave until Corosync has delivered the leave.
+ * Retries `attempt` with exponential backoff for as long as it fails with CS_ERR_TRY_AGAIN. Corosync returns
+ * this status for about 160 ms during a membership change, and after cpg_leave until it has delivered the
+ * leave. Any other error is rethrown immediately.
  *
- * @throws {CorosyncError} `CS_ERR_TRY_AGAIN`: `attempt` has not succeeded within `timeoutMs`
+ * @throws {CorosyncError} `CS_ERR_TRY_AGAIN` if no attempt succeeds within `timeoutMs`
  */
 export async function tryAgain<T>(timeoutMs: number, attempt: () => T | Promise<T>): Promise<T> {
-  const endMs = performance.now() + timeoutMs
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+  const deadlineMs = performance.now() + timeoutMs
+  let delayMs = initialDelayMs
+
+  while (true) {
     try {
       return await attempt()
     } catch (error) {
-      if (!(error instanceof CorosyncError) || error.code !== 'CS_ERR_TRY_AGAIN') throw error
-      if (performance.now() + pauseMs > endMs) {
-        const cause = `Gave up after ${timeoutMs / 1000} s. Corosync cannot form a ring, or is overloaded`
-        const hint = `${cause}. See corosync-quorumtool -s, and the log of corosync.`
-        throw new CorosyncError(error.code, error.call, hint)
-      }
+      if (!isRetryable(error)) throw error
+      if (performance.now() + delayMs > deadlineMs) throw timeoutError(error, timeoutMs)
     }
-    await sleep(pauseMs)
+
+    await sleep(delayMs)
+    delayMs = Math.min(2 * delayMs, delayMsMax)
   }
+}
+
+function isRetryable(error: unknown): error is CorosyncError {
+  return error instanceof CorosyncError && error.code === 'CS_ERR_TRY_AGAIN'
+}
+
+function timeoutError(lastError: CorosyncError, timeoutMs: number): CorosyncError {
+  const hint =
+    `Gave up after ${timeoutMs / 1000} s. Corosync cannot form a ring, or is overloaded. ` +
+    'See corosync-quorumtool -s, and the log of corosync.'
+  return new CorosyncError(lastError.code, lastError.call, hint)
 }

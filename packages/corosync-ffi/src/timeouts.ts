@@ -1,13 +1,17 @@
+const timedOut = Symbol('timed out')
+
 /**
- * Returns the result of `work`, or of `otherwise()` if `work` takes longer than `ms`. A result that arrives
- * in time counts, even if this process is busy and reads it late.
+ * Returns the result of `work`, or the result of `otherwise()` if `work` takes longer than `ms`. A timeout
+ * does not cancel the work.
  */
 export async function within<T>(ms: number, work: Promise<T>, otherwise: () => T | Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined
-  const late = Symbol('late')
-  const limit = new Promise<typeof late>((resolve) => {
-    timer = setTimeout(() => setImmediate(resolve, late), ms)
+  const timeout = new Promise<typeof timedOut>((resolve) => {
+    // If this process was busy, the result may have arrived in time without having been read yet.
+    // `setImmediate` lets the event loop handle pending I/O first, so that such a result still wins.
+    timer = setTimeout(() => setImmediate(resolve, timedOut), ms)
   })
-  const first = await Promise.race([work, limit]).finally(() => clearTimeout(timer))
-  return first === late ? otherwise() : first
+
+  const result = await Promise.race([work, timeout]).finally(() => clearTimeout(timer))
+  return result === timedOut ? otherwise() : result
 }

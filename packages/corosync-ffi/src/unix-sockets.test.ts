@@ -6,16 +6,16 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { sendUnixDatagram, unixAddress, unixListener } from './unix-sockets.ts'
+import { encodeUnixAddress, sendUnixDatagram, unixListener } from './unix-sockets.ts'
 
 test('the address of a path ends with a NUL, and that of an abstract name begins with one', () => {
-  equal([...unixAddress('/x')].slice(2), [47, 120, 0])
-  equal([...unixAddress('@x')].slice(2), [0, 120])
+  equal([...encodeUnixAddress('/x')].slice(2), [47, 120, 0])
+  equal([...encodeUnixAddress('@x')].slice(2), [0, 120])
 })
 
 test('a name that is too long is refused', () => {
-  throws(() => unixAddress(`/${'x'.repeat(107)}`), /has 108 bytes, and at most 107/)
-  is(unixAddress(`@${'x'.repeat(107)}`).length, 110)
+  throws(() => encodeUnixAddress(`/${'x'.repeat(107)}`), /has 108 bytes, and at most 107/)
+  is(encodeUnixAddress(`@${'x'.repeat(107)}`).length, 110)
 })
 
 test('if nobody listens, sendUnixDatagram throws an error that names the socket and the error code', () => {

@@ -1,92 +1,128 @@
+// Operations on Unix sockets that Node.js does not offer, such as sending a datagram or identifying the
+// process at the other end. A socket's `name` is either a path or, with a leading `@`, a name in Linux's
+// abstract namespace. See unix(7).
+
 import { getSystemErrorName } from 'node:util'
 import { libc } from './libc.ts'
 import { type Argument, loadKoffi } from './library.ts'
 
-const afUnix = 1
-const sockDgram = 2
-const sockCloexec = 0o2000000
-/** Size of sun_path in sockaddr_un, without the NUL that ends a path or starts an abstract name. */
-const nameBytesMax = 107
+// Constants from Linux's sys/socket.h.
+const AF_UNIX = 1
+const SOCK_STREAM = 1
+const SOCK_DGRAM = 2
+const SOCK_NONBLOCK = 0o4000
+const SOCK_CLOEXEC = 0o2000000
+const SHUT_RDWR = 2
+const SOL_SOCKET = 1
+const SO_PEERCRED = process.arch === 'ppc64' ? 21 : 17
+
+const defaultProtocol = 0
+const noFlags = 0
+
+// struct sockaddr_un { sa_family_t sun_family; char sun_path[108]; }
+const familyBytes = 2
+const pathBytes = 108
+
+/** One byte of `sun_path` is needed for the NUL that ends a path or starts an abstract name. */
+export const socketNameBytesMax: number = pathBytes - 1
+
+/** The process at the other end of a Unix socket. */
+export interface UnixPeer {
+  /** Process id, or 0 if the process is not visible in this container. */
+  readonly pid: number
+
+  /** Effective user id. */
+  readonly uid: number
+}
 
 /**
- * Sends a datagram to the Unix socket `name`: a path, or a name in the abstract namespace with a leading `@`.
- * Waits while the receiver's queue is full, as sd_notify(3) does.
+ * Sends a datagram to the socket `name`. Like sd_notify(3), this blocks while the receiver's queue is full.
  *
- * @throws {Error} `name` is too long, or a system call failed. The system's error has a `code`, such as
- * `ECONNREFUSED` if nobody listens
+ * @throws {Error} if `name` is too long or a system call fails. A system error has a `code`, such as
+ * `ECONNREFUSED` if nothing is listening.
  */
 export function sendUnixDatagram(name: string, bytes: Uint8Array): void {
-  const address = unixAddress(name)
-  const fd = call('socket', name, afUnix, sockDgram | sockCloexec, 0)
+  const address = encodeUnixAddress(name)
+  const fd = callLibc('socket', name, AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, defaultProtocol)
+
   try {
-    call('sendto', name, fd, bytes, bytes.length, 0, address, address.length)
+    callLibc('sendto', name, fd, bytes, bytes.length, noFlags, address, address.length)
   } finally {
     libc.native('close')(fd)
   }
 }
 
-/** Returns a struct sockaddr_un. An abstract name has no final NUL: it ends where the returned bytes end. */
-export function unixAddress(name: string): Uint8Array {
-  const path = Buffer.from(name.startsWith('@') ? `\0${name.slice(1)}` : `${name}\0`)
-  const nameBytes = path.length - 1
-  if (nameBytes > nameBytesMax) {
-    throw new Error(
-      `The name of the socket has ${nameBytes} bytes, and at most ${nameBytesMax} are possible: ${name}`,
-    )
-  }
-  return Buffer.concat([new Uint8Array(Uint16Array.of(afUnix).buffer), path])
-}
-
-/** Calls a function of libc. If it fails, throws an error with the system's code, such as `ECONNREFUSED`. */
-function call(functionName: string, name: string, ...args: Argument[]): number {
-  const result = libc.native(functionName)(...args)
-  if (result >= 0) return result
-  const code = getSystemErrorName(-loadKoffi().errno())
-  throw Object.assign(new Error(`${functionName} failed for the socket ${name}: ${code}`), { code })
-}
-
-/** The process at the other end of a Unix socket. */
-export interface UnixPeer {
-  /** Process id; 0 if the process is not visible in this container. */
-  readonly pid: number
-  /** Effective user id. */
-  readonly uid: number
-}
-
-const sockStream = 1
-const sockNonblock = 0o4000
-const solSocket = 1
-/** SO_PEERCRED. POWER has another number for it. */
-const peerCredentials = process.arch === 'ppc64' ? 21 : 17
-
 /**
- * Returns the process that listens on the Unix stream socket `name`, or `null` if there is none. The kernel
- * responds (SO_PEERCRED in unix(7)), so this does not wait for that process.
+ * Returns the process that listens on the stream socket `name`, or `null` if there is none. The information
+ * comes from the kernel, so this never waits for that process.
  *
- * @throws {Error} with the system's `code`: `EAGAIN` (the queue of connections is full), `EACCES`, …
+ * @throws {Error} with a system error `code`, such as `EACCES`, or `EAGAIN` if the listener's backlog is full
  */
 export function unixListener(name: string): UnixPeer | null {
-  const fd = call('socket', name, afUnix, sockStream | sockCloexec | sockNonblock, 0)
+  const fd = callLibc('socket', name, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, defaultProtocol)
+
   try {
-    const address = unixAddress(name)
-    call('connect', name, fd, address, address.length)
+    const address = encodeUnixAddress(name)
+    callLibc('connect', name, fd, address, address.length)
     return unixPeer(fd)
   } catch (error) {
-    if (['ECONNREFUSED', 'ENOENT'].includes(`${(error as NodeJS.ErrnoException).code}`)) return null
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ECONNREFUSED' || code === 'ENOENT') return null
     throw error
   } finally {
     libc.native('close')(fd)
   }
 }
 
-/**
- * Returns the process that was listening when the socket `fd` connected. A socket without one has the uid
- * 2^32 - 1.
- */
+/** Returns the process that was listening when `fd` connected. If there was none, the uid is 2^32 - 1. */
 export function unixPeer(fd: number): UnixPeer {
-  // struct ucred: pid, uid, gid.
+  // struct ucred { pid_t pid; uid_t uid; gid_t gid; }
   const credentials = new Uint32Array(3)
   const length = Uint32Array.of(credentials.byteLength)
-  call('getsockopt', `${fd}`, fd, solSocket, peerCredentials, credentials, length)
+  callLibc('getsockopt', `${fd}`, fd, SOL_SOCKET, SO_PEERCRED, credentials, length)
+
   return { pid: credentials[0] as number, uid: credentials[1] as number }
+}
+
+/** Returns the raw `sun_path` of a socket's peer without trailing NULs, or '' if `fd` has no peer. */
+export function readPeerName(fd: number): string {
+  const address = Buffer.alloc(familyBytes + pathBytes)
+  libc.native('getpeername')(fd, address, Uint32Array.of(address.length))
+
+  return address.toString('latin1', familyBytes).replace(/\0+$/, '')
+}
+
+/** Shuts a socket down in both directions, which wakes any thread that is blocked on it. */
+export function shutDownSocket(fd: number): void {
+  libc.native('shutdown')(fd, SHUT_RDWR)
+}
+
+/** Returns a `struct sockaddr_un`. An abstract name is not NUL-terminated, so the exact length matters. */
+export function encodeUnixAddress(name: string): Uint8Array {
+  const isAbstract = name.startsWith('@')
+  const path = Buffer.from(isAbstract ? `\0${name.slice(1)}` : `${name}\0`)
+
+  const nameBytes = path.length - 1
+  if (nameBytes > socketNameBytesMax) {
+    throw new Error(
+      `The name of the socket has ${nameBytes} bytes, and at most ${socketNameBytesMax} are possible: ${name}`,
+    )
+  }
+
+  const family = new Uint8Array(Uint16Array.of(AF_UNIX).buffer)
+  return Buffer.concat([family, path])
+}
+
+/**
+ * Calls a libc function with `args`. If it fails, throws an error whose `code` is the name of `errno`.
+ *
+ * @param socketName identifies the socket in the error message
+ */
+function callLibc(functionName: string, socketName: string, ...args: Argument[]): number {
+  const result = libc.native(functionName)(...args)
+  if (result >= 0) return result
+
+  const code = getSystemErrorName(-loadKoffi().errno())
+  const error = new Error(`${functionName} failed for the socket ${socketName}: ${code}`)
+  throw Object.assign(error, { code })
 }
