@@ -1,99 +1,113 @@
+// Finds slow consumers: other processes on this node that leave their CPG messages unread. Corosync queues
+// such messages without any limit, and publishes the length of each connection's queue in its statistics map
+// (see "Configuration: CMAP" in docs/internals/corosync.md), under keys of this form:
+//
+//   stats.ipcs.service2.PID.ADDRESS.queued
+
 import { CmapConnection } from '@quorate/cmap-config'
 import type { Consumer } from '@quorate/core/ports'
 import { CorosyncError } from '@quorate/corosync-ffi'
 
-/** CPG is service 2 of Corosync. */
-const prefix = 'stats.ipcs.service2.'
+/** CPG is Corosync's service number 2. */
+const cpgStatsPrefix = 'stats.ipcs.service2.'
 
-/**
- * The latest `look` of this process. Only one `look` runs at a time, so that a hung daemon blocks only one
- * thread.
- */
-let lastLook: Promise<unknown> = Promise.resolve()
+/** The scans of all monitors run one after another, so that a hung daemon ties up only one thread. */
+let latestScan: Promise<unknown> = Promise.resolve()
 
-/**
- * Finds processes on this node that leave their CPG messages unread. Corosync queues those messages without a
- * limit, and shows the length of each queue in its statistics (docs/internals/corosync.md, "Configuration:
- * CMAP").
- *
- * If the daemon hangs, `close` can interrupt a read, but not an attempt to connect. So `open` connects to the
- * statistics, and `look` only reads them.
- */
-export class Consumers {
-  /** Connection to the statistics, or the reason why there is none. */
+export class ConsumerMonitor {
+  /** The connection to the statistics map, or the error that prevented it. */
   readonly #stats: CmapConnection | Error
-  /** Keys of the queue lengths of other processes: `stats.ipcs.service2.PID.ADDRESS.queued`. */
-  #queues: readonly string[] = []
-  /** Corosync's counters of active and closed connections when `#queues` was read. */
-  #listedCounts = ''
-  #closed = false
+
+  /** The `queued` key of each CPG connection that belongs to another process. */
+  #queueKeys: readonly string[] = []
+
+  /** Corosync's counts of active and closed connections at the time when `#queueKeys` was listed. */
+  #connectionCounts = ''
+
+  #isClosed = false
 
   private constructor(stats: CmapConnection | Error) {
     this.#stats = stats
   }
 
-  /** If the statistics are not available, `open` succeeds and `look` fails. */
-  static async open(): Promise<Consumers> {
+  /**
+   * Connects to the statistics map. If the map is unavailable, this still succeeds and `scan` throws instead.
+   *
+   * We connect up front rather than for each scan because, when the daemon hangs, `close` can interrupt a
+   * read but not a connection attempt.
+   */
+  static async open(): Promise<ConsumerMonitor> {
     const options = { map: 'stats', autoDispatch: false } as const
-    return new Consumers(await CmapConnection.open({}, options).catch((error: Error) => error))
+    const stats = await CmapConnection.open({}, options).catch((error: Error) => error)
+    return new ConsumerMonitor(stats)
   }
 
   /**
-   * Returns the processes that have left messages unread.
+   * Returns the processes that currently have unread messages.
    *
-   * @throws {CorosyncError} the statistics cannot be read, or `close` was called while they were being read
+   * @throws {CorosyncError} if the statistics cannot be read, or `close` is called during the scan
    */
-  look(): Promise<Consumer[]> {
-    const look = lastLook.then(() => this.#look())
-    lastLook = look.catch(() => {})
-    return look
+  scan(): Promise<Consumer[]> {
+    const scan = latestScan.then(() => this.#scan())
+    latestScan = scan.catch(() => {})
+    return scan
   }
 
-  /** Closes the connection within some seconds, even if the daemon hangs. */
+  /** Closes the connection within a few seconds, even if the daemon hangs. */
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     if (this.#stats instanceof CmapConnection) await this.#stats.close()
   }
 
-  async #look(): Promise<Consumer[]> {
-    if (this.#closed) return []
+  async #scan(): Promise<Consumer[]> {
+    if (this.#isClosed) return []
+
     const stats = this.#stats
     if (!(stats instanceof CmapConnection)) throw stats
-    await this.#list(stats)
-    const byProcess = new Map<number, Consumer>()
-    for (const queue of this.#queues) {
-      const { pid, name, queued } = await unreadOf(stats, queue)
-      if (queued > 0) byProcess.set(pid, { pid, name, queued: queued + (byProcess.get(pid)?.queued ?? 0) })
+    await this.#refreshQueueKeys(stats)
+
+    // A process may have several connections, whose queue lengths are added up.
+    const consumersByPid = new Map<number, Consumer>()
+    for (const queueKey of this.#queueKeys) {
+      const consumer = await readConsumer(stats, queueKey)
+      if (consumer === undefined) continue
+
+      const { pid, name, queued } = consumer
+      const queuedSoFar = consumersByPid.get(pid)?.queued ?? 0
+      consumersByPid.set(pid, { pid, name, queued: queuedSoFar + queued })
     }
-    return [...byProcess.values()]
+
+    return [...consumersByPid.values()]
   }
 
-  /** Lists the connections again if any was opened or closed. Listing takes 13 calls for each connection. */
-  async #list(stats: CmapConnection): Promise<void> {
-    const active = await stats.getOnThread('stats.ipcs.global.active', 'uint64')
-    const counts = `${active} ${await stats.getOnThread('stats.ipcs.global.closed', 'uint64')}`
-    if (counts === this.#listedCounts) return
-    const keys = await stats.keysOnThread(prefix)
-    this.#queues = keys.filter((key) => key.endsWith('.queued') && pidOf(key) !== process.pid)
-    this.#listedCounts = counts
+  /** Listing the keys takes 13 calls per connection, so it is skipped unless one was opened or closed. */
+  async #refreshQueueKeys(stats: CmapConnection): Promise<void> {
+    const activeCount = await stats.getOnThread('stats.ipcs.global.active', 'uint64')
+    const closedCount = await stats.getOnThread('stats.ipcs.global.closed', 'uint64')
+    const connectionCounts = `${activeCount} ${closedCount}`
+    if (connectionCounts === this.#connectionCounts) return
+
+    const keys = await stats.keysOnThread(cpgStatsPrefix)
+    this.#queueKeys = keys.filter((key) => key.endsWith('.queued') && parsePid(key) !== process.pid)
+    this.#connectionCounts = connectionCounts
   }
 }
 
-function pidOf(key: string): number {
-  return Number.parseInt(key.slice(prefix.length), 10)
-}
-
-async function unreadOf(stats: CmapConnection, queue: string): Promise<Consumer> {
-  const pid = pidOf(queue)
+/** Reads the statistics of one connection. Returns `undefined` if it has no unread messages. */
+async function readConsumer(stats: CmapConnection, queueKey: string): Promise<Consumer | undefined> {
   try {
-    const queued = await stats.getOnThread(queue, 'uint32')
-    const name = queued === 0 ? '' : await stats.getOnThread(queue.replace(/queued$/, 'procname'), 'string')
-    return { pid, name, queued }
+    const queued = await stats.getOnThread(queueKey, 'uint32')
+    if (queued === 0) return undefined
+
+    const name = await stats.getOnThread(queueKey.replace(/queued$/, 'procname'), 'string')
+    return { pid: parsePid(queueKey), name, queued }
   } catch (error) {
-    // The connection was closed after it was listed.
-    if (error instanceof CorosyncError && error.code === 'CS_ERR_NOT_EXIST') {
-      return { pid, name: '', queued: 0 }
-    }
+    // The connection may have been closed since we listed it.
+    if (error instanceof CorosyncError && error.code === 'CS_ERR_NOT_EXIST') return undefined
     throw error
   }
+}
+
+function parsePid(key: string): number {
+  return Number.parseInt(key.slice(cpgStatsPrefix.length), 10)
 }

@@ -7,10 +7,10 @@ import {
   encodePack,
   type Fragment,
   fragmentHeaderBytes,
-  Reassembly,
   wholeHeader,
   wholeHeaderBytes,
 } from './frames.ts'
+import { Reassembly } from './reassembly.ts'
 
 const encodedFragment = (number: number, index: number, count: number, part: string): Buffer =>
   Buffer.concat([encodeFragmentHeader(number, index, count), Buffer.from(part)])

@@ -1,44 +1,59 @@
-// The format of CPG messages. A CPG message contains one message of the transport, a fragment of a long
-// message, or a pack of several small messages. Its first four bytes are 'Q', 'c', the version of the format,
-// and the kind. Messages that start differently come from other applications in the same group. Numbers are
-// little-endian.
+// The wire format of the transport. Every CPG message that we send is one frame, which starts with four
+// bytes: 'Q', 'c', the format version and the frame's kind. A CPG message that starts differently comes from
+// another application in the same group. All numbers are little-endian.
 //
-//   kind 0, whole:     the message
-//   kind 1, fragment:  uint32 message number, uint32 index, uint32 count, then this part of the message
-//   kind 2, pack:      for each message, its length as uint32 and its bytes
-//   kind 3, announcement of the direct channel, which the user does not see: in ASCII, a line with the sender's public
-//                      key, and a line `ADDRESS PORT` for each link
+// | kind | name         | carries                 | body                                                    |
+// | ---- | ------------ | ----------------------- | ------------------------------------------------------- |
+// | 0    | whole        | one message             | the message                                             |
+// | 1    | fragment     | part of a long message  | message number, index and count (uint32), then the part |
+// | 2    | pack         | several small messages  | for each message, its length (uint32) and its bytes     |
+// | 3    | announcement | how to reach the sender | ASCII lines: a public key, then `ADDRESS PORT` per link |
+//
+// Announcements set up the direct channel (direct/direct-channel.ts), and never reach the application.
 
 import { isIP } from 'node:net'
-import type { Member } from '@quorate/core'
-import type { Departed } from '@quorate/core/ports'
 
-const version = 1
-const magic = Uint8Array.of(0x51, 0x63, version)
+const formatVersion = 1
+const magic = Uint8Array.of(...Buffer.from('Qc'), formatVersion)
+
+const kinds = { whole: 0, fragment: 1, pack: 2, announcement: 3 } as const
 const kindOffset = 3
+const bodyOffset = 4
 
-export const wholeHeaderBytes = 4
+export const wholeHeader: Uint8Array = Uint8Array.of(...magic, kinds.whole)
+export const wholeHeaderBytes: number = bodyOffset
+
+const fragmentOffsets = { number: 4, index: 8, count: 12 } as const
 export const fragmentHeaderBytes = 16
-export const packHeaderBytes = 4
-/** Size of the length before each message of a pack. */
+
+export const packHeaderBytes: number = bodyOffset
+
+/** Size of the length that precedes each message in a pack. */
 export const packLengthBytes = 4
 
-export const wholeHeader: Uint8Array = Uint8Array.of(...magic, 0)
+/** Enough for a key and eight IPv6 endpoints, because Corosync supports at most eight links. */
+const announcementBytesMax = 512
 
-/**
- * A part of a long message. `number` identifies the message, and stays the same if the sender starts over.
- */
-export interface Fragment {
-  readonly type: 'fragment'
-  readonly number: number
-  readonly index: number
-  readonly count: number
-  readonly part: Uint8Array
-}
+export const portMax = 65_535
+
+type Frame = Whole | Fragment | Pack | AnnouncementFrame
 
 interface Whole {
   readonly type: 'whole'
   readonly bytes: Uint8Array
+}
+
+export interface Fragment {
+  readonly type: 'fragment'
+
+  /** Identifies the message, and stays the same if the sender starts the message over. */
+  readonly number: number
+
+  /** Zero-based position among the message's `count` fragments. */
+  readonly index: number
+
+  readonly count: number
+  readonly part: Uint8Array
 }
 
 interface Pack {
@@ -46,8 +61,16 @@ interface Pack {
   readonly messages: readonly Uint8Array[]
 }
 
-interface Announced extends Announcement {
+interface AnnouncementFrame extends Announcement {
   readonly type: 'announcement'
+}
+
+/** Tells the other members how to reach and authenticate the sender on the direct channel. */
+export interface Announcement {
+  readonly publicKey: string
+
+  /** Empty if the sender is unable to listen. */
+  readonly endpoints: readonly Endpoint[]
 }
 
 /** An IP address and a TCP port. */
@@ -56,54 +79,51 @@ export interface Endpoint {
   readonly port: number
 }
 
-/** Tells the other members how to reach and authenticate the sender on the direct channel. */
-export interface Announcement {
-  readonly publicKey: string
-  /** Empty if the sender cannot listen. */
-  readonly endpoints: readonly Endpoint[]
-}
-
-/** Room for a key and eight IPv6 endpoints, because Corosync has at most eight links. */
-const announcementBytesMax = 512
-
-export function encodeAnnouncement({ publicKey, endpoints }: Announcement): Uint8Array {
-  const lines = [publicKey, ...endpoints.map(({ host, port }) => `${host} ${port}`)]
-  return Uint8Array.of(...magic, 3, ...Buffer.from(lines.join('\n')))
-}
-
 export function encodeFragmentHeader(number: number, index: number, count: number): Uint8Array {
   const header = Buffer.alloc(fragmentHeaderBytes)
   header.set(magic)
-  header[kindOffset] = 1
-  header.writeUInt32LE(number, 4)
-  header.writeUInt32LE(index, 8)
-  header.writeUInt32LE(count, 12)
+  header[kindOffset] = kinds.fragment
+
+  header.writeUInt32LE(number, fragmentOffsets.number)
+  header.writeUInt32LE(index, fragmentOffsets.index)
+  header.writeUInt32LE(count, fragmentOffsets.count)
   return header
 }
 
-/** Writes a pack into `memory`, which must be large enough. Returns the part that was written. */
-export function encodePack(memory: Buffer, messages: readonly Uint8Array[]): Uint8Array {
-  memory.set(magic)
-  memory[kindOffset] = 2
-  let end = packHeaderBytes
+/** Writes a pack into `target`, which must be large enough, and returns the part that was written. */
+export function encodePack(target: Buffer, messages: readonly Uint8Array[]): Uint8Array {
+  target.set(magic)
+  target[kindOffset] = kinds.pack
+
+  let offset = packHeaderBytes
   for (const message of messages) {
-    memory.set(message, memory.writeUInt32LE(message.length, end))
-    end += packLengthBytes + message.length
+    target.writeUInt32LE(message.length, offset)
+    target.set(message, offset + packLengthBytes)
+    offset += packLengthBytes + message.length
   }
-  return memory.subarray(0, end)
+
+  return target.subarray(0, offset)
 }
 
-/** Decodes a CPG message without copying it. Returns `undefined` if another application has sent it. */
-export function decodeFrame(bytes: Uint8Array): Whole | Fragment | Pack | Announced | undefined {
-  if (bytes[0] !== magic[0] || bytes[1] !== magic[1] || bytes[2] !== magic[2]) return undefined
+export function encodeAnnouncement({ publicKey, endpoints }: Announcement): Uint8Array {
+  const endpointLines = endpoints.map(({ host, port }) => `${host} ${port}`)
+  const body = Buffer.from([publicKey, ...endpointLines].join('\n'))
+  return Uint8Array.of(...magic, kinds.announcement, ...body)
+}
+
+/** Decodes a CPG message without copying it. Returns `undefined` if it is not a well-formed frame. */
+export function decodeFrame(bytes: Uint8Array): Frame | undefined {
+  const hasMagic = bytes[0] === magic[0] && bytes[1] === magic[1] && bytes[2] === magic[2]
+  if (!hasMagic) return undefined
+
   switch (bytes[kindOffset]) {
-    case 0:
+    case kinds.whole:
       return { type: 'whole', bytes: bytes.subarray(wholeHeaderBytes) }
-    case 1:
+    case kinds.fragment:
       return decodeFragment(bytes)
-    case 2:
+    case kinds.pack:
       return decodePack(bytes)
-    case 3:
+    case kinds.announcement:
       return decodeAnnouncement(bytes)
     default:
       return undefined
@@ -111,130 +131,57 @@ export function decodeFrame(bytes: Uint8Array): Whole | Fragment | Pack | Announ
 }
 
 function decodeFragment(bytes: Uint8Array): Fragment | undefined {
-  // Our transport never sends empty fragments.
+  // Our transport never sends an empty fragment.
   if (bytes.length <= fragmentHeaderBytes) return undefined
+
   const header = Buffer.from(bytes.buffer, bytes.byteOffset, fragmentHeaderBytes)
-  const number = header.readUInt32LE(4)
-  const index = header.readUInt32LE(8)
-  const count = header.readUInt32LE(12)
+  const number = header.readUInt32LE(fragmentOffsets.number)
+  const index = header.readUInt32LE(fragmentOffsets.index)
+  const count = header.readUInt32LE(fragmentOffsets.count)
   if (index >= count) return undefined
+
   return { type: 'fragment', number, index, count, part: bytes.subarray(fragmentHeaderBytes) }
 }
 
 /** Returns `undefined` unless the messages fill the pack exactly. */
 function decodePack(bytes: Uint8Array): Pack | undefined {
-  const memory = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const littleEndian = true
   const messages: Uint8Array[] = []
-  let at = packHeaderBytes
-  while (at < bytes.length) {
-    if (at + packLengthBytes > bytes.length) return undefined
-    const begin = at + packLengthBytes
-    at = begin + memory.getUint32(at, true)
-    if (at > bytes.length) return undefined
-    messages.push(bytes.subarray(begin, at))
+
+  let offset = packHeaderBytes
+  while (offset < bytes.length) {
+    const messageStart = offset + packLengthBytes
+    if (messageStart > bytes.length) return undefined
+
+    const messageEnd = messageStart + view.getUint32(offset, littleEndian)
+    if (messageEnd > bytes.length) return undefined
+
+    messages.push(bytes.subarray(messageStart, messageEnd))
+    offset = messageEnd
   }
+
   return { type: 'pack', messages }
 }
 
-function decodeAnnouncement(bytes: Uint8Array): Announced | undefined {
+function decodeAnnouncement(bytes: Uint8Array): AnnouncementFrame | undefined {
   if (bytes.length > announcementBytesMax) return undefined
-  const [publicKey = '', ...lines] = String.fromCharCode(...bytes.subarray(kindOffset + 1)).split('\n')
-  const endpoints = lines.map((line) => {
-    const [, host = '', port] = /^(\S+) (\d+)$/.exec(line) ?? []
-    return { host, port: Number(port) }
-  })
-  const isValid = endpoints.every(({ host, port }) => isIP(host) !== 0 && port >= 1 && port <= 65_535)
-  return isValid ? { type: 'announcement', publicKey, endpoints } : undefined
+
+  const body = String.fromCharCode(...bytes.subarray(bodyOffset))
+  const [publicKey = '', ...endpointLines] = body.split('\n')
+
+  const endpoints = endpointLines.map(parseEndpoint)
+  if (!endpoints.every((endpoint) => endpoint !== undefined)) return undefined
+
+  return { type: 'announcement', publicKey, endpoints }
 }
 
-interface Unfinished {
-  readonly number: number
-  readonly count: number
-  readonly parts: Uint8Array[]
-  bytes: number
-}
+function parseEndpoint(line: string): Endpoint | undefined {
+  const match = /^(\S+) (\d+)$/.exec(line)
+  if (match === null) return undefined
 
-/**
- * The number of fragments per message is limited, because even tiny fragments cost memory. A message may have
- * one fragment for each `bytesPerPart` bytes of the longest allowed message, and `extraParts` more. Our own
- * fragments are about a megabyte long.
- */
-const bytesPerPart = 4096
-const extraParts = 64
-
-const nameOf = ({ nodeid, pid }: Member): string => `${nodeid}:${pid}`
-
-/**
- * Joins the fragments of long messages.
- *
- * A message is delivered only if all its fragments arrive in one view. With each view, every member drops its
- * unfinished messages, and their senders start over from the first fragment (send-queue.ts).
- *
- * A member can skip that view in a gap (F4), and so complete a message that its sender then repeats. It
- * recognizes the repetition by the message's number.
- */
-export class Reassembly {
-  readonly #messageBytesMax: number
-  readonly #partsMax: number
-  readonly #unfinished = new Map<string, Unfinished>()
-
-  /** Number of the last completed message, by sender. */
-  readonly #lastCompleted = new Map<string, number>()
-
-  constructor(messageBytesMax: number) {
-    this.#messageBytesMax = messageBytesMax
-    this.#partsMax = extraParts + Math.ceil(messageBytesMax / bytesPerPart)
-  }
-
-  /** Size of all unfinished messages in bytes. */
-  get bytes(): number {
-    let sum = 0
-    for (const { bytes } of this.#unfinished.values()) sum += bytes
-    return sum
-  }
-
-  /** Adds the next fragment from a member. Returns the message if it is complete now. */
-  add(from: Member, fragment: Fragment): Uint8Array | undefined {
-    const sender = nameOf(from)
-    if (this.#lastCompleted.get(sender) === fragment.number) return undefined
-
-    const message = this.#continue(sender, fragment)
-    if (message === undefined) return undefined
-    message.parts.push(fragment.part)
-    message.bytes += fragment.part.length
-    const isTooLarge = message.bytes > this.#messageBytesMax || message.parts.length > this.#partsMax
-    const isComplete = message.parts.length === message.count
-    if (isTooLarge || isComplete) this.#unfinished.delete(sender)
-    if (isTooLarge || !isComplete) return undefined
-
-    this.#lastCompleted.set(sender, message.number)
-    return Buffer.concat(message.parts, message.bytes)
-  }
-
-  /**
-   * Forgets the senders that are gone for good. A sender on a lost node may still return and repeat its
-   * message.
-   */
-  forget(departed: readonly Departed[]): void {
-    for (const member of departed) {
-      if (member.reason !== 'node-lost') this.#lastCompleted.delete(nameOf(member))
-    }
-  }
-
-  /** Drops all unfinished messages. Called with each view. */
-  reset(): void {
-    this.#unfinished.clear()
-  }
-
-  /** Returns the message that `fragment` belongs to, or `undefined` if an earlier fragment is missing. */
-  #continue(sender: string, fragment: Fragment): Unfinished | undefined {
-    if (fragment.index === 0) {
-      const { number, count } = fragment
-      this.#unfinished.set(sender, { number, count, parts: [], bytes: 0 })
-    }
-    const message = this.#unfinished.get(sender)
-    if (message?.number === fragment.number && message.parts.length === fragment.index) return message
-    this.#unfinished.delete(sender)
-    return undefined
-  }
+  const host = match[1] as string
+  const port = Number(match[2])
+  const isValid = isIP(host) !== 0 && port >= 1 && port <= portMax
+  return isValid ? { host, port } : undefined
 }

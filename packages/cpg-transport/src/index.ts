@@ -1,3 +1,6 @@
+// The public API of `@quorate/cpg-transport`. Most applications need only `cpgTransport`. The classes `Cpg`,
+// `Quorum` and `VoteQuorum` give lower-level access to the corresponding Corosync libraries.
+
 export {
   CorosyncError,
   type CorosyncErrorCode,
@@ -5,25 +8,21 @@ export {
   type Handle,
   type HandleOptions,
 } from '@quorate/corosync-ffi'
-export {
-  Cpg,
-  type CpgAddress,
-  type CpgConfchg,
-  type CpgGroupMember,
-  type CpgGuarantee,
-  type CpgHandlers,
-  type CpgMessage,
-  type CpgReason,
-  type CpgTotemConfchg,
-} from './cpg.ts'
+export { Cpg, type CpgGroupMember, type CpgGuarantee } from './cpg.ts'
+export type {
+  CpgAddress,
+  CpgConfchg,
+  CpgHandlers,
+  CpgMessage,
+  CpgReason,
+  CpgTotemConfchg,
+} from './cpg-events.ts'
 export {
   type NodelistNotification,
   Quorum,
   type QuorumHandlers,
   type QuorumNotification,
   type TrackFlag,
-  VoteQuorum,
-  type VoteQuorumFlag,
-  type VoteQuorumInfo,
 } from './quorum.ts'
 export { type CpgTransportOptions, cpgTransport } from './transport.ts'
+export { VoteQuorum, type VoteQuorumFlag, type VoteQuorumInfo } from './vote-quorum.ts'

@@ -6,9 +6,11 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { CpgChannel } from './channel.ts'
-import { Cpg, type CpgHandlers, type CpgReason, groupChange } from './cpg.ts'
-import { Membership, RetryTimer } from './membership.ts'
+import { Cpg } from './cpg.ts'
+import { type CpgHandlers, type CpgReason, toGroupChange } from './cpg-events.ts'
+import { Membership } from './membership.ts'
 import { Quorum } from './quorum.ts'
+import { RetryTimer } from './retry-timer.ts'
 
 const self = { nodeid: 1, pid: 7 }
 const options = { messageBytesMax: 1000, queueBytesMax: 1000, queueMessagesMax: 10, packBytesMax: 100 }
@@ -74,12 +76,12 @@ test('a join that timed out reports nothing, even if a view arrives before the h
 test('a confchg belongs to a ring change if it reports nodes that came or went', () => {
   const listed = (reason: CpgReason) => ({ ...self, reason })
   const change = (reason: CpgReason) => ({ group: 'g', members: [], joined: [], left: [listed(reason)] })
-  for (const reason of ['NODEDOWN', 'NODEUP'] as const) is(groupChange(change(reason)).ringChanging, true)
+  for (const reason of ['NODEDOWN', 'NODEUP'] as const) is(toGroupChange(change(reason)).ringChanging, true)
   for (const reason of ['JOIN', 'LEAVE', 'PROCDOWN'] as const) {
-    is(groupChange(change(reason)).ringChanging, false)
+    is(toGroupChange(change(reason)).ringChanging, false)
   }
   const both = { group: 'g', members: [], joined: [listed('NODEUP')], left: [listed('NODEDOWN')] }
-  const { joined, left } = groupChange(both)
+  const { joined, left } = toGroupChange(both)
   equal([joined, left], [[listed('NODEUP')], [{ ...self, reason: 'node-lost' }]])
 })
 
@@ -87,7 +89,7 @@ test("Corosync's reason for a departure is converted to a `LeaveReason`", () => 
   const reasons = ['LEAVE', 'PROCDOWN', 'NODEDOWN', 'UNDEFINED'] as const
   const left = reasons.map((reason) => ({ ...self, reason }))
   equal(
-    groupChange({ group: 'g', members: [], joined: [], left }).left.map(({ reason }) => reason),
+    toGroupChange({ group: 'g', members: [], joined: [], left }).left.map(({ reason }) => reason),
     ['left', 'process-died', 'node-lost', 'node-lost'],
   )
 })
@@ -142,6 +144,7 @@ class IdleQuorum extends BusyCpg {
 }
 
 let cpg: BusyCpg
+
 /** Called right after the first view of a handle, in the same turn of the event loop. */
 let afterView = (): void => {}
 const { open: openCpg } = Cpg

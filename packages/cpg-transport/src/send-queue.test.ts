@@ -1,7 +1,8 @@
 import type { Member } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { decodeFrame, type Fragment, fragmentHeaderBytes, Reassembly, wholeHeaderBytes } from './frames.ts'
+import { decodeFrame, type Fragment, fragmentHeaderBytes, wholeHeaderBytes } from './frames.ts'
+import { Reassembly } from './reassembly.ts'
 import { SendQueue, type SendQueueLimits } from './send-queue.ts'
 
 /** Messages of up to 16 bytes are sent whole. Longer ones are sent in fragments of up to 4 bytes. */
@@ -12,11 +13,13 @@ const wholeBytesMax = atomicBytesMax - wholeHeaderBytes
 class Daemon {
   room = Number.POSITIVE_INFINITY
   attempts = 0
+
   /**
    * Accepted CPG messages: a whole message as its text, a fragment as number:index/count=part, a pack as
    * text+text.
    */
   readonly taken: string[] = []
+
   readonly fragments: Fragment[] = []
   readonly queue: SendQueue
 
@@ -154,9 +157,9 @@ test('later messages wait until the last fragment was delivered', () => {
   daemon.send(long)
   daemon.send('after')
   equal([daemon.taken, daemon.queue.empty, daemon.queue.needsFlush], [attempt, false, false])
-  for (let i = 0; i < 4; i++) daemon.queue.delivered({ number: 1, index: i }, false)
+  for (let i = 0; i < 4; i++) daemon.queue.handleOwnFragment({ number: 1, index: i }, false)
   equal(daemon.taken, attempt)
-  daemon.queue.delivered(lastFragment, true)
+  daemon.queue.handleOwnFragment(lastFragment, true)
   equal([daemon.taken, daemon.queue.empty], [[...attempt, 'after'], true])
 })
 
@@ -174,39 +177,39 @@ test('a long message counts as queued until its last fragment was delivered', ()
   const daemon = new Daemon({ queueBytesMax: long.length })
   daemon.send(long)
   equal([daemon.send('a'), daemon.queue.hasRoomFor(1)], [false, false])
-  daemon.queue.delivered(lastFragment, true)
+  daemon.queue.handleOwnFragment(lastFragment, true)
   equal([daemon.queue.hasRoomFor(1), daemon.send(long), daemon.send('a')], [true, true, false])
 })
 
 test('a view that interrupts a long message restarts it from the first fragment', () => {
   const daemon = new Daemon()
   daemon.send(long)
-  daemon.queue.delivered(firstFragment, false)
-  daemon.queue.viewChanged()
+  daemon.queue.handleOwnFragment(firstFragment, false)
+  daemon.queue.handleView()
   equal(daemon.taken, [...attempt, ...attempt])
 })
 
 test('a view does not restart a long message if none of its fragments was delivered', () => {
   const daemon = new Daemon()
   daemon.send(long)
-  daemon.queue.viewChanged()
-  daemon.queue.viewChanged()
+  daemon.queue.handleView()
+  daemon.queue.handleView()
   equal(daemon.taken, attempt)
-  daemon.queue.delivered(lastFragment, true)
+  daemon.queue.handleOwnFragment(lastFragment, true)
   is(daemon.queue.empty, true)
 })
 
 test('a view restarts a long message again only after one of its new fragments was delivered', () => {
   const daemon = new Daemon()
   daemon.send(long)
-  daemon.queue.delivered(firstFragment, false)
-  daemon.queue.viewChanged()
+  daemon.queue.handleOwnFragment(firstFragment, false)
+  daemon.queue.handleView()
   // The remaining fragments of the first attempt arrive in the new view and are ignored.
-  daemon.queue.delivered({ number: 1, index: 1 }, false)
-  daemon.queue.viewChanged()
+  daemon.queue.handleOwnFragment({ number: 1, index: 1 }, false)
+  daemon.queue.handleView()
   equal(daemon.taken, [...attempt, ...attempt])
-  daemon.queue.delivered(firstFragment, false)
-  daemon.queue.viewChanged()
+  daemon.queue.handleOwnFragment(firstFragment, false)
+  daemon.queue.handleView()
   is(daemon.taken.length, 3 * attempt.length)
 })
 
@@ -214,8 +217,8 @@ test('a view also restarts a long message that was only partly sent', () => {
   const daemon = new Daemon()
   daemon.room = 2
   daemon.send(long)
-  daemon.queue.delivered(firstFragment, false)
-  daemon.queue.viewChanged()
+  daemon.queue.handleOwnFragment(firstFragment, false)
+  daemon.queue.handleView()
   daemon.room = 99
   daemon.queue.flush()
   equal(daemon.taken, [...attempt.slice(0, 2), ...attempt])
@@ -228,7 +231,7 @@ test('a long message waits for the shorter ones before it', () => {
   daemon.room = 99
   daemon.queue.flush()
   equal(daemon.taken, ['first', ...attempt])
-  daemon.queue.delivered(lastFragment, true)
+  daemon.queue.handleOwnFragment(lastFragment, true)
   equal(daemon.taken, ['first', ...attempt, 'last'])
 })
 
@@ -236,8 +239,8 @@ test('a member that skipped the interrupting view in a gap delivers a restarted 
   const sender = { nodeid: 1, pid: 1 }
   const daemon = new Daemon()
   daemon.send(long)
-  daemon.queue.delivered(firstFragment, false)
-  daemon.queue.viewChanged()
+  daemon.queue.handleOwnFragment(firstFragment, false)
+  daemon.queue.handleView()
 
   const receiver = new Reassembly(1000)
   const receive = (fragments: readonly Fragment[]): string[] =>
@@ -297,7 +300,7 @@ test('a long message keeps its place between small ones', () => {
   for (const text of ['a', 'b', long, 'c', 'd']) daemon.send(text)
   daemon.queue.flush()
   equal(daemon.taken, ['a+b', ...attempt])
-  daemon.queue.delivered(lastFragment, true)
+  daemon.queue.handleOwnFragment(lastFragment, true)
   equal(daemon.taken, ['a+b', ...attempt, 'c+d'])
 })
 
@@ -321,10 +324,13 @@ function randomNumbers(seed: number): (limit: number) => number {
 /** A process that uses `SendQueue` and `Reassembly` in the same way as `Membership`. */
 class Process {
   readonly self: Member
+
   /** CPG messages that the daemon has accepted but not ordered yet. */
   readonly inFlight: Buffer[] = []
+
   /** Messages delivered in each view since the join. */
   readonly views: string[][] = []
+
   readonly sent: string[] = []
   readonly #queue: SendQueue
   readonly #reassembly = new Reassembly(1000)
@@ -353,7 +359,7 @@ class Process {
   view(): void {
     this.#reassembly.reset()
     this.views.push([])
-    this.#queue.viewChanged()
+    this.#queue.handleView()
   }
 
   deliver(from: Member, bytes: Buffer): void {
@@ -363,7 +369,7 @@ class Process {
     if (frame?.type !== 'fragment') return
     const message = this.#reassembly.add(from, frame)
     if (message !== undefined) this.#record(message)
-    if (from.pid === this.self.pid) this.#queue.delivered(frame, message !== undefined)
+    if (from.pid === this.self.pid) this.#queue.handleOwnFragment(frame, message !== undefined)
   }
 
   #record(message: Uint8Array): void {
@@ -375,6 +381,7 @@ class Group {
   readonly #random: (limit: number) => number
   #members: Process[] = []
   #pids = 0
+
   /** Number of views in which the messages of all members were compared. */
   viewsCompared = 0
 

@@ -1,3 +1,13 @@
+// The queue of messages that the transport has accepted but not yet handed to the Corosync daemon. Messages
+// leave it in order, and their size determines how they are framed (frames.ts):
+//
+// - Small messages wait for the next `flush` and are combined into packs, which raises their throughput (see
+//   bench/transport.ts).
+// - A long message, which does not fit into one CPG message, is sent in fragments, and starts over if a view
+//   (a membership change) interrupts it. To preserve the order, later messages wait until its last fragment
+//   has been delivered back to this process.
+// - Any other message is sent whole, and immediately if possible.
+
 import {
   encodeFragmentHeader,
   encodePack,
@@ -9,210 +19,232 @@ import {
   wholeHeaderBytes,
 } from './frames.ts'
 
-/** Sends one CPG message, and does not use the buffers afterwards. Returns false if nothing was sent. */
+/** Sends the buffers as one CPG message without retaining them. Returns false if nothing was sent. */
 type Multicast = (buffers: readonly Uint8Array[]) => boolean
 
+type NonEmptyArray<T> = [T, ...T[]]
+
 export interface SendQueueLimits {
-  /** Size of the largest CPG message. */
+  /** Maximum size of a CPG message. */
   readonly atomicBytesMax: number
-  /**
-   * Maximum size of a pack: one CPG message that contains several small messages. At most `atomicBytesMax`. A
-   * message that fills a pack alone is sent immediately. With 0, messages are not packed.
-   */
+
+  /** Maximum size of a pack, which must not exceed `atomicBytesMax`. Zero disables packing. */
   readonly packBytesMax: number
-  /** Maximum size of the queue in bytes. An empty queue accepts a message of any size. */
+
+  /** Maximum total size of the queued messages. An empty queue accepts a message of any size. */
   readonly queueBytesMax: number
+
   readonly queueMessagesMax: number
 }
 
-/** A long message whose fragments are being sent. */
+/** A message that is being sent in fragments. */
 interface LongMessage {
   readonly bytes: Uint8Array
   readonly number: number
-  readonly count: number
-  /** Number of fragments sent. */
-  sent: number
-  /**
-   * True once this process has received this attempt's first fragment. The next view then restarts the
-   * message.
-   */
-  partlyDelivered: boolean
+  readonly fragmentCount: number
+  sentCount: number
+
+  /** True once the first fragment of this attempt has come back, after which a view forces a restart. */
+  isPartlyDelivered: boolean
 }
 
-/**
- * The messages that were accepted but not yet sent to the daemon, in order.
- *
- * - A message over the atomic size is sent in fragments, and starts over if a view interrupts it (frames.ts).
- *   To keep the order, later messages wait until this process has received the last fragment.
- * - Small messages wait for the next `flush` and are sent in packs. This raises their throughput
- *   (bench/transport.ts).
- */
 export class SendQueue {
   readonly #multicast: Multicast
   readonly #limits: SendQueueLimits
-  readonly #packMemory: Buffer
-  #waiting: Uint8Array[] = []
-  /**
-   * Number of messages at the front of `#waiting` that were sent. They are removed once they are half of the
-   * array.
-   */
-  #gone = 0
-  /** Size of the waiting messages and of the long message in flight. */
-  #bytes = 0
-  #long: LongMessage | undefined
-  #nextNumber: number
-  /** Whether the daemon rejected the last CPG message. */
-  #rejected = false
+
+  /** Scratch space that is reused for every pack. */
+  readonly #packBuffer: Buffer
+
+  /** The waiting messages start at `#headIndex`. Earlier ones have left the queue and await removal. */
+  #messages: Uint8Array[] = []
+
+  #headIndex = 0
+
+  /** Total size of the waiting messages and of the long message in flight. */
+  #queuedBytes = 0
+
+  #longMessage: LongMessage | undefined
+  #nextMessageNumber: number
+  #lastMulticastFailed = false
 
   /** @param firstNumber the uint32 that identifies the first long message */
   constructor(multicast: Multicast, limits: SendQueueLimits, firstNumber = 1) {
-    this.#nextNumber = firstNumber
-    this.#multicast = (buffers) => {
-      this.#rejected = !multicast(buffers)
-      return !this.#rejected
-    }
+    this.#multicast = multicast
     this.#limits = limits
-    this.#packMemory = Buffer.allocUnsafeSlow(limits.packBytesMax)
+    this.#packBuffer = Buffer.allocUnsafeSlow(limits.packBytesMax)
+    this.#nextMessageNumber = firstNumber
   }
 
-  /** True if all accepted messages were sent, and no long one is waiting for its delivery. */
+  /** True if every accepted message has been sent, and no long message is awaiting its delivery. */
   get empty(): boolean {
-    return this.#waitingCount === 0 && this.#long === undefined
-  }
-
-  /** Whether the queue is at least half empty and would take a message of `length` bytes. */
-  hasRoomFor(length: number): boolean {
-    const { queueBytesMax, queueMessagesMax } = this.#limits
-    const halfEmpty = this.#bytes <= queueBytesMax / 2 && this.#waitingCount <= queueMessagesMax / 2
-    return this.empty || (halfEmpty && !this.#full(length))
+    return this.#waitingCount === 0 && this.#longMessage === undefined
   }
 
   /** True if `flush` has something to send. */
   get needsFlush(): boolean {
-    return this.#long === undefined ? this.#waitingCount > 0 : this.#long.sent < this.#long.count
+    if (this.#longMessage === undefined) return this.#waitingCount > 0
+    return this.#longMessage.sentCount < this.#longMessage.fragmentCount
   }
 
-  get #waitingCount(): number {
-    return this.#waiting.length - this.#gone
+  /** Returns whether the queue is at least half empty and would accept a message of `length` bytes. */
+  hasRoomFor(length: number): boolean {
+    if (this.empty) return true
+
+    const { queueBytesMax, queueMessagesMax } = this.#limits
+    const isHalfEmpty = this.#queuedBytes <= queueBytesMax / 2 && this.#waitingCount <= queueMessagesMax / 2
+    return isHalfEmpty && !this.#wouldOverflow(length)
   }
 
-  /**
-   * Returns false if the queue is full. Copies the message unless it is sent immediately. A small message is
-   * sent by the next `flush`, or when the waiting messages fill a pack.
-   */
+  /** Sends the message immediately or queues a copy of it. Returns false if the queue is full. */
   send(bytes: Uint8Array): boolean {
-    const small = this.#isSmall(bytes)
-    if (!small && this.empty && !this.#isLong(bytes) && this.#multicast([wholeHeader, bytes])) return true
-    if (this.#full(bytes.length)) return false
-    this.#waiting.push(new Uint8Array(bytes))
-    this.#bytes += bytes.length
-    const enough = this.#bytes >= this.#limits.packBytesMax
-    if (!small || (enough && !this.#rejected)) this.flush()
+    const isSmall = this.#isSmall(bytes)
+
+    const canBypassQueue = !isSmall && this.empty && !this.#isLong(bytes)
+    if (canBypassQueue) {
+      const wasSent = this.#tryMulticast([wholeHeader, bytes])
+      if (wasSent) return true
+    }
+
+    if (this.#wouldOverflow(bytes.length)) return false
+    this.#messages.push(new Uint8Array(bytes))
+    this.#queuedBytes += bytes.length
+
+    // A small message waits for the next flush, unless a pack is full and the daemon is accepting messages.
+    const isPackReady = this.#queuedBytes >= this.#limits.packBytesMax && !this.#lastMulticastFailed
+    if (!isSmall || isPackReady) this.flush()
     return true
   }
 
-  /** Sends messages until the queue is empty or the daemon rejects one. */
+  /** Sends until the queue is empty, the daemon rejects a message, or a long message holds up the rest. */
   flush(): void {
-    while (this.#flushLong() && this.#waitingCount > 0) {
-      const messages = this.#nextPack()
+    while (this.#longMessage === undefined && this.#waitingCount > 0) {
+      const messages = this.#peekNextFrame()
       const [first] = messages
-      if (this.#isLong(first)) this.#begin(first)
-      else if (!this.#multicast(this.#frame(messages))) return
-      this.#shift(messages.length)
+
+      if (this.#isLong(first)) {
+        this.#startLongMessage(first)
+      } else {
+        const wasSent = this.#tryMulticast(this.#encodeFrame(messages))
+        if (!wasSent) return
+      }
+
+      this.#dequeue(messages.length)
+    }
+
+    if (this.#longMessage !== undefined) this.#sendFragments(this.#longMessage)
+  }
+
+  /** Call this when one of our own fragments has been delivered back to this process. */
+  handleOwnFragment({ number, index }: Pick<Fragment, 'number' | 'index'>, completesMessage: boolean): void {
+    const message = this.#longMessage
+    if (message?.number !== number) return
+
+    // Only the first fragment counts, because any other could be left over from an interrupted attempt.
+    if (index === 0) message.isPartlyDelivered = true
+
+    if (completesMessage) {
+      this.#queuedBytes -= message.bytes.length
+      this.#longMessage = undefined
+      this.flush()
     }
   }
 
-  /**
-   * Called when one of our own fragments was delivered here. `complete` is true if it completed its message.
-   */
-  delivered({ number, index }: Pick<Fragment, 'number' | 'index'>, complete: boolean): void {
-    if (this.#long?.number !== number) return
+  /** Call this after each view. It restarts a partly delivered message, which all members have dropped. */
+  handleView(): void {
+    const message = this.#longMessage
+    if (!message?.isPartlyDelivered) return
 
-    // Any other fragment could be left over from an interrupted attempt.
-    if (index === 0) this.#long.partlyDelivered = true
-    if (!complete) return
-    this.#bytes -= this.#long.bytes.length
-    this.#long = undefined
+    message.sentCount = 0
+    message.isPartlyDelivered = false
     this.flush()
   }
 
-  /**
-   * Called after each view. Views make all members drop unfinished messages, so a partly delivered one starts
-   * over.
-   */
-  viewChanged(): void {
-    if (this.#long?.partlyDelivered !== true) return
-
-    this.#long.sent = 0
-    this.#long.partlyDelivered = false
-    this.flush()
+  get #waitingCount(): number {
+    return this.#messages.length - this.#headIndex
   }
 
-  #full(length: number): boolean {
+  get #fragmentPayloadBytes(): number {
+    return this.#limits.atomicBytesMax - fragmentHeaderBytes
+  }
+
+  #wouldOverflow(length: number): boolean {
     if (this.empty) return false
+
     const { queueBytesMax, queueMessagesMax } = this.#limits
-    return this.#bytes + length > queueBytesMax || this.#waitingCount >= queueMessagesMax
+    return this.#queuedBytes + length > queueBytesMax || this.#waitingCount >= queueMessagesMax
   }
 
   #isLong(bytes: Uint8Array): boolean {
     return bytes.length + wholeHeaderBytes > this.#limits.atomicBytesMax
   }
 
-  /** Whether a pack with this message has room for another one. */
+  /** A message is small if a pack that contains it still has room for another. */
   #isSmall(bytes: Uint8Array): boolean {
     return packHeaderBytes + 2 * packLengthBytes + bytes.length < this.#limits.packBytesMax
   }
 
-  /** Returns the first waiting message, and those after it that fit into the same pack. */
-  #nextPack(): [Uint8Array, ...Uint8Array[]] {
-    const messages: [Uint8Array, ...Uint8Array[]] = [this.#waiting[this.#gone] as Uint8Array]
-    let bytes = packHeaderBytes + packLengthBytes + messages[0].length
-    for (let i = this.#gone + 1; i < this.#waiting.length; i++) {
-      const message = this.#waiting[i] as Uint8Array
-      bytes += packLengthBytes + message.length
-      if (bytes > this.#limits.packBytesMax) break
+  /** Returns the first waiting message, along with as many of its successors as fit into the same pack. */
+  #peekNextFrame(): NonEmptyArray<Uint8Array> {
+    const first = this.#messages[this.#headIndex] as Uint8Array
+    const messages: NonEmptyArray<Uint8Array> = [first]
+    let packBytes = packHeaderBytes + packLengthBytes + first.length
+
+    for (let index = this.#headIndex + 1; index < this.#messages.length; index++) {
+      const message = this.#messages[index] as Uint8Array
+      packBytes += packLengthBytes + message.length
+      if (packBytes > this.#limits.packBytesMax) break
+
       messages.push(message)
     }
     return messages
   }
 
-  #frame(messages: readonly [Uint8Array, ...Uint8Array[]]): Uint8Array[] {
-    return messages.length === 1 ? [wholeHeader, messages[0]] : [encodePack(this.#packMemory, messages)]
+  #encodeFrame(messages: NonEmptyArray<Uint8Array>): Uint8Array[] {
+    if (messages.length === 1) return [wholeHeader, messages[0]]
+    return [encodePack(this.#packBuffer, messages)]
   }
 
-  #begin(bytes: Uint8Array): void {
-    const count = Math.ceil(bytes.length / this.#partBytes)
-    this.#long = { bytes, number: this.#nextNumber, count, sent: 0, partlyDelivered: false }
-    this.#nextNumber = (this.#nextNumber + 1) >>> 0
+  #startLongMessage(bytes: Uint8Array): void {
+    const number = this.#nextMessageNumber
+    const fragmentCount = Math.ceil(bytes.length / this.#fragmentPayloadBytes)
+    this.#longMessage = { bytes, number, fragmentCount, sentCount: 0, isPartlyDelivered: false }
+
+    // Message numbers wrap around at 2^32.
+    this.#nextMessageNumber = (number + 1) >>> 0
   }
 
-  get #partBytes(): number {
-    return this.#limits.atomicBytesMax - fragmentHeaderBytes
-  }
+  /** Sends as many of the remaining fragments as the daemon accepts. */
+  #sendFragments(message: LongMessage): void {
+    while (message.sentCount < message.fragmentCount) {
+      const header = encodeFragmentHeader(message.number, message.sentCount, message.fragmentCount)
+      const start = message.sentCount * this.#fragmentPayloadBytes
+      const payload = message.bytes.subarray(start, start + this.#fragmentPayloadBytes)
 
-  /**
-   * Sends the remaining fragments of the long message. Returns true if there is no long message. Otherwise
-   * the next message must wait until `delivered` is called for the last fragment.
-   */
-  #flushLong(): boolean {
-    const long = this.#long
-    if (long === undefined) return true
-    while (long.sent < long.count) {
-      const header = encodeFragmentHeader(long.number, long.sent, long.count)
-      const begin = long.sent * this.#partBytes
-      if (!this.#multicast([header, long.bytes.subarray(begin, begin + this.#partBytes)])) return false
-      long.sent++
+      const wasSent = this.#tryMulticast([header, payload])
+      if (!wasSent) return
+      message.sentCount += 1
     }
-    return false
   }
 
-  #shift(count: number): void {
-    for (const end = this.#gone + count; this.#gone < end; this.#gone++) {
-      const message = this.#waiting[this.#gone] as Uint8Array
-      if (message !== this.#long?.bytes) this.#bytes -= message.length
+  #tryMulticast(buffers: readonly Uint8Array[]): boolean {
+    const wasSent = this.#multicast(buffers)
+    this.#lastMulticastFailed = !wasSent
+    return wasSent
+  }
+
+  #dequeue(count: number): void {
+    for (let i = 0; i < count; i++) {
+      const message = this.#messages[this.#headIndex] as Uint8Array
+      this.#headIndex += 1
+
+      // A long message counts toward the limit until it has been delivered.
+      if (message !== this.#longMessage?.bytes) this.#queuedBytes -= message.length
     }
-    if (this.#gone * 2 < this.#waiting.length) return
-    this.#waiting = this.#waiting.slice(this.#gone)
-    this.#gone = 0
+
+    // Compact the array only when half of it is stale, which keeps the amortized cost constant.
+    if (this.#headIndex * 2 >= this.#messages.length) {
+      this.#messages = this.#messages.slice(this.#headIndex)
+      this.#headIndex = 0
+    }
   }
 }

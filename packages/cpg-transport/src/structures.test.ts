@@ -3,10 +3,10 @@ import { addressOf } from '@quorate/corosync-ffi'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
 import {
-  addressListMemory,
+  allocateAddressList,
+  allocateDescription,
   decodeAddresses,
   decodeDescription,
-  descriptionMemory,
   encodeModelV1,
   encodeName,
   readAddresses,
@@ -59,7 +59,7 @@ test('an empty address list reads no memory', () => {
 })
 
 test('the address list has room for 128 members', () => {
-  is(addressListMemory().length, 128 * 3)
+  is(allocateAddressList().length, 128 * 3)
 })
 
 test('model number, callbacks and flags are at the offsets of `cpg_model_v1_data_t`', () => {
@@ -74,7 +74,7 @@ test('model number, callbacks and flags are at the offsets of `cpg_model_v1_data
 })
 
 test('a member from `cpg_iteration_next` is decoded as group, node id and process id', () => {
-  const words = descriptionMemory()
+  const words = allocateDescription()
   is(words.byteLength, 140)
   new Uint8Array(words.buffer).set(encodeName('demo'))
   words[33] = 7

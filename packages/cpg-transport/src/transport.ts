@@ -1,46 +1,57 @@
-import { Cmap, CmapConnection } from '@quorate/cmap-config'
+// Implements Quorate's `Transport` on top of Corosync's closed process groups (CPG). This file validates the
+// options and assembles the transport. Joining a group and exchanging messages starts in channel.ts.
+
+import { CmapConnection } from '@quorate/cmap-config'
 import type { Transport } from '@quorate/core'
-import { checkJoin, checkListener, type FailureDetection, makeSystemVoteLock } from '@quorate/core/ports'
+import { checkJoin, makeSystemVoteLock } from '@quorate/core/ports'
 import { unixListener } from '@quorate/corosync-ffi'
 import { CpgChannel } from './channel.ts'
 import { Cpg } from './cpg.ts'
+import { trackFailureDetection } from './failure-detection.ts'
+import { portMax } from './frames.ts'
 
 export interface CpgTransportOptions {
-  /** Size of the largest message in bytes. All members must use the same value. Default: 64 MiB. */
+  /** Maximum size of a message in bytes. All members must use the same value. Default: 64 MiB. */
   readonly messageBytesMax?: number | undefined
-  /** Bytes that may wait for the daemon before `send` returns false. Default: 16 MiB. */
+
+  /** Number of bytes that can be queued for the daemon before `send` returns false. Default: 16 MiB. */
   readonly queueBytesMax?: number | undefined
-  /** Messages that may wait for the daemon before `send` returns false. Default: 65,536. */
+
+  /** Number of messages that can be queued for the daemon before `send` returns false. Default: 65,536. */
   readonly queueMessagesMax?: number | undefined
+
   /**
-   * Largest size of a pack in bytes. A pack is one CPG message that contains several small messages. They
-   * share one buffer when they are delivered, so keeping one of them keeps the memory of all. 0 sends each
-   * message separately. Default: 16 KiB.
+   * Maximum size in bytes of a pack, which combines several small messages into one CPG message. They are
+   * delivered in a shared buffer, so holding on to one of them keeps the whole pack in memory. Set this to 0
+   * to send each message separately. Default: 16 KiB.
    */
   readonly packBytesMax?: number | undefined
+
   /**
-   * TCP port of the direct channel, on the addresses of Corosync's links. Members may use different ports.
-   * Choose a fixed port if a firewall must allow it. Default: 0, which means any free port.
+   * TCP port of the direct channel, which listens on the addresses of Corosync's links. Members may use
+   * different ports. Choose a fixed port if you need to open it in a firewall. Default: 0, which picks any
+   * free port.
    */
   readonly directPort?: number | undefined
-  /**
-   * Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it.
-   */
+
+  /** Whether to wait for events on the event loop or a thread. Default: the loop, if koffi supports it. */
   readonly waitOn?: 'loop' | 'thread' | undefined
 }
 
+const unresponsiveWarningMs = 10_000
+
 /**
- * Returns a transport over the Corosync of this node.
+ * Creates a transport that uses this node's Corosync daemon.
  *
- * `join` fails with a `CorosyncError`:
+ * Its `join` method can fail with a `CorosyncError` that has one of these codes:
  *
- * - `LIBRARY_MISSING`: corosync is not installed
- * - `CS_ERR_LIBRARY`: corosync is not running
- * - `CS_ERR_ACCESS`: this user may not connect to it
- * - `CS_ERR_SECURITY`: another user's process poses as corosync
- * - `CS_ERR_EXIST`: this process is already in the group
+ * - `LIBRARY_MISSING`: Corosync is not installed.
+ * - `CS_ERR_LIBRARY`: Corosync is not running.
+ * - `CS_ERR_ACCESS`: this user may not connect to it.
+ * - `CS_ERR_SECURITY`: another user's process is posing as Corosync.
+ * - `CS_ERR_EXIST`: this process is already in the group.
  *
- * If the daemon dies later, the channel waits for it and joins again: see `Down` and `Up` in `@quorate/core`.
+ * If the daemon dies later, the channel rejoins once it is back. See `Down` and `Up` in `@quorate/core`.
  *
  * @example
  * const channel = await cpgTransport().join('demo', (event) => console.log(event))
@@ -54,82 +65,64 @@ export function cpgTransport({
   directPort = 0,
   waitOn,
 }: CpgTransportOptions = {}): Transport {
-  const bounds = { messageBytesMax, queueBytesMax, queueMessagesMax, packBytesMax }
-  for (const [name, bound] of Object.entries(bounds)) {
-    const least = name === 'packBytesMax' ? 0 : 1
-    if (Number.isSafeInteger(bound) && bound >= least) continue
-    throw new RangeError(`${name} must be a whole number of at least ${least} (got ${bound})`)
-  }
-  if (!Number.isInteger(directPort) || directPort < 0 || directPort > 65_535) {
-    throw new RangeError(`directPort must be between 0 and 65535 (got ${directPort})`)
-  }
+  checkAtLeast('messageBytesMax', messageBytesMax, 1)
+  checkAtLeast('queueBytesMax', queueBytesMax, 1)
+  checkAtLeast('queueMessagesMax', queueMessagesMax, 1)
+  checkAtLeast('packBytesMax', packBytesMax, 0)
+  checkDirectPort(directPort)
+
+  const limits = { messageBytesMax, queueBytesMax, queueMessagesMax, packBytesMax }
+
   return {
-    join: async (group, listener, direct) => {
-      checkJoin(group, listener, direct)
-      const options = { ...bounds, waitOn, directPort: direct && directPort }
-      return warnIfSilent(CpgChannel.join(group, options, listener, direct))
+    join: async (group, listener, directListener) => {
+      checkJoin(group, listener, directListener)
+
+      const options = { ...limits, waitOn, directPort: directListener === undefined ? undefined : directPort }
+      return warnIfUnresponsive(CpgChannel.join(group, options, listener, directListener))
     },
-    trackFailureDetection: (changed) => warnIfSilent(trackFailureDetection(changed)),
-    nodeid: () => warnIfSilent(nodeid()),
-    configuredNodes: () => warnIfSilent(configuredNodes()),
+    trackFailureDetection: (onChange) => warnIfUnresponsive(trackFailureDetection(onChange)),
+    nodeid: () => warnIfUnresponsive(readLocalNodeId()),
+    configuredNodes: () => warnIfUnresponsive(readConfiguredNodes()),
     voteLock: makeSystemVoteLock(unixListener),
   }
 }
 
-/**
- * Warns if the daemon does not respond for 10 s. The client library waits for a hung daemon without a
- * timeout.
- */
-async function warnIfSilent<T>(work: Promise<T>): Promise<T> {
+function checkAtLeast(name: string, value: number, minimum: number): void {
+  if (!Number.isSafeInteger(value) || value < minimum) {
+    throw new RangeError(`${name} must be a whole number of at least ${minimum} (got ${value})`)
+  }
+}
+
+function checkDirectPort(port: number): void {
+  if (!Number.isInteger(port) || port < 0 || port > portMax) {
+    throw new RangeError(`directPort must be between 0 and ${portMax} (got ${port})`)
+  }
+}
+
+/** The client libraries wait for a hung daemon indefinitely, so tell the operator why nothing happens. */
+async function warnIfUnresponsive<T>(request: Promise<T>): Promise<T> {
   const timer = setTimeout(() => {
-    process.emitWarning(
-      'Corosync runs but does not respond. The replica opens once Corosync responds. Check Corosync with `corosync-cfgtool -s`, and restart it if necessary',
-      { code: 'QUORATE_COROSYNC_SILENT' },
-    )
-  }, 10_000)
-  return work.finally(() => clearTimeout(timer))
+    const message =
+      'Corosync runs but does not respond. The replica opens once Corosync responds. ' +
+      'Check Corosync with `corosync-cfgtool -s`, and restart it if necessary'
+    process.emitWarning(message, { code: 'QUORATE_COROSYNC_SILENT' })
+  }, unresponsiveWarningMs)
+
+  return request.finally(() => clearTimeout(timer))
 }
 
-/** Corosync excludes a lost node after two timeouts: it waits for the token, and then for consensus. */
-const timeoutKeys = ['runtime.config.totem.token', 'runtime.config.totem.consensus']
-
-/** Follows the timeouts through reloads of corosync.conf, and through restarts of the daemon. */
-async function trackFailureDetection(changed: () => void): Promise<FailureDetection> {
-  checkListener('The listener of trackFailureDetection', changed)
-  const cmap = await Cmap.open()
-  const timeoutsMs = new Map<string, number>()
-  const take = (key: string, value: unknown): void => {
-    if (timeoutKeys.includes(key) && typeof value === 'number') timeoutsMs.set(key, value)
-  }
-  try {
-    // One tracking for both keys, so that a reload is reported once.
-    const { entries } = await cmap.track({ prefix: 'runtime.config.totem.' }, ({ differences }) => {
-      for (const { key, value } of differences) take(key, value?.value)
-      changed()
-    })
-    for (const { key, value } of entries) if (!timeoutsMs.has(key)) take(key, value)
-  } catch (error) {
-    await cmap.close()
-    throw error
-  }
-  return {
-    get ms() {
-      return timeoutKeys.reduce((sum, key) => sum + (timeoutsMs.get(key) ?? 0), 0)
-    },
-    close: () => cmap.close(),
-  }
-}
-
-async function nodeid(): Promise<number> {
+async function readLocalNodeId(): Promise<number> {
   await using cpg = await Cpg.open()
   return cpg.nodeid
 }
 
-/** Returns the nodes of corosync.conf's node list, as this node's daemon has read it, in ascending order. */
-async function configuredNodes(): Promise<number[]> {
+/** Returns the ids in the node list that the local daemon loaded from corosync.conf, in ascending order. */
+async function readConfiguredNodes(): Promise<number[]> {
   await using cmap = await CmapConnection.open()
+  const keys = await cmap.keysOnThread('nodelist.node.')
+
   const nodeids: number[] = []
-  for (const key of await cmap.keysOnThread('nodelist.node.')) {
+  for (const key of keys) {
     if (key.endsWith('.nodeid')) nodeids.push(await cmap.getOnThread(key, 'uint32'))
   }
   return nodeids.sort((a, b) => a - b)

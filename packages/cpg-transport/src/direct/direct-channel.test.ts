@@ -55,7 +55,7 @@ class Node {
   static async open(nodeid: number, hosts = ['127.0.0.1']): Promise<Node> {
     const node = new Node(nodeid)
     await node.channel.listen(Promise.resolve(hosts), 0)
-    node.channel.viewChanged(members)
+    node.channel.handleView(members)
     return node
   }
 
@@ -69,8 +69,8 @@ class Node {
 }
 
 async function introduce(a: Node, b: Node): Promise<void> {
-  a.channel.announced(b.self, b.announcement)
-  b.channel.announced(a.self, a.announcement)
+  a.channel.handleAnnouncement(b.self, b.announcement)
+  b.channel.handleAnnouncement(a.self, a.announcement)
   await waitUntil(() => a.connected.includes(b.self.nodeid) && b.connected.includes(a.self.nodeid))
 }
 
@@ -99,13 +99,13 @@ test('messages of any allowed size arrive in both directions, also if one member
 test('a connection closes when the peer leaves the view, and late announcements are ignored', async () => {
   const [a, b] = [await Node.open(1), await Node.open(2)]
   await introduce(a, b)
-  a.channel.viewChanged(members)
+  a.channel.handleView(members)
   equal(a.connected, [2])
-  b.channel.viewChanged([b.self])
+  b.channel.handleView([b.self])
   equal(b.connected, [])
   await waitUntil(() => a.connected.length === 0)
   const keys = new KeyPair()
-  b.channel.announced(a.self, { publicKey: keys.publicKey, endpoints: [a.endpoint] })
+  b.channel.handleAnnouncement(a.self, { publicKey: keys.publicKey, endpoints: [a.endpoint] })
   const psk = keys.derivePsk(b.announcement.publicKey, '1:7', '2:7') as Buffer
   is(await authenticates(dial(b.endpoint, '1:7', psk)), false)
 })
@@ -114,7 +114,7 @@ test('a client needs the private key of the member that it names', async () => {
   const server = await Node.open(3)
   const [first, second] = [new KeyPair(), new KeyPair()]
   const announce = (member: number, { publicKey }: KeyPair): void =>
-    server.channel.announced(members[member] as Member, { publicKey, endpoints: [server.endpoint] })
+    server.channel.handleAnnouncement(members[member] as Member, { publicKey, endpoints: [server.endpoint] })
   const tryAs = (identity: string, keys: KeyPair, client = identity): Promise<boolean> =>
     authenticates(
       dial(server.endpoint, identity, keys.derivePsk(server.announcement.publicKey, client, '3:7') as Buffer),
@@ -131,7 +131,7 @@ test('a client needs the private key of the member that it names', async () => {
 
 test("a member that announces another one's key and port does not get that member's connection", async () => {
   const [client, server] = [new KeyPair(), await Node.open(3)]
-  server.channel.announced(members[0] as Member, {
+  server.channel.handleAnnouncement(members[0] as Member, {
     publicKey: client.publicKey,
     endpoints: [server.endpoint],
   })
@@ -223,7 +223,7 @@ test('a member stays on the first link if the peer rejects it, because its annou
     endpoints.push({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
   }
   const { channel } = await Node.open(1)
-  channel.announced(members[1] as Member, { publicKey: new KeyPair().publicKey, endpoints })
+  channel.handleAnnouncement(members[1] as Member, { publicKey: new KeyPair().publicKey, endpoints })
   // A link that keeps failing is given up nevertheless.
   await waitUntil(() => dialed.includes(1))
   equal(dialed.slice(0, 4), [0, 0, 0, 0])

@@ -1,151 +1,175 @@
-// The direct channel: TLS connections between the members of a group, on the addresses of Corosync's links.
+// The direct channel carries messages from one member of a group to another over TLS, bypassing Corosync's
+// ring but using the same network addresses.
+//
+// Members discover each other through the group. After a view (a membership change), a member that lacks a
+// connection multicasts an announcement with its public key and the endpoints that it listens on. A member
+// whose announcement we have received becomes a peer, and one side of each pair then dials the other.
 
-import { CmapConnection } from '@quorate/cmap-config'
 import type { Member } from '@quorate/core'
 import type { DirectListener } from '@quorate/core/ports'
 import type { Announcement, Endpoint } from '../frames.ts'
+import { Acceptor } from './acceptor.ts'
 import { Peer } from './peer.ts'
-import { Acceptor, KeyPair } from './tls.ts'
+import { KeyPair } from './tls.ts'
 
-/** Interval of heartbeats. */
-const tickMs = 1000
-
-/** Corosync's default of `knet_link_priority`. */
-const defaultLinkPriority = 1
+/** Ticks drive both the heartbeats and the repeated announcements. */
+const tickIntervalMs = 1000
 
 interface DirectChannelOptions {
   readonly self: Member
   readonly messageBytesMax: number
   readonly listener: DirectListener
-  /** Multicasts to the group. Returns false if nothing was sent. */
+
+  /** Multicasts an announcement to the group. Returns false if nothing was sent. */
   announce(announcement: Announcement): boolean
 }
 
-const nameOf = ({ nodeid, pid }: Member): string => `${nodeid}:${pid}`
-
-/** The direct connections of one membership. */
+/** Maintains the direct connections of one membership. */
 export class DirectChannel {
   readonly #options: DirectChannelOptions
-  readonly #name: string
+  readonly #localName: string
   readonly #keys = new KeyPair()
-  readonly #endpoints: Endpoint[] = []
-  /** By name. */
-  readonly #peers = new Map<string, Peer>()
-  readonly #acceptor = new Acceptor((name) => this.#peers.get(name))
-  readonly #timer = setInterval(() => this.#tick(), tickMs).unref()
-  /** Names of the other members of the view. */
-  #others: readonly string[] = []
+  readonly #localEndpoints: Endpoint[] = []
+
+  readonly #peersByName = new Map<string, Peer>()
+  readonly #acceptor = new Acceptor((name) => this.#peersByName.get(name))
+
+  /** Names of the other members in the current view, whether or not they have announced themselves. */
+  #otherMembers: readonly string[] = []
+
+  readonly #tickTimer = setInterval(() => this.#tick(), tickIntervalMs).unref()
   #ticksSinceView = 0
   #nextAnnouncementTick = 0
 
   constructor(options: DirectChannelOptions) {
     this.#options = options
-    this.#name = nameOf(options.self)
+    this.#localName = memberName(options.self)
   }
 
   /**
-   * Listens on each of the addresses. Call it before the first view. A failure causes only a warning: this
-   * member can still dial the others, and the ring needs no connections.
+   * Listens on each of the addresses, which must happen before the first view. A failure only causes a
+   * warning, because this member can still dial the others, and the ring works without direct connections.
    *
-   * @param port 0 for any free port
+   * @param port the TCP port, or 0 for any free port
    */
-  async listen(hosts: Promise<readonly string[]>, port: number): Promise<void> {
-    for (const host of (await hosts.catch(warnOfNoPort)) ?? []) {
-      const endpoint = await this.#acceptor.listen({ host, port }).catch(warnOfNoPort)
-      if (endpoint !== undefined) this.#endpoints.push(endpoint)
+  async listen(hostLookup: Promise<readonly string[]>, port: number): Promise<void> {
+    const hosts = await hostLookup.catch(warnOfListenFailure)
+    if (hosts === undefined) return
+
+    for (const host of hosts) {
+      const endpoint = await this.#acceptor.listen({ host, port }).catch(warnOfListenFailure)
+      if (endpoint !== undefined) this.#localEndpoints.push(endpoint)
     }
   }
 
-  /** Closes the connections to members that have left, and announces this member to new ones. */
-  viewChanged(members: readonly Member[]): void {
-    this.#others = members.map(nameOf).filter((name) => name !== this.#name)
-    for (const name of this.#peers.keys()) if (!this.#others.includes(name)) this.#remove(name)
+  /** Disconnects from the members that have left, and announces this member to any new ones. */
+  handleView(members: readonly Member[]): void {
+    this.#otherMembers = members.map(memberName).filter((name) => name !== this.#localName)
+
+    for (const name of this.#peersByName.keys()) {
+      if (!this.#otherMembers.includes(name)) this.#removePeer(name)
+    }
+
     this.#ticksSinceView = 0
     this.#nextAnnouncementTick = 0
     this.#announceIfDue()
   }
 
-  /** Handles an announcement that the group has delivered. */
-  announced(member: Member, { publicKey, endpoints }: Announcement): void {
-    const name = nameOf(member)
-    if (!this.#others.includes(name) || this.#peers.get(name)?.publicKey === publicKey) return
-    // Both members reach the same decision, so a pair has one connection.
-    const dials = endpoints.length > 0 && (this.#endpoints.length === 0 || this.#name < name)
-    const [client, server] = dials ? [this.#name, name] : [name, this.#name]
-    const psk = this.#keys.derivePsk(publicKey, client, server)
+  /** Makes the sender of an announcement a peer, replacing the existing peer if its key has changed. */
+  handleAnnouncement(member: Member, { publicKey, endpoints }: Announcement): void {
+    const name = memberName(member)
+    const isRepeat = this.#peersByName.get(name)?.publicKey === publicKey
+    if (isRepeat || !this.#otherMembers.includes(name)) return
+
+    const shouldDial = this.#shouldDial(name, endpoints)
+    const clientName = shouldDial ? this.#localName : name
+    const serverName = shouldDial ? name : this.#localName
+    const psk = this.#keys.derivePsk(publicKey, clientName, serverName)
     if (psk === undefined) return
-    const { messageBytesMax, listener } = this.#options
-    const peer = new Peer({
-      member,
-      publicKey,
-      psk,
-      messageBytesMax,
-      deliver: (bytes) => listener({ type: 'direct', from: member, bytes }),
-      changed: () => listener({ type: 'connections', members: this.#connected() }),
-    })
-    this.#remove(name)
-    this.#peers.set(name, peer)
-    if (dials) peer.dial(endpoints, this.#name)
+
+    const peer = this.#createPeer(member, publicKey, psk)
+    this.#removePeer(name)
+    this.#peersByName.set(name, peer)
+
+    if (shouldDial) peer.dial(endpoints, this.#localName)
   }
 
   /** See `Channel.sendTo`. */
   sendTo(member: Member, bytes: Uint8Array): void {
-    this.#peers.get(nameOf(member))?.send(bytes)
+    this.#peersByName.get(memberName(member))?.send(bytes)
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    clearInterval(this.#tickTimer)
     this.#acceptor.close()
-    this.viewChanged([])
+
+    // An empty view disconnects all peers.
+    this.handleView([])
   }
 
-  #connected(): Member[] {
-    return [...this.#peers.values()].filter((peer) => peer.connected).map((peer) => peer.member)
+  /** Both members of a pair apply this rule, so that at most one of them dials. */
+  #shouldDial(peerName: string, peerEndpoints: readonly Endpoint[]): boolean {
+    if (peerEndpoints.length === 0) return false
+    if (this.#localEndpoints.length === 0) return true
+    return this.#localName < peerName
   }
 
-  #remove(name: string): void {
-    this.#peers.get(name)?.close()
-    this.#peers.delete(name)
+  #createPeer(member: Member, publicKey: string, psk: Buffer): Peer {
+    const { messageBytesMax, listener } = this.#options
+
+    return new Peer({
+      member,
+      publicKey,
+      psk,
+      messageBytesMax,
+      onMessage: (bytes) => listener({ type: 'direct', from: member, bytes }),
+      onConnectionChange: () => listener({ type: 'connections', members: this.#listConnectedMembers() }),
+    })
+  }
+
+  #removePeer(name: string): void {
+    this.#peersByName.get(name)?.close()
+    this.#peersByName.delete(name)
+  }
+
+  #listConnectedMembers(): Member[] {
+    const peers = [...this.#peersByName.values()]
+    return peers.filter((peer) => peer.isConnected).map((peer) => peer.member)
   }
 
   #tick(): void {
-    for (const peer of this.#peers.values()) peer.tick()
-    this.#ticksSinceView++
+    for (const peer of this.#peersByName.values()) peer.tick()
+
+    this.#ticksSinceView += 1
     this.#announceIfDue()
   }
 
   /**
-   * A member without a connection may have missed the announcement in a merge (F2), so it is repeated. The
-   * interval doubles, because the member may also be behind a firewall, or have no direct channel.
+   * Repeats our announcement while any member is unconnected, since it may have missed the announcement when
+   * two rings merged (F2 in docs/protocol). The interval doubles each time, because that member may also be
+   * behind a firewall or have no direct channel at all.
    */
   #announceIfDue(): void {
     if (this.#ticksSinceView < this.#nextAnnouncementTick) return
-    if (this.#connected().length === this.#others.length) return
-    const isSent = this.#options.announce({ publicKey: this.#keys.publicKey, endpoints: this.#endpoints })
-    if (isSent) this.#nextAnnouncementTick = 2 * this.#ticksSinceView + 1
+
+    const isFullyConnected = this.#listConnectedMembers().length === this.#otherMembers.length
+    if (isFullyConnected) return
+
+    const announcement = { publicKey: this.#keys.publicKey, endpoints: this.#localEndpoints }
+    const wasSent = this.#options.announce(announcement)
+    if (wasSent) this.#nextAnnouncementTick = 2 * this.#ticksSinceView + 1
   }
 }
 
-/** Returns the IP addresses of this node's links, in the order in which Corosync prefers them. */
-export async function readLinkAddresses(nodeid: number): Promise<string[]> {
-  await using cmap = await CmapConnection.open({}, { autoDispatch: false })
-  // The value looks like `r(0) ip(10.0.0.1) r(1) ip(10.1.0.1)`. Corosync has already resolved any host names.
-  const links = await cmap.getOnThread(`runtime.members.${nodeid}.ip`, 'string')
-  const keys = await cmap.keysOnThread('totem.interface.')
-  const found: { address: string; priority: number }[] = []
-  for (const [, link, address = ''] of links.matchAll(/r\((\d+)\) ip\(([^)]+)\)/g)) {
-    const key = `totem.interface.${link}.knet_link_priority`
-    found.push({
-      address,
-      priority: keys.includes(key) ? await cmap.getOnThread(key, 'uint8') : defaultLinkPriority,
-    })
-  }
-  return found.sort((a, b) => b.priority - a.priority).map(({ address }) => address)
+/** Returns the name by which a member identifies itself in the TLS handshake. */
+function memberName({ nodeid, pid }: Member): string {
+  return `${nodeid}:${pid}`
 }
 
-function warnOfNoPort(error: Error): undefined {
+function warnOfListenFailure(error: Error): undefined {
   const message =
-    `The direct channel cannot listen: ${error.message}. Reads and state transfers may have to use the ring, which is ` +
-    'slower. Free the port or choose another one, and restart this process.'
+    `The direct channel cannot listen: ${error.message}. ` +
+    'Reads and state transfers may have to use the ring, which is slower. ' +
+    'Free the port or choose another one, and restart this process.'
   process.emitWarning(message, { code: 'QUORATE_DIRECT_PORT' })
 }
