@@ -99,7 +99,7 @@ const defaultHints: Partial<Record<CorosyncErrorCode, string>> = {
     'Only root and admitted users may use Corosync. To admit the user NAME, run as root: ' +
     "printf 'uidgid {\\n  uid: NAME\\n}\\n' > /etc/corosync/uidgid.d/NAME && corosync-cfgtool -R",
 
-  CS_ERR_TRY_AGAIN: 'Flow control or a membership change is in progress. Try again after some milliseconds.',
+  CS_ERR_TRY_AGAIN: 'Flow control or a membership change is in progress. Try again in a few milliseconds.',
   CS_ERR_EXIST:
     'This process is already in the group. A process can join a group only once, ' +
     'and two containers of one host need different process ids (--pid=host).',

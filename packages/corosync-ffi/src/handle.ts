@@ -122,7 +122,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   set context(value: bigint) {
     const name = `${this.#options.prefix}_context_set`
     const isUint64 = typeof value === 'bigint' && value === BigInt.asUintN(64, value)
-    if (!isUint64) rejectArgument(name, 'context must be an unsigned bigint of 64 bits', value)
+    if (!isUint64) rejectArgument(name, 'context must be an unsigned 64-bit bigint', value)
 
     this.call(name, value)
   }

@@ -35,6 +35,6 @@ function isRetryable(error: unknown): error is CorosyncError {
 function timeoutError(lastError: CorosyncError, timeoutMs: number): CorosyncError {
   const hint =
     `Gave up after ${timeoutMs / 1000} s. Corosync cannot form a ring, or is overloaded. ` +
-    'See corosync-quorumtool -s, and the log of corosync.'
+    'See corosync-quorumtool -s and the Corosync log.'
   return new CorosyncError(lastError.code, lastError.call, hint)
 }

@@ -105,7 +105,7 @@ export function encodeUnixAddress(name: string): Uint8Array {
   const nameBytes = path.length - 1
   if (nameBytes > socketNameBytesMax) {
     throw new Error(
-      `The name of the socket has ${nameBytes} bytes, and at most ${socketNameBytesMax} are possible: ${name}`,
+      `The socket name has ${nameBytes} bytes, and at most ${socketNameBytesMax} are allowed: ${name}`,
     )
   }
 

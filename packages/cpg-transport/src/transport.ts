@@ -103,7 +103,7 @@ function checkDirectPort(port: number): void {
 async function warnIfUnresponsive<T>(request: Promise<T>): Promise<T> {
   const timer = setTimeout(() => {
     const message =
-      'Corosync runs but does not respond. The replica opens once Corosync responds. ' +
+      'Corosync is running but does not respond. The replica opens once Corosync responds. ' +
       'Check Corosync with `corosync-cfgtool -s`, and restart it if necessary'
     process.emitWarning(message, { code: 'QUORATE_COROSYNC_SILENT' })
   }, unresponsiveWarningMs)

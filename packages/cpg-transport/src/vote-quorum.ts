@@ -100,7 +100,7 @@ export class VoteQuorum extends Handle {
   info(nodeid: number = localNode): VoteQuorumInfo {
     const isUint32 = typeof nodeid === 'number' && nodeid === nodeid >>> 0
     if (!isUint32) {
-      rejectArgument('votequorum_getinfo', 'nodeid must be an unsigned integer of 32 bits', nodeid)
+      rejectArgument('votequorum_getinfo', 'nodeid must be an unsigned 32-bit integer', nodeid)
     }
 
     const struct = new Uint8Array(qdeviceNameOffset + qdeviceNameBytes)

@@ -98,7 +98,7 @@ function diagnose(cause: NodeJS.ErrnoException): Diagnosis {
       return { problem: 'an input/output error (EIO)', hint: `${checkDiskHint}, and replace what is broken` }
     case 'EROFS':
       return {
-        problem: 'its file system is read-only (EROFS), perhaps since an input/output error',
+        problem: 'its file system is read-only (EROFS), perhaps because of an input/output error',
         hint: `${checkDiskHint}, and mount the file system for writing`,
       }
     default:

@@ -67,7 +67,7 @@ async function checkPreamble(handle: FileHandle, size: number): Promise<void> {
   if (firstBytes.length < preamble.length) throw truncatedBackupError()
 
   const version = firstBytes.readUInt32BE(magic.length)
-  if (version === 0) throw new InvalidBackupError('the number of its format is missing')
+  if (version === 0) throw new InvalidBackupError('its format version is missing')
   if (version > formatVersion) {
     throw new QuorateError(
       'VersionTooNew',
