@@ -43,6 +43,7 @@ const machine = defineMachine({
 class Group extends TestGroup<StateOf<typeof machine>> {
   #nowMs = startMs
   #clocks: readonly VoterClock[] = []
+
   /** Number of searches for the next times of cron timers. */
   searches = 0
 

@@ -1,55 +1,75 @@
 // Timers that follow a cron expression.
 //
-// Nodes may have different versions of the time zone rules, so a replica must not compute the next time on
-// its own. One replica searches for the next few times (replica/cron/search.ts) and submits them as the
-// command `$cron`. All replicas use these times.
+// Nodes may have different versions of the time zone rules, so replicas would diverge if each computed the
+// next firing time itself. Instead, one replica searches for the next few times (see replica/cron/search.ts)
+// and submits them in a `$cron` command, and all replicas fire at those times.
 
 import { badOption, messageOf } from '../../errors.ts'
 import type { CronTimer } from '../state/timers.ts'
 import { type CronTimesOptions, cronProblem, timesOfCron } from './expression.ts'
 
-/** Policy for times at which the group could not run the timer: see `CronWhen.missed`. */
+/** What to do about times at which the group could not run the timer. See `CronWhen.missed`. */
 export type MissedRuns = 'skip' | 'once' | 'all'
 
-/** The repetition of a timer. All times are in milliseconds since 1970, like `Context.timeOfDay`. */
+/**
+ * The replicated state of a cron timer. All times are in milliseconds since 1970, like `Context.timeOfDay`.
+ */
 export interface CronSchedule {
   readonly expression: string
   readonly timeZone: string
   readonly missed: MissedRuns
-  /** The known next times, in order. The timer fires at the first. */
+
+  /** The upcoming times found so far, in ascending order. */
   readonly times: readonly number[]
-  /** The last time for which the timer fired or was skipped. At first, the time in `CronWhen.after`. */
+
+  /** The last time for which the timer fired or was skipped. Initially `CronWhen.after`. */
   readonly lastMs: number
-  /** The next search finds only times after this one. Infinite if there are no more times. */
+
+  /** The next search starts after this time. Infinite if the expression has no further times. */
   readonly searchedMs: number
+
   /**
-   * The timer never fires for a time up to this one, even if the clock is set back. `-Infinity` means no
-   * limit.
+   * The timer only fires for times after this one, even if the clock is set back. `-Infinity` means no limit.
    */
   readonly notBeforeMs: number
 }
 
+/** The result of a search for one timer. */
 export interface CronTimes {
   readonly key: string
   readonly sequence: number
-  /** `CronSchedule.searchedMs` when the search started. All times found are later. */
+
+  /** The value of `CronSchedule.searchedMs` from which the search started. */
   readonly searchedMs: number
-  /** Empty if there is no later time. */
+
+  /** The times found after `searchedMs`. Empty if there are none. */
   readonly times: readonly number[]
 }
 
-/** A run that would be late by more than this is missed. So is a run that would start after the next time. */
+interface Firing {
+  /** The time for which the timer fires, or `null` if the run is skipped. */
+  readonly dueMs: number | null
+
+  /** The updated schedule, or `undefined` if the timer will never fire again. */
+  readonly next: CronSchedule | undefined
+}
+
+/** A run counts as missed if it would start later than this, or if the following run is already due. */
 const lateMsMax = 60_000
-/**
- * If the clock is set back by up to this much, no run repeats. If it is set back further, runs may repeat.
- */
-const repeatMsMin = 3 * 3_600_000
+
+/** Setting the clock back by up to three hours never repeats a run. A larger step may. */
+const toleratedStepBackMs = 3 * 3_600_000
+
+/** Knowing two times ensures that the next one is already known when the timer fires. */
+const knownTimesMin = 2
+
 /** Maximum number of times that one search returns. */
 export const timesPerSearch = 5
 
-/** Whether to search for further times now, so that the next one is always known. */
-export const isSearchDue = ({ times, searchedMs }: CronSchedule): boolean =>
-  times.length < 2 && searchedMs < Number.POSITIVE_INFINITY
+/** Whether a schedule is running out of known times, and a search could find more. */
+export function isSearchDue({ times, searchedMs }: CronSchedule): boolean {
+  return times.length < knownTimesMin && searchedMs < Number.POSITIVE_INFINITY
+}
 
 /** Returns the schedule of a new timer, which fires for times after `afterMs`. */
 export function newCron(
@@ -57,55 +77,70 @@ export function newCron(
   afterMs: number,
   nowMs: number,
 ): CronSchedule {
-  // If `afterMs` is far ahead, it is a limit: the timer waits for it even if the clock is set back by days.
-  // If `afterMs` is slightly ahead, it is no limit. It may be the time of an earlier run, if the clock was
-  // set back. As a limit, it would silence the timer for days if the clock is later set back by days.
-  const notBeforeMs = afterMs - nowMs > repeatMsMin ? afterMs : Number.NEGATIVE_INFINITY
+  // An `afterMs` far in the future is a hard limit, which holds even if the clock is set back by days. One
+  // that is only slightly ahead may just be the time of an earlier run, from before the clock was set back.
+  // Treating that as a limit would silence the timer for days if the clock were later set back by days.
+  const isHardLimit = afterMs - nowMs > toleratedStepBackMs
+  const notBeforeMs = isHardLimit ? afterMs : Number.NEGATIVE_INFINITY
+
   return { ...options, times: [], lastMs: afterMs, searchedMs: afterMs, notBeforeMs }
 }
 
-interface Firing {
-  /** The time for which the timer fires; `null` if the run is skipped. */
-  readonly dueMs: number | null
-  /** `undefined` if the timer will not fire again. */
-  readonly next: CronSchedule | undefined
-}
-
+/** Decides whether a timer that is due runs or is skipped, and computes its next schedule. */
 export function fireCron(cron: CronSchedule, nowMs: number): Firing {
-  const { times, missed, searchedMs } = cron
-  const passed = missed === 'all' ? 1 : times.filter((timeMs) => timeMs <= nowMs).length
-  const lastMs = times[passed - 1] as number
-  const left = times.slice(passed)
-  const isSkipped = missed === 'skip' && (passed > 1 || nowMs - lastMs > lateMsMax)
-  // With 'all', the search must also find the missed times.
-  const afterMs = left.length > 0 || missed === 'all' ? searchedMs : Math.max(searchedMs, nowMs)
-  const isOver = left.length === 0 && afterMs === Number.POSITIVE_INFINITY
-  return {
-    dueMs: isSkipped ? null : lastMs,
-    next: isOver ? undefined : { ...cron, times: left, lastMs, searchedMs: afterMs },
-  }
+  const { times, missed } = cron
+
+  // 'all' catches up one run at a time, whereas the other policies consume every time that has passed.
+  const consumedCount = missed === 'all' ? 1 : times.filter((timeMs) => timeMs <= nowMs).length
+  const lastMs = times[consumedCount - 1] as number
+  const remainingTimes = times.slice(consumedCount)
+
+  const isMissed = consumedCount > 1 || nowMs - lastMs > lateMsMax
+  const dueMs = isMissed && missed === 'skip' ? null : lastMs
+
+  // Once the known times are used up, the search can jump to the present, unless it must find the missed
+  // times too.
+  const skipsAhead = remainingTimes.length === 0 && missed !== 'all'
+  const searchedMs = skipsAhead ? Math.max(cron.searchedMs, nowMs) : cron.searchedMs
+
+  const isFinished = remainingTimes.length === 0 && searchedMs === Number.POSITIVE_INFINITY
+  if (isFinished) return { dueMs, next: undefined }
+  return { dueMs, next: { ...cron, times: remainingTimes, lastMs, searchedMs } }
 }
 
-/** Adapts the schedule after the time of day was set back from `beforeMs` to `nowMs`. */
+/** Adapts a schedule after the time of day was set back from `beforeMs` to `nowMs`. */
 export function restartCron(cron: CronSchedule, beforeMs: number, nowMs: number): CronSchedule {
   const { times, lastMs, searchedMs, missed, notBeforeMs } = cron
-  // All times up to `doneUntilMs` have been handled. Later times may be overdue, for example after an outage.
-  const doneUntilMs = times[0] === undefined ? searchedMs : times[0] - 1
-  const afterMs = Math.max(notBeforeMs, Math.min(doneUntilMs, nowMs))
-  const mayRepeat = beforeMs - nowMs > repeatMsMin
-  if (mayRepeat) return { ...cron, times: [], lastMs: Math.min(lastMs, afterMs), searchedMs: afterMs }
-  // With 'all', a search never skips missed times. So the known times are complete, and remain valid. Keeping
-  // them avoids a new search for each of perhaps thousands of timers.
-  return missed === 'all' ? cron : { ...cron, times: [], searchedMs: Math.max(lastMs, afterMs) }
+
+  // Do not resume beyond the first unhandled time, which may be overdue, for example after an outage.
+  const handledUntilMs = times[0] === undefined ? searchedMs : times[0] - 1
+  const resumeAfterMs = Math.max(notBeforeMs, Math.min(handledUntilMs, nowMs))
+
+  const mayRepeatRuns = beforeMs - nowMs > toleratedStepBackMs
+  if (mayRepeatRuns) {
+    return { ...cron, times: [], lastMs: Math.min(lastMs, resumeAfterMs), searchedMs: resumeAfterMs }
+  }
+
+  // With 'all', searches never skip ahead, so the known times have no gaps and remain valid. Keeping them
+  // saves a new search for each of perhaps thousands of timers.
+  if (missed === 'all') return cron
+
+  return { ...cron, times: [], searchedMs: Math.max(lastMs, resumeAfterMs) }
 }
 
-/** @throws {Error} the expression or the time zone is not valid, or there is no future time */
+/**
+ * Searches for a timer's next times, using this node's time zone rules.
+ *
+ * @throws {Error} if the expression or the time zone is invalid, or the timer has no future time
+ */
 export function searchCron({ key, sequence, cron }: CronTimer): CronTimes {
   const { expression, timeZone, searchedMs } = cron
+
   const times = nextCronTimes(expression, { timeZone, after: searchedMs, max: timesPerSearch })
   if (times.length === 0 && cron.times.length === 0) {
     throw new Error(`The cron expression '${expression}' has no time in the future`)
   }
+
   return { key, sequence, searchedMs, times }
 }
 
@@ -117,7 +152,7 @@ export function searchCron({ key, sequence, cron }: CronTimer): CronTimes {
  * const [next] = nextCronTimes('0 2 * * *', { timeZone: 'Europe/Berlin' })
  * ```
  *
- * @throws {QuorateError} `BadOption`: the expression or the time zone is not valid
+ * @throws {QuorateError} `BadOption` if the expression or the time zone is invalid
  */
 export function nextCronTimes(expression: string, options: CronTimesOptions = {}): readonly number[] {
   try {

@@ -1,47 +1,55 @@
-// Finds the times of a cron expression, or says why it cannot be used. The web page imports this file, so the
-// file must also work in browsers.
+// Computes the times of a cron expression with the Croner library, or explains why the expression cannot be
+// used. The web page imports this file, so it must also work in browsers.
 
-import { Cron } from 'croner'
-import { dialectProblem } from './dialects.ts'
+import { Cron, type CronOptions } from 'croner'
+import { findDialectProblem } from './dialects.ts'
 
 export interface CronTimesOptions {
-  /** Default: UTC. */
+  /** A name such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string
-  /** The times are later than this. Default: now. */
+
+  /** Only later times are returned. Default: now. */
   readonly after?: Date | number
-  /** Maximum number of times. Default: 1. */
+
+  /** Maximum number of times to return. Default: 1. */
   readonly max?: number
 }
 
+/** Minute, hour, day, month and weekday. */
+const standardFieldCount = 5
+
+/** In UTC, an expression may also have seconds and a year. */
+const utcFieldCountMax = 7
+
 /**
- * Returns the next times, in milliseconds since 1970.
+ * Returns the next times of a cron expression, in milliseconds since 1970.
  *
- * @throws {Error} the expression or the time zone is not valid, or other dialects of cron read the expression
- * differently
+ * @throws {Error} if the expression or the time zone is invalid, or if other cron dialects would read the
+ * expression differently
  */
 export function timesOfCron(
   expression: string,
   { timeZone = 'UTC', after = Date.now(), max = 1 }: CronTimesOptions = {},
 ): readonly number[] {
   if (timeZone !== 'UTC') checkTimeZone(timeZone)
-  const problem = dialectProblem(expression, timeZone)
-  if (problem !== undefined) throw new Error(`The cron expression '${expression}' ${problem}`)
+
+  const dialectProblem = findDialectProblem(expression, timeZone)
+  if (dialectProblem !== undefined) throw new Error(`The cron expression '${expression}' ${dialectProblem}`)
+
   try {
-    // For UTC, Croner is three times as fast with an offset as with the name of the time zone. In other time
-    // zones, expressions cannot have seconds. With seconds, Croner could need several minutes to find out
-    // that an expression has no time (see `isAlwaysLeftOut`).
-    const zone = timeZone === 'UTC' ? { utcOffset: 0 } : ({ ...zoned(timeZone), mode: '5-part' } as const)
-    const cron = new Cron(expression, zone)
-    if (timeZone !== 'UTC' && isAlwaysLeftOut(expression, timeZone)) return []
+    const cron = parseCron(expression, timeZone)
+    if (timeZone !== 'UTC' && isAlwaysSkippedByDst(expression, timeZone)) return []
+
     return cron.nextRuns(max, new Date(after)).map((time) => time.getTime())
   } catch (error) {
-    throw new Error(`The cron expression '${expression}' ${mistakeIn(expression, timeZone, error as Error)}`)
+    const problem = explainCronerError(expression, timeZone, error as Error)
+    throw new Error(`The cron expression '${expression}' ${problem}`)
   }
 }
 
 /**
- * Returns why a cron expression cannot be used, as a sentence for the person who wrote it. Returns
- * `undefined` if it is valid and has a future time.
+ * Returns a sentence that tells the author of a cron expression why it cannot be used, or `undefined` if it
+ * is valid and has a future time.
  */
 export function cronProblem(expression: string, timeZone = 'UTC'): string | undefined {
   try {
@@ -60,41 +68,58 @@ function checkTimeZone(timeZone: string): void {
   }
 }
 
-/**
- * Croner's options for a time zone. As in Unix cron, `0 2,14 * * *` is due twice a day, even if clocks
- * change.
- */
-const zoned = (timezone: string) => ({ timezone, fixedTimeRule: 'no-wildcard' }) as const
+function parseCron(expression: string, timeZone: string): Cron {
+  // Croner is three times as fast with an offset as with the name of a time zone.
+  if (timeZone === 'UTC') return new Cron(expression, { utcOffset: 0 })
+
+  // Seconds are not allowed in other time zones, where Croner could then take several minutes to find out
+  // that an expression never fires (see `isAlwaysSkippedByDst`).
+  return new Cron(expression, { ...timeZoneOptions(timeZone), mode: '5-part' })
+}
 
 /**
- * Replaces Croner's long messages about the number of fields and about `@reboot`, which mention Croner's
- * options.
+ * With these options, `0 2,14 * * *` fires twice a day even when the clocks change, as it does in Unix cron.
  */
-function mistakeIn(expression: string, timeZone: string, { message }: Error): string {
+function timeZoneOptions(timeZone: string): CronOptions {
+  return { timezone: timeZone, fixedTimeRule: 'no-wildcard' }
+}
+
+/**
+ * Rephrases an error from Croner, whose messages about `@reboot` and the number of fields are long and
+ * mention its own options.
+ */
+function explainCronerError(expression: string, timeZone: string, error: Error): string {
   const fields = expression.match(/\S+/g) ?? []
   if (fields[0]?.startsWith('@')) {
     return 'is not supported. Use @hourly, @daily, @weekly, @monthly, @yearly or five fields'
   }
-  if (fields.length < 5 || fields.length > (timeZone === 'UTC' ? 7 : 5)) {
+
+  const fieldCountMax = timeZone === 'UTC' ? utcFieldCountMax : standardFieldCount
+  if (fields.length < standardFieldCount || fields.length > fieldCountMax) {
     return `must have 5 fields: minute, hour, day, month and weekday (got ${fields.length})`
   }
-  return `is not valid: ${message.replace(/^CronPattern: |\.$/g, '')}`
+
+  const reason = error.message.replace(/^CronPattern: |\.$/g, '')
+  return `is not valid: ${reason}`
 }
 
 /**
- * Returns whether the change to summer time skips all times of a cron expression. An example is `* 2 * 3 7L`
- * in Berlin: 2:00 to 2:59 on the last Sunday of March. Croner would try these times in each of the next 400
- * years, which takes seconds. This function tries only three years. The first is the next year in which the
- * expression has a time in UTC.
+ * Whether the switch to daylight saving time skips every time of an expression. An example is `* 2 * 3 7L` in
+ * Berlin, which means 2:00 to 2:59 on the last Sunday of March.
+ *
+ * Croner would spend seconds trying those times in each of the next 400 years. This function tries only three
+ * years, starting with the next one in which the expression would fire in UTC.
  */
-function isAlwaysLeftOut(expression: string, timeZone: string): boolean {
-  // Croner is fast if the expression names a single minute or is a nickname, such as `@daily`.
+function isAlwaysSkippedByDst(expression: string, timeZone: string): boolean {
+  // Croner is fast enough if the expression names a single minute or is a nickname, such as `@daily`.
   if (/^\s*(\d+\s|@)/.test(expression)) return false
-  const first = new Cron(expression, { utcOffset: 0 }).nextRun()?.getUTCFullYear()
-  if (first === undefined) return false
-  const inThreeYears = new Cron(`0 ${expression} ${first}-${first + 2}`, zoned(timeZone))
-  // Search from 1970, not from now. The times in the year `first` may be over in this time zone, but still to
-  // come in UTC. An example is `* 12 29 2 *` in Tokyo on 29 February at 14:00, when it is 5:00 in UTC. The
-  // next two years have no such day, so a search from now would find nothing.
-  return inThreeYears.nextRun(new Date(0)) === null
+
+  const firstYear = parseCron(expression, 'UTC').nextRun()?.getUTCFullYear()
+  if (firstYear === undefined) return false
+
+  // Search from 1970 rather than from now, because the times in the first year may be over in this time zone
+  // while they are still to come in UTC. Take `* 12 29 2 *` in Tokyo on 29 February at 14:00, which is 5:00
+  // in UTC. The next two years have no such day, so a search from now would find nothing.
+  const threeYearCron = new Cron(`0 ${expression} ${firstYear}-${firstYear + 2}`, timeZoneOptions(timeZone))
+  return threeYearCron.nextRun(new Date(0)) === null
 }
