@@ -288,17 +288,23 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'ignores-old-index-key': {
     fault: "A changed row's old index key wakes nobody.",
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/history/reads/readers.ts`, text: '...earlier.itemsOf(order, key), ' }],
+    changes: [
+      { file: `${machine}/history/reads/readers.ts`, text: '...oldTree.indexItemsForKey(keySpace, key), ' },
+    ],
   },
   'ignores-new-index-key': {
     fault: "A changed row's new index key wakes nobody.",
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/history/reads/readers.ts`, text: ', ...tree.itemsOf(order, key)' }],
+    changes: [
+      { file: `${machine}/history/reads/readers.ts`, text: ', ...newTree.indexItemsForKey(keySpace, key)' },
+    ],
   },
   'ignores-fields': {
     fault: 'A changed field of the state wakes nobody.',
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/history/reads/readers.ts`, text: ' || !hasSame(earlier, state, field)' }],
+    changes: [
+      { file: `${machine}/history/reads/readers.ts`, text: ' || hasFieldChanged(oldState, newState, field)' },
+    ],
   },
   'missing-key-is-no-read': {
     fault: 'A new row does not wake those who have found it missing.',
@@ -306,15 +312,15 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${machine}/tables/table.ts`,
-        text: 'this.#owner.reads?.rows(onlyKey(key))',
-        becomes: 'if (this.#tree.has(key)) this.#owner.reads?.rows(onlyKey(key))',
+        text: 'this.#owner.reads?.recordRows(singleKeyRange(key))',
+        becomes: 'if (this.#tree.has(key)) this.#owner.reads?.recordRows(singleKeyRange(key))',
       },
     ],
   },
   'size-is-no-read': {
     fault: 'A new or deleted row does not wake the readers of `size`.',
     scenario: 'each command wakes',
-    changes: [{ file: `${machine}/tables/table.ts`, text: 'this.#owner.reads?.keys({})' }],
+    changes: [{ file: `${machine}/tables/table.ts`, text: 'this.#owner.reads?.recordKeys({})' }],
   },
   'first-row-is-only-read': {
     fault: 'A row before the first or after the last wakes nobody.',
@@ -322,8 +328,13 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${machine}/tables/table.ts`,
-        text: 'isLast ? { from: pair?.[0] } : { below: pair && onlyKey(pair[0]).below }',
-        becomes: 'pair ? onlyKey(pair[0]) : {}',
+        text: '{ below: pair && keyAfter(pair[0]) }',
+        becomes: 'pair ? singleKeyRange(pair[0]) : {}',
+      },
+      {
+        file: `${machine}/tables/table.ts`,
+        text: '{ from: pair?.[0] }',
+        becomes: 'pair ? singleKeyRange(pair[0]) : {}',
       },
     ],
   },

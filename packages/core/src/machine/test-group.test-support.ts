@@ -3,13 +3,14 @@
 import { is } from 'uvu/assert'
 import type { EntryBody } from '../model/entry.ts'
 import type { Machine } from './define/machine.ts'
-import type { HistoryLog } from './history/history.ts'
+import type { HistoryLog } from './history/history-log.ts'
 import { type CommandParts, commands, incarnation, type Submitted } from './machine.test-support.ts'
 import { type Applied, ReplicatedState } from './state/replicated-state.ts'
 
 interface TestGroupOptions {
   /** The class under test, which may have a seeded fault. */
   readonly State?: typeof ReplicatedState
+
   readonly guard?: boolean
   readonly history?: HistoryLog
 }
@@ -20,6 +21,7 @@ interface TestGroupOptions {
 export class TestGroup<State = unknown> {
   replicated: ReplicatedState<State>
   readonly #machine: Machine<State>
+
   /** Number of the next command of each process. */
   readonly #next = new Map<number, number>()
 

@@ -177,7 +177,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /** Whether `state` can be read without throwing. */
   get hasState(): boolean {
-    return !this.#runtime.participation.isStartingOver && this.#view.shows(this.#runtime.version)
+    return !this.#runtime.participation.isStartingOver && this.#view.canShow(this.#runtime.version)
   }
 
   /**
@@ -422,7 +422,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     this.#runtime.checkOpen()
     checkFunction('replica.whileLeading: lead', lead, '({ signal }) => {}')
 
-    return this.#runtime.leadership.add(lead, () => this.#view.shows(this.#runtime.version))
+    return this.#runtime.leadership.add(lead, () => this.#view.canShow(this.#runtime.version))
   }
 
   /**

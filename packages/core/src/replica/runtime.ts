@@ -501,7 +501,7 @@ export class ReplicaRuntime {
     this.reads.rejectAll(reason)
     this.subscriptions.close()
     this.machineEvents.close()
-    this.options.history?.end()
+    this.options.history?.close()
   }
 
   #releaseResourcesOnce(): Promise<void> {

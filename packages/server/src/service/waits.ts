@@ -139,7 +139,7 @@ export class Waits<State = unknown> {
     // After a snapshot or a migration, the new state does not follow from the one that was seen.
     const follows =
       state !== undefined && seen.epoch === following.seen.epoch && history.at(seen.index) === seen.state
-    const woken = follows ? this.#readers.takeConcerned(seen.state, state) : this.#readers.takeAll()
+    const woken = follows ? this.#readers.removeAffected(seen.state, state) : this.#readers.removeAll()
     if (this.#forEvents.size > 0 && (!follows || this.#hasEventsAfter(seen.index))) {
       for (const waiter of this.#forEvents) woken.push(waiter)
       this.#forEvents.clear()

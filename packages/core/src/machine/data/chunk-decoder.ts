@@ -1,180 +1,228 @@
-// Decodes a snapshot while its bytes arrive, in chunks that can end anywhere. Recursion could not pause at
-// the end of a chunk. So each open container is built by a generator, which waits for its next item.
+// Decodes a snapshot while its bytes arrive, in chunks that may end anywhere.
+//
+// A recursive decoder could not pause at the end of a chunk. Instead, each open container has a builder,
+// which is a generator that is resumed with the container's next item. The decoder itself only reads tokens:
+// a scalar, a packed value, or the head of a container. If a chunk ends within a token, the decoder keeps
+// that token's bytes and tries again when more have arrived.
 
 import { freeze } from 'immer'
-import { EntryHash, TableTree } from '../tables/table-tree.ts'
-import { asKey, checkDepth, malformed, Reader, setProperty, unknownKind } from './decode.ts'
+import { EntryHash } from '../tables/entry-hash.ts'
+import { TableTree } from '../tables/table-tree.ts'
+import { checkDepth, requireStringKey, setProperty, throwUnknownKind } from './decode.ts'
 import { firstContainer, snapshotDepthMax, tag } from './format.ts'
-import { PackedValue, packedBytesMin } from './frozen-copy.ts'
+import { PackedValue, packedBytesMin } from './packed-value.ts'
+import { Reader, throwMalformed } from './reader.ts'
 
 /**
- * How a container takes its next item: decoded (`plain`), decoded and frozen (`frozen`), or still encoded
- * (`packed`). If a `packed` item is short, or continues in the next chunk, it is taken as `frozen` instead.
+ * The form in which a builder wants an item: decoded (`plain`), decoded and frozen (`frozen`), or still
+ * encoded (`packed`). `packed` falls back to `frozen` if the item is short or continues in the next chunk.
  */
-type Taken = 'frozen' | 'plain' | 'packed'
+type ItemForm = 'plain' | 'frozen' | 'packed'
 
-/** A generator that builds a container. It yields how it takes its next item, and receives that item. */
-type Builder = Generator<Taken, object, unknown>
+/** Yields the form in which it wants each item, receives that item, and finally returns the container. */
+type Builder = Generator<ItemForm, object, unknown>
 
 interface OpenContainer {
   readonly builder: Builder
   readonly isFrozen: boolean
-  takes: Taken
+  nextItemForm: ItemForm
 }
 
-/** Decodes a value that can also contain tables, and freezes it like immer's `freeze(value, true)`. */
+/** Decodes a value that may contain tables, and freezes it as immer's `freeze(value, true)` would. */
 export class ChunkDecoder {
-  /**
-   * Copy of the first bytes of a scalar, or of a container's head (kind and count). The rest has not arrived
-   * yet.
-   */
-  #partial: Uint8Array[] = []
-  /** At least this many bytes of the partial scalar or head are still missing. */
-  #missing = 0
-  /** The open containers, the outermost first. */
-  readonly #open: OpenContainer[] = []
+  /** Copies of the bytes received so far for an incomplete token. */
+  #partialToken: Uint8Array[] = []
+
+  /** A lower bound on the number of bytes that the incomplete token still needs. */
+  #missingBytes = 0
+
+  /** Outermost first. */
+  readonly #openContainers: OpenContainer[] = []
+
   #value: unknown
   #isComplete = false
   #error: unknown = null
 
   /**
-   * Reads the next chunk. The caller can reuse its memory. After an error, all calls throw the same error.
+   * Decodes the next chunk, whose memory the caller may reuse afterwards. Once a call has failed, all later
+   * calls throw the same error.
    */
   add(chunk: Uint8Array): void {
     if (this.#error !== null) throw this.#error
-    this.#missing -= chunk.length
-    if (this.#missing > 0) this.#partial.push(new Uint8Array(chunk))
-    else this.#read(this.#partial.length === 0 ? chunk : Buffer.concat([...this.#partial, chunk]))
+
+    this.#missingBytes -= chunk.length
+    if (this.#missingBytes > 0) {
+      this.#partialToken.push(new Uint8Array(chunk))
+      return
+    }
+
+    const bytes = this.#partialToken.length === 0 ? chunk : Buffer.concat([...this.#partialToken, chunk])
+    this.#partialToken = []
+    this.#readTokens(bytes)
   }
 
-  /** @throws {QuorateError} `Malformed`: bytes are missing or damaged */
+  /**
+   * Returns the decoded value.
+   *
+   * @throws {QuorateError} `Malformed` if bytes are missing or corrupt
+   */
   finish(): unknown {
     if (this.#error !== null) throw this.#error
-    return this.#isComplete ? this.#value : malformed('they end too early')
+    if (!this.#isComplete) throwMalformed('they end too early')
+    return this.#value
   }
 
-  #read(bytes: Uint8Array): void {
-    this.#partial = []
+  #readTokens(bytes: Uint8Array): void {
     const reader = new Reader(bytes)
-    let start = 0
+    let tokenStart = 0
+
     try {
-      for (; !this.#isComplete; start = reader.position) this.#readNext(reader)
-      reader.finish()
+      while (!this.#isComplete) {
+        this.#readToken(reader)
+        tokenStart = reader.position
+      }
+      reader.checkAtEnd()
     } catch (error) {
-      this.#missing = reader.missing
-      this.#partial = [new Uint8Array(bytes.subarray(start))]
-      if (this.#missing > 0) return
+      // Running out of input is not a failure, because the token continues in the next chunk.
+      this.#missingBytes = reader.missingBytes
+      this.#partialToken = [new Uint8Array(bytes.subarray(tokenStart))]
+      if (this.#missingBytes > 0) return
+
       this.#error = error
       throw error
     }
   }
 
-  /** Reads a scalar, a packed value, or the start of a container. Changes nothing if bytes are missing. */
-  #readNext(reader: Reader): void {
-    const takes = this.#open[this.#open.length - 1]?.takes ?? 'frozen'
-    const start = reader.position
-    if (takes === 'packed' && reader.skip(this.#open.length, packedBytesMin)) {
-      this.#put(new PackedValue(reader.copied, start, reader.position))
-      return
+  /** If the token is incomplete, this throws and leaves the decoder unchanged. */
+  #readToken(reader: Reader): void {
+    const depth = this.#openContainers.length
+    const form = this.#openContainers[depth - 1]?.nextItemForm ?? 'frozen'
+
+    if (form === 'packed') {
+      const start = reader.position
+      const wasSkipped = reader.trySkipValue(depth, packedBytesMin)
+      if (wasSkipped) {
+        this.#deliver(new PackedValue(reader.copyInput(), start, reader.position))
+        return
+      }
     }
-    const kind = reader.kind()
-    if (kind < firstContainer) this.#put(reader.scalar(kind))
-    else this.#beginContainer(kind, reader, takes !== 'plain')
+
+    const kind = reader.readByte()
+    if (kind < firstContainer) this.#deliver(reader.readScalar(kind))
+    else this.#openContainer(kind, reader, form === 'packed' ? 'frozen' : form)
   }
 
-  #beginContainer(kind: number, reader: Reader, isFrozen: boolean): void {
-    checkDepth(this.#open.length + 1, snapshotDepthMax)
-    const takes = isFrozen ? 'frozen' : 'plain'
-    this.#open.push({ builder: builderOf(kind, reader, takes), isFrozen, takes })
-    // Starts the builder, which has not asked for an item yet.
-    this.#put(undefined)
+  #openContainer(kind: number, reader: Reader, form: 'plain' | 'frozen'): void {
+    checkDepth(this.#openContainers.length + 1, snapshotDepthMax)
+
+    const builder = createBuilder(kind, reader, form)
+    this.#openContainers.push({ builder, isFrozen: form === 'frozen', nextItemForm: form })
+
+    // Run the builder until it asks for its first item. A generator ignores the value that starts it.
+    this.#deliver(undefined)
   }
 
   /**
-   * Adds a value to the innermost container. If this container is then complete, adds it to the one around
-   * it.
+   * Passes a value to the innermost builder. If that completes its container, passes the container to the
+   * enclosing builder, and so on.
    */
-  #put(value: unknown): void {
-    let complete = value
-    while (this.#open.length > 0) {
-      const container = this.#open[this.#open.length - 1] as OpenContainer
-      const next = container.builder.next(complete)
-      if (!next.done) {
-        container.takes = next.value
+  #deliver(value: unknown): void {
+    const containers = this.#openContainers
+    let item = value
+
+    while (containers.length > 0) {
+      const container = containers[containers.length - 1] as OpenContainer
+      const step = container.builder.next(item)
+      if (!step.done) {
+        container.nextItemForm = step.value
         return
       }
-      complete = container.isFrozen ? frozen(next.value) : next.value
-      this.#open.pop()
+
+      item = container.isFrozen ? freezeContainer(step.value) : step.value
+      containers.pop()
     }
-    this.#value = complete
+
+    this.#value = item
     this.#isComplete = true
   }
 }
 
 /**
- * Like immer's `freeze`, but faster. Freezing does not affect a `TableTree`, because all its fields are
- * private.
+ * Like immer's `freeze`, but faster. A `TableTree` stays writable, because freezing does not affect private
+ * fields.
  */
-const frozen = (value: object): object =>
-  value instanceof Map || value instanceof Set ? freeze(value) : Object.freeze(value)
+function freezeContainer(container: object): object {
+  return container instanceof Map || container instanceof Set ? freeze(container) : Object.freeze(container)
+}
 
-function builderOf(kind: number, reader: Reader, takes: Taken): Builder {
+/** Reads the rest of a container's head, and returns a builder for its items. */
+function createBuilder(kind: number, reader: Reader, form: ItemForm): Builder {
   switch (kind) {
     case tag.object:
-      return buildObject({}, reader.length(), takes)
+      return buildObject({}, reader.readLength(), form)
     case tag.array:
-      return buildArray(reader.length(), takes)
+      return buildArray(reader.readLength(), form)
     case tag.set:
-      return buildSet(reader.length(), takes)
+      return buildSet(reader.readLength(), form)
     case tag.map:
-      return buildMap(reader.length(), takes)
+      return buildMap(reader.readLength(), form)
     case tag.bare:
-      return buildObject(Object.create(null), reader.length(), takes)
+      return buildObject(Object.create(null), reader.readLength(), form)
     case tag.table:
       return buildTable()
     default:
-      return unknownKind(kind)
+      return throwUnknownKind(kind)
   }
 }
 
-function* buildArray(count: number, takes: Taken): Builder {
+function* buildArray(count: number, form: ItemForm): Builder {
   const array: unknown[] = []
-  for (let left = count; left > 0; left--) array.push(yield takes)
+  for (let index = 0; index < count; index++) array.push(yield form)
   return array
 }
 
-function* buildSet(count: number, takes: Taken): Builder {
+function* buildSet(count: number, form: ItemForm): Builder {
   const set = new Set<unknown>()
-  for (let left = count; left > 0; left--) set.add(yield takes)
+  for (let index = 0; index < count; index++) set.add(yield form)
   return set
 }
 
-/**
- * Keys are not frozen, because immer does not freeze them either. Replicas must not differ in what is frozen.
- */
-function* buildMap(count: number, takes: Taken): Builder {
+function* buildMap(count: number, form: ItemForm): Builder {
   const map = new Map<unknown, unknown>()
-  for (let left = count; left > 0; left--) map.set(yield 'plain', yield takes)
+  for (let index = 0; index < count; index++) {
+    // Immer does not freeze keys, and all replicas must agree on what is frozen.
+    const key = yield 'plain'
+    map.set(key, yield form)
+  }
   return map
 }
 
-function* buildObject(object: Record<string, unknown>, count: number, takes: Taken): Builder {
-  for (let left = count; left > 0; left--) setProperty(object, asKey(yield 'plain'), yield takes)
-  return object
+function* buildObject(target: Record<string, unknown>, count: number, form: ItemForm): Builder {
+  for (let index = 0; index < count; index++) {
+    const key = requireStringKey(yield 'plain')
+    setProperty(target, key, yield form)
+  }
+  return target
 }
 
 function* buildTable(): Builder {
-  const count = asInteger(yield 'plain')
-  const low = asInteger(yield 'plain')
-  const high = asInteger(yield 'plain')
-  if (count < 0) malformed('a count is below 0')
-  const tree = new TableTree(undefined, new EntryHash(low, high), asInteger(yield 'plain'))
-  for (let left = count; left > 0; left--) {
-    if (!tree.append(asKey(yield 'plain'), yield 'packed')) malformed('the keys of a table are out of order')
+  const count = requireInteger(yield 'plain')
+  const hashLow = requireInteger(yield 'plain')
+  const hashHigh = requireInteger(yield 'plain')
+  if (count < 0) throwMalformed('a count is below 0')
+  const entryBytes = requireInteger(yield 'plain')
+
+  const tree = new TableTree(new EntryHash(hashLow, hashHigh), entryBytes)
+  for (let index = 0; index < count; index++) {
+    const key = requireStringKey(yield 'plain')
+    const value = yield 'packed'
+    if (!tree.canAppend(key)) throwMalformed('the keys of a table are out of order')
+    tree.append(key, value)
   }
   return tree
 }
 
-function asInteger(item: unknown): number {
-  return Number.isSafeInteger(item) ? (item as number) : malformed('a table starts without four integers')
+function requireInteger(item: unknown): number {
+  if (!Number.isSafeInteger(item)) throwMalformed('a table starts without four integers')
+  return item as number
 }

@@ -1,63 +1,79 @@
-// Encodes a value in chunks, so that a large one does not block the event loop. Together, the chunks are the
-// bytes that `encode` would return.
+// Encodes a value in chunks, so that a large one does not block the event loop. Concatenated, the chunks are
+// the bytes that `encode` would return.
 //
-// Recursion could not pause between chunks. So each open container is a generator: it writes its own head and
-// keys, and yields the items for the encoder to write.
+// A recursive encoder could not pause between chunks. Instead, each open container is a generator that writes
+// its own head and property names, and yields its items for the encoder to write.
 
 import { TableTree } from '../tables/table-tree.ts'
-import { Writer } from './encode.ts'
 import { snapshotDepthMax, tag } from './format.ts'
-import { PackedValue } from './frozen-copy.ts'
+import { PackedValue } from './packed-value.ts'
+import { Writer } from './writer.ts'
 
 interface Chunk {
-  /** Must not be changed. */
+  /** Must not be modified. */
   readonly bytes: Uint8Array
-  /** Whether this is the last chunk. Later chunks are empty. */
+
+  /** Whether the value ends with this chunk. Any further chunks are empty. */
   readonly isLast: boolean
 }
 
-type Items = Iterator<unknown, void>
+type OpenContainer = Iterator<unknown, void>
 
 export class ChunkEncoder {
   readonly #writer = new Writer(snapshotDepthMax)
-  /** The open containers, the outermost first. */
-  readonly #open: Items[]
-  /** Encoded bytes that belong to the next chunks. A long string is encoded as a whole, and then cut. */
-  #rest: Uint8Array = new Uint8Array(0)
+
+  /** Outermost first. */
+  readonly #openContainers: OpenContainer[]
+
+  /**
+   * Bytes that were encoded but not yet returned. A long string is encoded whole, and may fill several
+   * chunks.
+   */
+  #buffered: Uint8Array = new Uint8Array(0)
+
   #error: unknown = null
 
-  /** @param value may contain tables, and everything that `encode` accepts. It must not change any more */
+  /**
+   * @param value anything that `encode` accepts, which may also contain tables. It must not change afterwards
+   */
   constructor(value: unknown) {
-    this.#open = [[value].values()]
+    // Treat the value as the only item of a container without a head.
+    const root = [value].values()
+    this.#openContainers = [root]
   }
 
   /**
-   * Returns the next chunk. It has `bytes` bytes, or fewer if it is the last one. The time depends on
-   * `bytes`, not on the size of the value. Only a long string or Uint8Array, or an object with very many
-   * keys, takes longer. After an error, later calls throw the same error.
+   * Returns the next chunk, which is `bytes` long unless it is the last. Once encoding has failed, all later
+   * calls throw the same error.
+   *
+   * The time taken depends on `bytes` rather than on the size of the value, except at a long string or
+   * Uint8Array, or at an object with very many keys.
    */
   next(bytes: number): Chunk {
     if (!Number.isSafeInteger(bytes) || bytes < 1) {
       throw new RangeError(`The size of a chunk must be an integer of at least 1 (got ${bytes})`)
     }
     if (this.#error !== null) throw this.#error
-    if (this.#open.length > 0 && this.#rest.length <= bytes) this.#fill(bytes)
-    const chunk = this.#rest.subarray(0, bytes)
-    this.#rest = this.#rest.subarray(bytes)
-    return { bytes: chunk, isLast: this.#rest.length === 0 }
+
+    if (this.#openContainers.length > 0 && this.#buffered.length <= bytes) this.#fillBuffer(bytes)
+
+    const chunk = this.#buffered.subarray(0, bytes)
+    this.#buffered = this.#buffered.subarray(bytes)
+    return { bytes: chunk, isLast: this.#buffered.length === 0 }
   }
 
   /**
-   * Fills `#rest` with more than `bytes` bytes, or with all that remains of the value. So only the last chunk
-   * empties `#rest`.
+   * Encodes until the value ends or strictly more than one chunk is buffered, so that only the last chunk
+   * empties the buffer.
    */
-  #fill(bytes: number): void {
+  #fillBuffer(chunkBytes: number): void {
     const writer = this.#writer
-    writer.begin()
-    writer.raw(this.#rest)
+    writer.reset()
+    writer.writeRaw(this.#buffered)
+
     try {
-      while (this.#open.length > 0 && writer.position <= bytes) this.#advance()
-      this.#rest = writer.takeBytes()
+      while (this.#openContainers.length > 0 && writer.position <= chunkBytes) this.#writeNextItem()
+      this.#buffered = writer.toBytes()
     } catch (error) {
       this.#error = error
       throw error
@@ -66,44 +82,49 @@ export class ChunkEncoder {
     }
   }
 
-  /** Writes the next item of the innermost container, or closes the container if it has no more. */
-  #advance(): void {
-    const { done, value } = (this.#open[this.#open.length - 1] as Items).next()
-    if (done) this.#open.pop()
+  /** Writes the next item of the innermost container, or closes the container if it has none left. */
+  #writeNextItem(): void {
+    const innermost = this.#openContainers[this.#openContainers.length - 1] as OpenContainer
+    const { done, value } = innermost.next()
+
+    if (done) this.#openContainers.pop()
     else if (typeof value === 'object' && value !== null) this.#writeObject(value)
-    else this.#writer.primitive(value)
+    else this.#writer.writePrimitive(value)
   }
 
   #writeObject(value: object): void {
     const writer = this.#writer
     writer.checkDepth()
-    if (value instanceof Uint8Array) writer.bytes(value)
-    else if (value instanceof PackedValue) writer.raw(value.bytes as Uint8Array)
-    else if (value instanceof Date) writer.date(value)
-    else this.#open.push(itemsOf(value, writer))
+
+    if (value instanceof Uint8Array) writer.writeByteArray(value)
+    else if (value instanceof PackedValue) writer.writeRaw(value.bytes as Uint8Array)
+    else if (value instanceof Date) writer.writeDate(value)
+    else this.#openContainers.push(openContainer(value, writer))
   }
 }
 
-function itemsOf(value: object, writer: Writer): Items {
-  if (Array.isArray(value)) return arrayItems(value, writer)
-  if (value instanceof Map) return mapItems(value, writer)
-  if (value instanceof Set) return setItems(value, writer)
-  if (value instanceof TableTree) return tableItems(value, writer)
-  return objectItems(value as Readonly<Record<string, unknown>>, writer)
+function openContainer(value: object, writer: Writer): OpenContainer {
+  if (Array.isArray(value)) return writeArray(value, writer)
+  if (value instanceof Map) return writeMap(value, writer)
+  if (value instanceof Set) return writeSet(value, writer)
+  if (value instanceof TableTree) return writeTable(value, writer)
+  return writePlainObject(value as Readonly<Record<string, unknown>>, writer)
 }
 
-function* arrayItems(array: readonly unknown[], writer: Writer): Items {
-  writer.head(tag.array, array.length)
-  for (let at = 0; at < array.length; at++) {
-    const item = writer.item(array, at)
-    writer.path.push(at)
+function* writeArray(array: readonly unknown[], writer: Writer): OpenContainer {
+  writer.writeHead(tag.array, array.length)
+
+  for (let index = 0; index < array.length; index++) {
+    const item = writer.requireItem(array, index)
+    writer.path.push(index)
     yield item
     writer.path.pop()
   }
 }
 
-function* mapItems(map: ReadonlyMap<unknown, unknown>, writer: Writer): Items {
-  writer.head(tag.map, map.size)
+function* writeMap(map: ReadonlyMap<unknown, unknown>, writer: Writer): OpenContainer {
+  writer.writeHead(tag.map, map.size)
+
   for (const [key, value] of map) {
     writer.path.push(key)
     yield key
@@ -112,8 +133,9 @@ function* mapItems(map: ReadonlyMap<unknown, unknown>, writer: Writer): Items {
   }
 }
 
-function* setItems(set: ReadonlySet<unknown>, writer: Writer): Items {
-  writer.head(tag.set, set.size)
+function* writeSet(set: ReadonlySet<unknown>, writer: Writer): OpenContainer {
+  writer.writeHead(tag.set, set.size)
+
   for (const item of set) {
     writer.path.push(item)
     yield item
@@ -121,21 +143,27 @@ function* setItems(set: ReadonlySet<unknown>, writer: Writer): Items {
   }
 }
 
-function* objectItems(object: Readonly<Record<string, unknown>>, writer: Writer): Items {
-  for (const key of writer.objectHead(object)) {
-    writer.string(key)
+function* writePlainObject(object: Readonly<Record<string, unknown>>, writer: Writer): OpenContainer {
+  const keys = writer.writeObjectHead(object)
+
+  for (const key of keys) {
+    writer.writeString(key)
     writer.path.push(key)
     yield object[key]
     writer.path.pop()
   }
 }
 
-/** @param tree a snapshot, which never changes */
-function* tableItems(tree: TableTree, writer: Writer): Items {
-  writer.headWithoutCount(tag.table)
-  for (const number of [tree.size, tree.hash.low, tree.hash.high, tree.entryBytes]) writer.primitive(number)
+/** @param tree a snapshot of the table, so that it cannot change between chunks */
+function* writeTable(tree: TableTree, writer: Writer): OpenContainer {
+  writer.writeKind(tag.table)
+  writer.writePrimitive(tree.size)
+  writer.writePrimitive(tree.hash.low)
+  writer.writePrimitive(tree.hash.high)
+  writer.writePrimitive(tree.entryBytes)
+
   for (const [key, value] of tree.packedPairs()) {
-    writer.string(key)
+    writer.writeString(key)
     writer.path.push(key)
     yield value
     writer.path.pop()

@@ -8,7 +8,7 @@ import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { errorOf } from '../machine.test-support.ts'
 import { decode } from './decode.ts'
 import { encode } from './encode.ts'
-import { unknownEnd, valueEnd } from './value-end.ts'
+import { findValueEnd, unknownEnd } from './value-end.ts'
 import { bare, nested, randomValue, refused, short, values, withOwnProto } from './values.test-support.ts'
 
 enableMapSet()
@@ -88,36 +88,37 @@ test('bytes after the value are refused', () => {
 
 const choose = choiceFrom(7)
 const random = Array.from({ length: 1000 }, () => randomValue(choose, 5))
-/** `valueEnd` cannot find the end of a bigint, so its tests leave out values that contain one. */
+
+/** `findValueEnd` cannot find the end of a bigint, so its tests leave out values that contain one. */
 const hasBigint = (value: unknown): boolean =>
   /\d+n/.test(inspect(value, { depth: null, maxStringLength: 0 }))
 const known = [...values, ...random, nested(500)].filter((value) => !hasBigint(value))
 
-test('valueEnd returns the end of a value among other bytes', () => {
+test('findValueEnd returns the end of a value among other bytes', () => {
   assert.ok(known.length > 500, String(known.length))
   for (const value of known) {
     const bytes = Buffer.concat([Buffer.alloc(3, 0x8b), encode(value), Buffer.alloc(9, 1)])
-    assert.is(valueEnd(bytes, 3, bytes.length, 0), bytes.length - 9, inspect(value))
+    assert.is(findValueEnd(bytes, 3, bytes.length, 0), bytes.length - 9, inspect(value))
   }
 })
 
-test('valueEnd returns unknownEnd if bytes are missing', () => {
+test('findValueEnd returns unknownEnd if bytes are missing', () => {
   for (const value of [...short, ...random.slice(0, 100)]) {
     const bytes = encode(value)
     const step = Math.max(1, Math.floor(bytes.length / 200))
     for (let end = 0; end < bytes.length; end += step) {
-      assert.is(valueEnd(bytes, 0, end, 0), unknownEnd, inspect(value))
+      assert.is(findValueEnd(bytes, 0, end, 0), unknownEnd, inspect(value))
     }
   }
 })
 
-test('if valueEnd finds the end of a value, decode accepts the value, even if its bytes are damaged', () => {
+test('if findValueEnd finds the end of a value, decode accepts the value, even if its bytes are damaged', () => {
   const originals = [...short, short].map(encode)
   let [ends, unknown] = [0, 0]
   for (let run = 0; run < 100_000; run++) {
     const bytes = Uint8Array.from(originals[run % originals.length] as Uint8Array)
     for (let count = choose(3); count >= 0; count--) bytes[choose(bytes.length)] = choose(256)
-    const end = valueEnd(bytes, 0, bytes.length, 0)
+    const end = findValueEnd(bytes, 0, bytes.length, 0)
     if (end === unknownEnd) unknown += 1
     else decode(bytes.subarray(0, end))
     if (end !== unknownEnd) ends += 1
@@ -125,7 +126,7 @@ test('if valueEnd finds the end of a value, decode accepts the value, even if it
   assert.ok(ends > 10_000 && unknown > 10_000, `${ends} ends, ${unknown} unknown`)
 })
 
-test('valueEnd returns unknownEnd for what the decoder refuses', () => {
+test('findValueEnd returns unknownEnd for what the decoder refuses', () => {
   const refused = [
     [0x86, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
     [0x8b, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
@@ -135,11 +136,11 @@ test('valueEnd returns unknownEnd for what the decoder refuses', () => {
     [0x91],
   ]
   for (const bytes of refused) {
-    assert.is(valueEnd(Uint8Array.from(bytes), 0, bytes.length, 0), unknownEnd, String(bytes))
+    assert.is(findValueEnd(Uint8Array.from(bytes), 0, bytes.length, 0), unknownEnd, String(bytes))
   }
   const deep = encode(nested(250))
-  assert.is(valueEnd(deep, 0, deep.length, 250), deep.length)
-  assert.is(valueEnd(deep, 0, deep.length, 251), unknownEnd)
+  assert.is(findValueEnd(deep, 0, deep.length, 250), deep.length)
+  assert.is(findValueEnd(deep, 0, deep.length, 251), unknownEnd)
 })
 
 test('the cache of short strings changes no result', () => {

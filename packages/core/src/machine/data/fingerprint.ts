@@ -1,136 +1,177 @@
-// The fingerprint of a value is a number of 53 bits. If `encode` returns the same bytes for two values, their
-// fingerprints are equal on every node.
+// A fingerprint is a 53-bit hash of a value. Values for which `encode` returns the same bytes have the same
+// fingerprint on every node.
 //
-// Fingerprints of frozen objects are remembered. A new state shares most of its parts with the previous one,
-// so only the changed parts are visited. The entries of tables are not visited at all: each table maintains a
-// hash of them.
+// As in a Merkle tree, each object is hashed separately and contributes only its fingerprint to its parent.
+// The fingerprints of large frozen objects are cached, and since a new state shares most of its objects with
+// the previous one, only the changed parts are visited. The rows of a table are never visited, because each
+// table maintains its own hash.
 
 import { digestOf, join53, mix } from '../../digest.ts'
 import { internalsOf, Table } from '../tables/table.ts'
 
-/** A fingerprint is remembered only for objects with at least this many values and characters. */
-const rememberedFrom = 64
+/** A fingerprint is cached only if computing it visited at least this many values and characters. */
+const cachedCostMin = 64
 
 /** For strings of at least this length, `digestOf` is faster than a loop over the characters. */
-const digestedFrom = 256
+const digestedLengthMin = 256
 
-const remembered = new WeakMap<object, number>()
-const double = new Float64Array(1)
-const halves = new Uint32Array(double.buffer)
+/** Hashed ahead of a value's content so that, for example, `[]` and `{}` differ. */
+const markers = {
+  root: 'r',
+  string: 's',
+  key: 'k',
+  array: 'a',
+  map: 'm',
+  set: 'e',
+  bytes: 'b',
+  date: 'd',
+  table: 't',
+  object: 'o',
+  bareObject: 'n',
+} as const
 
+// The running hash has two 32-bit halves, each with its own seed and odd multiplier.
+const lowSeed = 0x9e3779b9
+const highSeed = 0x85ebca6b
+const lowMultiplier = 0x9e3779b1
+const highMultiplier = 0x5f356495
+
+const cache = new WeakMap<object, number>()
+
+// Two views of the same memory, for reading the bits of a number.
+const float = new Float64Array(1)
+const floatWords = new Uint32Array(float.buffer)
+
+// The running hash of the innermost object. All calls can share it, because hashing is synchronous.
 let low = 0
 let high = 0
-/** Number of values and characters visited so far. */
-let visited = 0
-/** Number of visited values that freezing does not protect. Objects with such values are not remembered. */
-let changeable = 0
 
-/** @param value a value that `encode` accepts, which can also contain tables */
+/** Number of values and characters visited so far. */
+let cost = 0
+
+/** Number of visited values that freezing does not protect: dates, byte arrays and tables. */
+let mutableCount = 0
+
+/** Computes the fingerprint of a value that `encode` accepts, except that it may also contain tables. */
 export function fingerprintOf(value: unknown): number {
-  begin('r')
-  add(value)
-  return finished()
+  startHash(markers.root)
+  addValue(value)
+  return finishHash()
 }
 
-/** Starts with the kind of the value, so that `[]` and `{}` differ. */
-function begin(kind: string): void {
-  low = 0x9e3779b9
-  high = 0x85ebca6b
-  addWord(kind.charCodeAt(0))
+function startHash(marker: string): void {
+  low = lowSeed
+  high = highSeed
+  addWord(marker.charCodeAt(0))
 }
 
 function addWord(word: number): void {
-  low = Math.imul(low ^ word, 0x9e3779b1)
-  high = Math.imul(high ^ word, 0x5f356495)
+  low = Math.imul(low ^ word, lowMultiplier)
+  high = Math.imul(high ^ word, highMultiplier)
   low ^= low >>> 15
   high ^= high >>> 13
 }
 
-const finished = (): number => join53(mix(high ^ low), mix(low + Math.imul(high, 5)))
+function finishHash(): number {
+  return join53(mix(high ^ low), mix(low + Math.imul(high, 5)))
+}
 
-function add(value: unknown): void {
-  visited += 1
+function addValue(value: unknown): void {
+  cost += 1
+
   if (typeof value === 'number') addNumber(value)
-  else if (typeof value === 'string') addText('s', value)
-  else if (typeof value === 'object' && value !== null) addNumber(ofObject(value))
-  else addText(typeof value, String(value))
+  else if (typeof value === 'string') addString(markers.string, value)
+  else if (typeof value === 'object' && value !== null) addNumber(fingerprintObject(value))
+  else addString(typeof value, String(value))
 }
 
 function addNumber(value: number): void {
-  double[0] = Number.isNaN(value) ? Number.NaN : value
-  addWord(halves[0] as number)
-  addWord(halves[1] as number)
+  // NaN has many bit patterns, but equal values must have equal fingerprints.
+  float[0] = Number.isNaN(value) ? Number.NaN : value
+  addWord(floatWords[0] as number)
+  addWord(floatWords[1] as number)
 }
 
-function addText(kind: string, text: string): void {
-  visited += text.length
-  addWord(kind.charCodeAt(0))
+/** Only the first character of `marker` is hashed. */
+function addString(marker: string, text: string): void {
+  cost += text.length
+  addWord(marker.charCodeAt(0))
   addWord(text.length)
-  if (text.length >= digestedFrom) addNumber(digestOf(text))
-  else for (let at = 0; at < text.length; at++) addWord(text.charCodeAt(at))
-}
 
-/**
- * Returns the fingerprint of an object. Restores `low` and `high`, because the caller still needs their
- * values.
- */
-function ofObject(value: object): number {
-  const known = remembered.get(value)
-  if (known !== undefined) return known
-  const lowBefore = low
-  const highBefore = high
-  const visitedBefore = visited
-  const changeableBefore = changeable
-  addObject(value)
-  const fingerprint = finished()
-  low = lowBefore
-  high = highBefore
-  const isLarge = visited - visitedBefore >= rememberedFrom
-  if (isLarge && changeable === changeableBefore && Object.isFrozen(value)) remembered.set(value, fingerprint)
-  return fingerprint
-}
-
-function addObject(value: object): void {
-  if (Array.isArray(value)) addItems('a', value.length, value)
-  else if (value instanceof Map) addMap(value)
-  else if (value instanceof Set) addItems('e', value.size, value)
-  else if (value instanceof Uint8Array) addChangeable('b', digestOf(value))
-  else if (value instanceof Date) addChangeable('d', value.getTime())
-  else if (value instanceof Table) addTable(value)
-  else addPlainObject(value)
-}
-
-function addItems(kind: string, length: number, items: Iterable<unknown>): void {
-  begin(kind)
-  addWord(length)
-  for (const item of items) add(item)
-}
-
-function addMap(value: ReadonlyMap<unknown, unknown>): void {
-  begin('m')
-  for (const [key, item] of value) {
-    add(key)
-    add(item)
+  if (text.length >= digestedLengthMin) {
+    addNumber(digestOf(text))
+  } else {
+    for (let index = 0; index < text.length; index++) addWord(text.charCodeAt(index))
   }
 }
 
-function addChangeable(kind: string, content: number): void {
-  begin(kind)
+/** Returns an object's fingerprint, from the cache if possible, and preserves its parent's running hash. */
+function fingerprintObject(value: object): number {
+  const cached = cache.get(value)
+  if (cached !== undefined) return cached
+
+  const parentLow = low
+  const parentHigh = high
+  const costBefore = cost
+  const mutableCountBefore = mutableCount
+
+  hashObject(value)
+  const fingerprint = finishHash()
+  low = parentLow
+  high = parentHigh
+
+  const isWorthCaching = cost - costBefore >= cachedCostMin
+  const containsMutable = mutableCount !== mutableCountBefore
+  if (isWorthCaching && !containsMutable && Object.isFrozen(value)) cache.set(value, fingerprint)
+
+  return fingerprint
+}
+
+/** Starts a new running hash, and adds the object's content to it. */
+function hashObject(value: object): void {
+  if (Array.isArray(value)) hashItems(markers.array, value.length, value)
+  else if (value instanceof Map) hashMap(value)
+  else if (value instanceof Set) hashItems(markers.set, value.size, value)
+  else if (value instanceof Uint8Array) hashMutable(markers.bytes, digestOf(value))
+  else if (value instanceof Date) hashMutable(markers.date, value.getTime())
+  else if (value instanceof Table) hashTable(value)
+  else hashPlainObject(value as Record<string, unknown>)
+}
+
+function hashItems(marker: string, count: number, items: Iterable<unknown>): void {
+  startHash(marker)
+  addWord(count)
+  for (const item of items) addValue(item)
+}
+
+function hashMap(map: ReadonlyMap<unknown, unknown>): void {
+  startHash(markers.map)
+  for (const [key, value] of map) {
+    addValue(key)
+    addValue(value)
+  }
+}
+
+function hashMutable(marker: string, content: number): void {
+  startHash(marker)
   addNumber(content)
-  changeable += 1
+  mutableCount += 1
 }
 
-function addTable(table: Table<unknown>): void {
+function hashTable(table: Table<unknown>): void {
   const { size, hash } = internalsOf(table).tree
-  begin('t')
-  for (const content of [size, hash.low, hash.high]) addNumber(content)
-  changeable += 1
+
+  startHash(markers.table)
+  addNumber(size)
+  addNumber(hash.low)
+  addNumber(hash.high)
+  mutableCount += 1
 }
 
-function addPlainObject(value: object): void {
-  begin(Object.getPrototypeOf(value) === null ? 'n' : 'o')
-  for (const key of Object.keys(value)) {
-    addText('k', key)
-    add((value as Record<string, unknown>)[key])
+function hashPlainObject(object: Record<string, unknown>): void {
+  startHash(Object.getPrototypeOf(object) === null ? markers.bareObject : markers.object)
+  for (const key of Object.keys(object)) {
+    addString(markers.key, key)
+    addValue(object[key])
   }
 }

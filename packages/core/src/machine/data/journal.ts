@@ -1,52 +1,66 @@
-/** Undoes changes of the replicated state. Keeps one function for each change. */
+// Undo logs for the parts of the replicated state that are modified in place, such as tables and timers.
+// Every change records a function that reverts it, so that a rejected command can be rolled back.
+
+type Undo = () => void
+
 export class Journal {
-  readonly #undo: (() => void)[] = []
-  #finalized = 0
+  readonly #undoStack: Undo[] = []
+  #finalizedCount = 0
 
-  /** Number of changes so far, without those that were undone. */
+  /** Number of changes so far, not counting those that were undone. Serves as a savepoint for `rollback`. */
   get changeCount(): number {
-    return this.#finalized + this.#undo.length
+    return this.#finalizedCount + this.#undoStack.length
   }
 
-  note(undo: () => void): void {
-    this.#undo.push(undo)
+  record(undo: Undo): void {
+    this.#undoStack.push(undo)
   }
 
-  /** Undoes all changes after an earlier `changeCount`. Default: all that are not final. */
-  rollback(changeCount: number = this.#finalized): void {
-    while (this.changeCount > changeCount) (this.#undo.pop() as () => void)()
+  /** Undoes the changes since an earlier `changeCount`, or by default all changes that are not final. */
+  rollback(changeCount: number = this.#finalizedCount): void {
+    while (this.changeCount > changeCount) {
+      const undo = this.#undoStack.pop() as Undo
+      undo()
+    }
   }
 
-  /** Makes all changes so far final, so that they cannot be undone. */
+  /** Makes all changes so far final, so that they can no longer be undone. */
   finalize(): void {
-    this.#finalized = this.changeCount
-    this.#undo.length = 0
+    this.#finalizedCount = this.changeCount
+    this.#undoStack.length = 0
   }
 }
 
 /**
  * The journal of the state whose reducer is running. There is at most one, because reducers are synchronous.
  */
-let running: TableJournal | null = null
-let mayMakeTables = true
+let activeJournal: TableJournal | null = null
 
-/** The journal of the tables of a state. Only reducers can write into the tables. */
+let isTableCreationAllowed = true
+
+/** The journal of a state's tables, which also restricts writes to that state's reducers. */
 export class TableJournal extends Journal {
   get isWritable(): boolean {
-    return running === this
+    return activeJournal === this
   }
 
-  run<T>(reducer: () => T, mayMake = false): T {
-    running = this
-    mayMakeTables = mayMake
+  /** Runs a reducer or a migration with write access to the tables. */
+  run<T>(reducer: () => T, options?: { readonly mayCreateTables: boolean }): T {
+    activeJournal = this
+    isTableCreationAllowed = options?.mayCreateTables ?? false
+
     try {
       return reducer()
     } finally {
-      running = null
-      mayMakeTables = true
+      activeJournal = null
+      isTableCreationAllowed = true
     }
   }
 }
 
-/** True if `new Table()` is allowed now. Reducers cannot create tables, but `initial` and `migrate` can. */
-export const mayMakeTable = (): boolean => mayMakeTables
+/**
+ * Whether `new Table()` is allowed right now. Reducers cannot create tables, but `initial` and `migrate` can.
+ */
+export function mayCreateTable(): boolean {
+  return isTableCreationAllowed
+}

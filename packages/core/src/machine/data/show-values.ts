@@ -1,14 +1,36 @@
-// Converts values, such as a state or a command's input, to JSON and to text. In JSON, a value such as a Map
-// becomes an object with one key that starts with a dollar sign. The text is like that of `util.inspect`.
+// Renders values, such as a state or a command's input, as JSON or as text in the style of `util.inspect`.
+//
+// A value that JSON cannot represent becomes an object with a single key that starts with a dollar sign, such
+// as `{ $map: [['a', 1]] }`. To keep this unambiguous, an ordinary object with such a key is wrapped in
+// `{ $object: … }`.
 
-import { inspect } from 'node:util'
+import { type InspectOptions, inspect } from 'node:util'
 import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
+
+const fullTextOptions: InspectOptions = {
+  depth: null,
+  maxArrayLength: null,
+  maxStringLength: null,
+  breakLength: 110,
+  compact: 3,
+}
+
+const briefOptions: InspectOptions = {
+  depth: 5,
+  maxArrayLength: 20,
+  maxStringLength: 200,
+  breakLength: Number.POSITIVE_INFINITY,
+  compact: true,
+}
+
+/** `asBrief` truncates byte arrays to this length. */
+const briefBytesMax = 100
 
 interface TableLike extends Iterable<readonly [string, unknown]> {
   readonly size: number
 }
 
-/** Checks the name of the class, because the machine may have loaded another copy of `@quorate/core`. */
+/** Avoids `instanceof`, because the machine may have loaded a different copy of `@quorate/core`. */
 export function isTable(value: object): value is TableLike {
   return value.constructor?.name === 'Table' && 'range' in value && Symbol.iterator in value
 }
@@ -16,112 +38,131 @@ export function isTable(value: object): value is TableLike {
 /**
  * Converts a value so that `JSON.stringify` loses nothing.
  *
- * @param lengthMax approximate limit for the characters of JSON. If the value needs more, long strings are
- * cut and end with `…`, and `{ $more: 5 }` stands for five parts that are left out
+ * @param lengthMax approximate limit on the length of the JSON. To stay within it, long strings are truncated
+ * with `…`, and omitted items are replaced by their number, as in `{ $more: 5 }`
  */
 export const asJson = (value: unknown, lengthMax: number = Number.POSITIVE_INFINITY): unknown =>
   new JsonConverter(lengthMax).convert(value)
 
+/** Renders a value in full: as JSON if that loses nothing, and otherwise as `util.inspect` does. */
+export function asText(value: unknown): string {
+  if (isJsonValue(value)) return JSON.stringify(value, null, 2)
+  return inspect(toInspectable(value, Number.POSITIVE_INFINITY), fullTextOptions)
+}
+
+/** Renders a value on one line, shortened if necessary. */
+export function asBrief(value: unknown): string {
+  return inspect(toInspectable(value, briefBytesMax), briefOptions)
+}
+
 class JsonConverter {
-  /** Number of characters that are left. It can become negative. */
-  #left: number
+  /** Number of characters still available. May become negative. */
+  #budget: number
 
   constructor(lengthMax: number) {
-    this.#left = lengthMax
+    this.#budget = lengthMax
   }
 
   convert(value: unknown): unknown {
-    this.#left -= 1
-    if (typeof value === 'string') return this.#text(value)
-    if (typeof value === 'number') {
-      return isPlainNumber(value) ? value : { $number: String(Object.is(value, -0) ? '-0' : value) }
-    }
+    this.#budget -= 1
+
+    if (typeof value === 'string') return this.#truncate(value)
+    if (typeof value === 'number') return convertNumber(value)
     if (typeof value === 'bigint') return { $bigint: String(value) }
     if (value === undefined) return { $undefined: true }
     if (typeof value !== 'object' || value === null) return value
-    if (Array.isArray(value)) return this.#list(value, value.length)
-    if (isBytes(value)) return { $bytes: this.#text(hex(value.subarray(0, Math.max(1, this.#left)))) }
+
+    if (Array.isArray(value)) return this.#convertItems(value, value.length)
+    if (isBytes(value)) return { $bytes: this.#convertBytes(value) }
     if (isDate(value)) return { $date: Number.isNaN(value.getTime()) ? null : value.toISOString() }
-    if (isMap(value)) return { $map: this.#list(value, value.size) }
-    if (isSet(value)) return { $set: this.#list(value, value.size) }
-    if (isTable(value)) return { $table: this.#list(value, value.size) }
-    return this.#object(value)
+    if (isMap(value)) return { $map: this.#convertItems(value, value.size) }
+    if (isSet(value)) return { $set: this.#convertItems(value, value.size) }
+    if (isTable(value)) return { $table: this.#convertItems(value, value.size) }
+    return this.#convertProperties(value)
   }
 
-  /**
-   * Uses at most half of the characters that are left, so that one long text does not displace all later
-   * parts.
-   */
-  #text(text: string): string {
-    const shown = text.slice(0, Math.max(0, this.#left / 2))
-    this.#left -= shown.length
+  /** Spends at most half of the budget, so that one long string cannot crowd out everything after it. */
+  #truncate(text: string): string {
+    const shown = text.slice(0, Math.max(0, this.#budget / 2))
+    this.#budget -= shown.length
     return shown.length < text.length ? `${shown}…` : text
   }
 
-  #list(values: Iterable<unknown>, size: number): unknown[] {
-    const list: unknown[] = []
-    for (const value of values) {
-      if (this.#left <= 0) return [...list, { $more: size - list.length }]
-      list.push(this.convert(value))
-    }
-    return list
+  #convertBytes(bytes: Uint8Array): string {
+    // Keep at least one byte, so that the result is marked as truncated even if the budget is used up.
+    const prefix = bytes.subarray(0, Math.max(1, this.#budget))
+    return this.#truncate(toHex(prefix))
   }
 
-  #object(value: object): object {
-    const entries = Object.entries(value)
-    const shown: [name: string, part: unknown][] = []
-    for (const [name, part] of entries) {
-      if (this.#left <= 0) return Object.fromEntries([...shown, ['$more', entries.length - shown.length]])
-      this.#left -= name.length
-      shown.push([name, this.convert(part)])
+  #convertItems(items: Iterable<unknown>, count: number): unknown[] {
+    const converted: unknown[] = []
+    for (const item of items) {
+      if (this.#budget <= 0) return [...converted, { $more: count - converted.length }]
+      converted.push(this.convert(item))
     }
-    const object = Object.fromEntries(shown)
-    return entries.some(([name]) => name.startsWith('$')) ? { $object: object } : object
+    return converted
+  }
+
+  #convertProperties(object: object): object {
+    const entries = Object.entries(object)
+    const converted: [name: string, value: unknown][] = []
+
+    for (const [name, value] of entries) {
+      if (this.#budget <= 0) {
+        converted.push(['$more', entries.length - converted.length])
+        return Object.fromEntries(converted)
+      }
+
+      this.#budget -= name.length
+      converted.push([name, this.convert(value)])
+    }
+
+    const result = Object.fromEntries(converted)
+    const needsWrapping = entries.some(([name]) => name.startsWith('$'))
+    return needsWrapping ? { $object: result } : result
   }
 }
 
-const isPlainNumber = (value: number): boolean => Number.isFinite(value) && !Object.is(value, -0)
-
-/** Returns JSON if it can represent the value, and otherwise text as `util.inspect` does. */
-export function asText(value: unknown): string {
-  if (isPlain(value)) return JSON.stringify(value, null, 2)
-  const whole = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: 110, compact: 3 }
-  return inspect(shown(value, Number.POSITIVE_INFINITY), whole)
+function convertNumber(value: number): unknown {
+  if (isJsonNumber(value)) return value
+  return { $number: Object.is(value, -0) ? '-0' : String(value) }
 }
 
-/** Returns a value on one line, shortened if necessary. */
-export function asBrief(value: unknown): string {
-  const oneLine = { breakLength: Number.POSITIVE_INFINITY, compact: true }
-  return inspect(shown(value, 100), { depth: 5, maxArrayLength: 20, maxStringLength: 200, ...oneLine })
+function isJsonNumber(value: number): boolean {
+  return Number.isFinite(value) && !Object.is(value, -0)
 }
 
-function isPlain(value: unknown): boolean {
-  if (typeof value === 'number') return isPlainNumber(value)
+function isJsonValue(value: unknown): boolean {
+  if (typeof value === 'number') return isJsonNumber(value)
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
-  if (Array.isArray(value)) return value.every(isPlain)
-  if (typeof value !== 'object' || localPrototype(value) !== Object.prototype) return false
-  return Object.values(value).every(isPlain)
+  if (Array.isArray(value)) return value.every(isJsonValue)
+
+  const isPlainObject = typeof value === 'object' && localPrototype(value) === Object.prototype
+  return isPlainObject && Object.values(value).every(isJsonValue)
 }
 
 /**
- * Prepares a value for `util.inspect`. Tables become Maps. Byte arrays are shown up to `bytesMax`, in
- * hexadecimal.
+ * Prepares a value for `util.inspect`. Tables become Maps, and byte arrays show their first `bytesMax` bytes
+ * in hexadecimal.
  */
-function shown(value: unknown, bytesMax: number): unknown {
-  const inner = (each: unknown): unknown => shown(each, bytesMax)
+function toInspectable(value: unknown, bytesMax: number): unknown {
   if (typeof value !== 'object' || value === null || isDate(value)) return value
-  if (Array.isArray(value)) return value.map(inner)
-  if (isBytes(value)) return { [inspect.custom]: () => bytesText(value, bytesMax) }
-  if (isMap(value)) return new Map([...value].map(([key, each]) => [inner(key), inner(each)]))
-  if (isSet(value)) return new Set([...value].map(inner))
-  if (isTable(value)) return new Map([...value].map(([key, each]) => [key, inner(each)]))
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, inner(each)]))
+
+  const convert = (item: unknown): unknown => toInspectable(item, bytesMax)
+  const convertEntry = ([key, item]: readonly [unknown, unknown]) => [convert(key), convert(item)] as const
+
+  if (Array.isArray(value)) return value.map(convert)
+  if (isBytes(value)) return { [inspect.custom]: () => formatBytes(value, bytesMax) }
+  if (isSet(value)) return new Set([...value].map(convert))
+  if (isMap(value) || isTable(value)) return new Map([...value].map(convertEntry))
+  return Object.fromEntries(Object.entries(value).map(convertEntry))
 }
 
-function bytesText(value: Uint8Array, bytesMax: number): string {
-  const cut = value.length > bytesMax ? '…' : ''
-  return `bytes(${value.length}) ${hex(value.subarray(0, bytesMax))}${cut}`
+function formatBytes(bytes: Uint8Array, bytesMax: number): string {
+  const ellipsis = bytes.length > bytesMax ? '…' : ''
+  return `bytes(${bytes.length}) ${toHex(bytes.subarray(0, bytesMax))}${ellipsis}`
 }
 
-const hex = ({ buffer, byteOffset, byteLength }: Uint8Array): string =>
-  Buffer.from(buffer, byteOffset, byteLength).toString('hex')
+function toHex({ buffer, byteOffset, byteLength }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString('hex')
+}

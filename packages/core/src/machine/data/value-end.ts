@@ -1,72 +1,103 @@
-// Finds the end of an encoded value without decoding it. The format is in format.ts.
+// Finds the end of an encoded value (see format.ts) without decoding it or allocating anything. Every
+// function takes the offset `limit` at which the available input ends.
 
 import { depthMax, firstContainer, firstTag, tag } from './format.ts'
 
-/** Returned if bytes are missing or damaged, and for bigints and tables, whose end only the decoder finds. */
+/**
+ * Returned if bytes are missing or corrupt, and for bigints and tables, which only the decoder can validate.
+ */
 export const unknownEnd = -1
 
-/** A length or count that takes more bytes than this is damaged. */
+/** A length or count that takes more bytes than this is corrupt. */
 const lengthBytesMax = 5
 
-/** The length that `lengthEnd` read last; 0 if it was not complete. */
-let length = 0
+const int32Bytes = 4
+const float64Bytes = 8
+
+/** The second result of `scanLength`. Returning both results in an object would cost an allocation. */
+let scannedLength = 0
 
 /**
- * Returns the end of the value that starts at `start`. If it is not `unknownEnd`, `decode` accepts the value.
+ * Returns the offset just past the value at `start`. Any result other than `unknownEnd` guarantees that
+ * `decode` accepts the value.
+ *
+ * @param depth the number of containers that enclose the value
  */
-export function valueEnd(bytes: Uint8Array, start: number, end: number, depth: number): number {
-  if (start >= end) return unknownEnd
+export function findValueEnd(bytes: Uint8Array, start: number, limit: number, depth: number): number {
+  if (start >= limit) return unknownEnd
+
   const kind = bytes[start] as number
-  if (kind < firstTag) return start + 1
-  const known =
+  const contentStart = start + 1
+  if (kind < firstTag) return contentStart
+
+  const end =
     kind < firstContainer
-      ? scalarEnd(kind, bytes, start + 1, end)
-      : containerEnd(kind, bytes, start + 1, end, depth)
-  return known <= end ? known : unknownEnd
+      ? findScalarEnd(kind, bytes, contentStart, limit)
+      : findContainerEnd(kind, bytes, contentStart, limit, depth)
+  return end <= limit ? end : unknownEnd
 }
 
-function scalarEnd(kind: number, bytes: Uint8Array, at: number, end: number): number {
+function findScalarEnd(kind: number, bytes: Uint8Array, start: number, limit: number): number {
   switch (kind) {
     case tag.string:
     case tag.utf16:
     case tag.bytes: {
-      const start = lengthEnd(bytes, at, end)
-      return start === unknownEnd ? unknownEnd : start + length
+      const dataStart = scanLength(bytes, start, limit)
+      return dataStart === unknownEnd ? unknownEnd : dataStart + scannedLength
     }
     case tag.int32:
-      return at + 4
+      return start + int32Bytes
     case tag.float64:
     case tag.date:
-      return at + 8
+      return start + float64Bytes
     case tag.bigint:
       return unknownEnd
     default:
-      return at
+      // `undefined`, `null` and the booleans have no content.
+      return start
   }
 }
 
-function containerEnd(kind: number, bytes: Uint8Array, start: number, end: number, depth: number): number {
+function findContainerEnd(
+  kind: number,
+  bytes: Uint8Array,
+  start: number,
+  limit: number,
+  depth: number,
+): number {
   if (kind >= tag.table || depth >= depthMax) return unknownEnd
-  let at = lengthEnd(bytes, start, end)
-  const hasStringKeys = kind === tag.object || kind === tag.bare
-  const items = hasStringKeys || kind === tag.map ? 2 * length : length
-  for (let item = 0; item < items && at !== unknownEnd; item++) {
-    if (hasStringKeys && item % 2 === 0 && !isString(bytes[at])) return unknownEnd
-    at = valueEnd(bytes, at, end, depth + 1)
+
+  let offset = scanLength(bytes, start, limit)
+  if (offset === unknownEnd) return unknownEnd
+
+  const isObject = kind === tag.object || kind === tag.bare
+  const hasKeys = isObject || kind === tag.map
+  const valueCount = hasKeys ? 2 * scannedLength : scannedLength
+
+  for (let index = 0; index < valueCount; index++) {
+    const isPropertyName = isObject && index % 2 === 0
+    if (isPropertyName && !isStringKind(bytes[offset])) return unknownEnd
+
+    offset = findValueEnd(bytes, offset, limit, depth + 1)
+    if (offset === unknownEnd) return unknownEnd
   }
-  return at
+  return offset
 }
 
-const isString = (kind: number | undefined): boolean => kind === tag.string || kind === tag.utf16
+function isStringKind(kind: number | undefined): boolean {
+  return kind === tag.string || kind === tag.utf16
+}
 
-/** Reads a length into `length`, and returns its end. */
-function lengthEnd(bytes: Uint8Array, start: number, end: number): number {
-  length = 0
-  for (let at = start, unit = 1; at < end && at < start + lengthBytesMax; at++, unit *= 0x80) {
-    const byte = bytes[at] as number
-    length += (byte & 0x7f) * unit
-    if (byte < 0x80) return at + 1
+/** Reads a LEB128 integer into `scannedLength`, and returns the offset just past it, or `unknownEnd`. */
+function scanLength(bytes: Uint8Array, start: number, limit: number): number {
+  scannedLength = 0
+  let weight = 1
+
+  for (let offset = start; offset < limit && offset < start + lengthBytesMax; offset++) {
+    const byte = bytes[offset] as number
+    scannedLength += (byte & 0x7f) * weight
+    if (byte < 0x80) return offset + 1
+    weight *= 0x80
   }
-  length = 0
   return unknownEnd
 }

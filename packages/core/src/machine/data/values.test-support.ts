@@ -53,6 +53,7 @@ export function nested(levels: number): unknown {
 class Account {}
 const circle: unknown[] = []
 circle.push(circle)
+
 /** Values that cannot be encoded, with their error messages. */
 export const refused: readonly (readonly [unknown, RegExp])[] = [
   [{ users: [{ greet: () => 'hello' }] }, /at \.users\[0\]\.greet is a function/],

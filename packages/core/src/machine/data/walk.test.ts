@@ -10,7 +10,7 @@ import { nested, randomValue, refused, values } from './values.test-support.ts'
 import { Walk } from './walk.ts'
 
 function walk(value: unknown, copies = true) {
-  const walk = new Walk(copies)
+  const walk = new Walk(copies ? 'copy' : 'measure')
   return { copy: walk.visit(value), hash: `${walk.high} ${walk.low}`, bytes: walk.bytes }
 }
 
@@ -36,8 +36,12 @@ const samples = [
 function* objectsIn(value: unknown): Iterable<object> {
   if (typeof value !== 'object' || value === null) return
   yield value
-  const items = value instanceof Map ? [...value].flat() : value instanceof Set ? value : Object.values(value)
-  for (const item of items) yield* objectsIn(item)
+  for (const item of contentsOf(value)) yield* objectsIn(item)
+}
+
+function contentsOf(value: object): Iterable<unknown> {
+  if (value instanceof Map) return [...value].flat()
+  return value instanceof Set ? value : Object.values(value)
 }
 
 test('a copy has the same bytes, is frozen, and shares no object with the value', () => {

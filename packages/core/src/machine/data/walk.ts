@@ -1,5 +1,8 @@
-// Checks, hashes, measures and copies a value in one pass. Encoding and decoding it would take several times
-// as long.
+// Validates, hashes, measures and optionally copies a value in a single pass, called a walk. Getting the same
+// results by encoding and decoding the value would take several times as long.
+//
+// Values with the same encoding have the same hash. The hash is part of the state format, so it must not
+// depend on the version of Node.js or on the host's byte order.
 
 import { freeze } from 'immer'
 import { mix } from '../../digest.ts'
@@ -8,203 +11,252 @@ import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
 import { setProperty } from './decode.ts'
 import { encode } from './encode.ts'
 import { depthMax, tag } from './format.ts'
-import { collectionBytes, entryBytes, estimateBytes, shapeBytes, wideCharacter } from './size.ts'
+import { collectionBytes, estimateBytes, estimateShapeBytes, hashEntryBytes, wideCharacter } from './size.ts'
 
-/** V8 copies shorter parts of a string. Longer ones refer to the whole string, and keep it in memory. */
+/** V8 stores a substring of at least this length as a reference to its parent, which then stays in memory. */
 const slicedLengthMin = 13
 
 /** Longer strings are faster to hash and to copy as bytes. */
-const shortStringMax = 256
+const shortStringLengthMax = 256
 
-const scratch = new DataView(new ArrayBuffer(8))
+// The hash has two 32-bit halves, each with its own seed and odd multiplier.
+const lowSeed = 0x9e3779b9 | 0
+const highSeed = 0x85ebca6b | 0
+const lowMultiplier = 0x9e3779b1
+const highMultiplier = 0x5f356495
 
-/**
- * Visits values, and sums up their hash and their memory. Values have the same hash if they have the same
- * encoding. It belongs to the format of the state, so it must not depend on the version of Node.js or on the
- * host's byte order.
- */
+const wordBytes = 4
+
+/** Hashed in place of NaN, which has many bit patterns although equal values must have equal hashes. */
+const nanWord = -1
+
+const floatBits = new DataView(new ArrayBuffer(8))
+
+/** Accumulates the hash and the estimated memory of the values that it visits. */
 export class Walk {
-  /** The sum of `estimateBytes` for the values so far. */
+  /** The sum of `estimateBytes` over the values visited so far. */
   bytes = 0
-  readonly #copies: boolean
-  #low = 0x9e3779b9 | 0
-  #high = 0x85ebca6b | 0
+
+  readonly #isCopying: boolean
+  #low = lowSeed
+  #high = highSeed
   #root: unknown
 
-  /** @param copies whether `visit` returns a frozen copy that shares no memory with the value */
-  constructor(copies: boolean) {
-    this.#copies = copies
+  constructor(mode: 'copy' | 'measure') {
+    this.#isCopying = mode === 'copy'
   }
 
   /**
-   * The lower 32 bits of the hash. Both halves together are a bijection of the state, and each bit depends on
-   * all of it.
+   * The lower 32 bits of the hash. Together with `high`, it is a bijection of the internal state in which
+   * every bit depends on the whole state.
    */
   get low(): number {
     return mix((this.#low + this.high) | 0)
   }
 
+  /** The upper 32 bits of the hash. */
   get high(): number {
     return mix(this.#high ^ this.#low)
   }
 
-  /** @throws {QuorateError} `Unserializable`: `encode` would reject the value */
+  /**
+   * Adds a value to the hash and to `bytes`. In `copy` mode, returns a frozen copy that shares no memory with
+   * the value. In `measure` mode, the result must be ignored.
+   *
+   * @throws {QuorateError} `Unserializable` if `encode` would reject the value
+   */
   visit<T>(value: T): T {
     this.#root = value
-    return this.#value(value, 0) as T
+    return this.#visitValue(value, 0) as T
   }
 
-  #value(value: unknown, depth: number): unknown {
-    if (typeof value === 'string') return this.#string(value)
-    if (typeof value === 'object' && value !== null) return this.#object(value, depth + 1)
-    if (typeof value === 'number') this.#number(value)
-    else if (value === null) this.#word(tag.null)
-    else if (value === undefined) this.#word(tag.undefined)
-    else if (typeof value === 'boolean') this.#word(value ? tag.true : tag.false)
-    else if (typeof value === 'bigint') this.#characters(tag.bigint, value.toString(16))
+  #visitValue(value: unknown, depth: number): unknown {
+    if (typeof value === 'string') return this.#visitString(value)
+    if (typeof value === 'object' && value !== null) return this.#visitObject(value, depth + 1)
+
+    if (typeof value === 'number') this.#hashNumber(value)
+    else if (value === null) this.#hashWord(tag.null)
+    else if (value === undefined) this.#hashWord(tag.undefined)
+    else if (typeof value === 'boolean') this.#hashWord(value ? tag.true : tag.false)
+    else if (typeof value === 'bigint') this.#hashCharacters(tag.bigint, value.toString(16))
     else this.#reject()
+
     this.bytes += estimateBytes(value)
     return value
   }
 
-  #object(value: object, depth: number): unknown {
+  #visitObject(value: object, depth: number): unknown {
     if (depth > depthMax) this.#reject()
-    if (Array.isArray(value)) return this.#array(value, depth)
-    if (Object.getPrototypeOf(value) === Object.prototype) return this.#properties(value, false, depth)
-    if (isMap(value)) return this.#map(value, depth)
-    if (isSet(value)) return this.#set(value, depth)
-    if (isBytes(value)) return this.#byteArray(value)
-    if (isDate(value)) return this.#date(value)
+
+    if (Array.isArray(value)) return this.#visitArray(value, depth)
+    if (Object.getPrototypeOf(value) === Object.prototype)
+      return this.#visitProperties(tag.object, value, depth)
+    if (isMap(value)) return this.#visitMap(value, depth)
+    if (isSet(value)) return this.#visitSet(value, depth)
+    if (isBytes(value)) return this.#visitByteArray(value)
+    if (isDate(value)) return this.#visitDate(value)
+
+    // The object is still plain if it comes from another realm or has no prototype.
     const prototype = localPrototype(value)
-    if (prototype !== Object.prototype && prototype !== null) this.#reject()
-    return this.#properties(value, prototype === null, depth)
+    if (prototype === Object.prototype) return this.#visitProperties(tag.object, value, depth)
+    if (prototype === null) return this.#visitProperties(tag.bare, value, depth)
+    return this.#reject()
   }
 
-  #properties(value: object, isBare: boolean, depth: number): unknown {
-    const copy: Record<string, unknown> | null = this.#copies ? (isBare ? Object.create(null) : {}) : null
-    if (copy !== null && Object.getOwnPropertySymbols(value).length > 0) this.#reject()
-    const keys = Object.keys(value)
-    this.#head(isBare ? tag.bare : tag.object, keys.length)
-    this.bytes += shapeBytes(keys)
+  #visitProperties(kind: number, object: object, depth: number): unknown {
+    let copy: Record<string, unknown> | null = null
+    if (this.#isCopying) {
+      if (Object.getOwnPropertySymbols(object).length > 0) this.#reject()
+      copy = kind === tag.bare ? Object.create(null) : {}
+    }
+
+    const keys = Object.keys(object)
+    this.#hashTagged(kind, keys.length)
+    this.bytes += estimateShapeBytes(keys)
+
     for (const key of keys) {
-      this.#characters(tag.string, key)
-      const item = this.#value((value as Record<string, unknown>)[key], depth)
-      if (copy !== null) setProperty(copy, key, item)
+      this.#hashCharacters(tag.string, key)
+      const valueCopy = this.#visitValue((object as Record<string, unknown>)[key], depth)
+      if (copy !== null) setProperty(copy, key, valueCopy)
     }
     return copy && Object.freeze(copy)
   }
 
-  #array(value: readonly unknown[], depth: number): unknown {
-    const copy: unknown[] | null = this.#copies ? [] : null
-    this.#head(tag.array, value.length)
+  #visitArray(array: readonly unknown[], depth: number): unknown {
+    this.#hashTagged(tag.array, array.length)
     this.bytes += collectionBytes
-    for (let at = 0; at < value.length; at++) {
-      const given = value[at]
-      if (given === undefined && !(at in value)) this.#reject()
-      const item = this.#value(given, depth)
-      copy?.push(item)
+
+    const copy: unknown[] | null = this.#isCopying ? [] : null
+    for (let index = 0; index < array.length; index++) {
+      const item = array[index]
+      const isHole = item === undefined && !(index in array)
+      if (isHole) this.#reject()
+
+      const itemCopy = this.#visitValue(item, depth)
+      copy?.push(itemCopy)
     }
     return copy && Object.freeze(copy)
   }
 
-  #map(value: ReadonlyMap<unknown, unknown>, depth: number): unknown {
-    const entries = this.#listEntries(tag.map, value)
-    return freeze(new Map(entries.map(([key, item]) => [this.#value(key, depth), this.#value(item, depth)])))
+  #visitMap(map: ReadonlyMap<unknown, unknown>, depth: number): unknown {
+    const entries = [...map]
+    this.#hashTagged(tag.map, entries.length)
+    this.bytes += collectionBytes + entries.length * hashEntryBytes
+
+    const copy = new Map<unknown, unknown>()
+    for (const [key, value] of entries) {
+      copy.set(this.#visitValue(key, depth), this.#visitValue(value, depth))
+    }
+    return freeze(copy)
   }
 
-  #set(value: ReadonlySet<unknown>, depth: number): unknown {
-    return freeze(new Set(this.#listEntries(tag.set, value).map((item) => this.#value(item, depth))))
+  #visitSet(set: ReadonlySet<unknown>, depth: number): unknown {
+    const items = [...set]
+    this.#hashTagged(tag.set, items.length)
+    this.bytes += collectionBytes + items.length * hashEntryBytes
+
+    const copy = new Set<unknown>()
+    for (const item of items) copy.add(this.#visitValue(item, depth))
+    return freeze(copy)
   }
 
-  #listEntries<Entry>(kind: number, value: Iterable<Entry>): Entry[] {
-    const entries = [...value]
-    this.#head(kind, entries.length)
-    this.bytes += collectionBytes + entries.length * entryBytes
-    return entries
-  }
-
-  #byteArray(value: Uint8Array): unknown {
-    this.#octets(tag.bytes, value)
+  #visitByteArray(value: Uint8Array): unknown {
+    this.#hashBytes(tag.bytes, value)
     this.bytes += estimateBytes(value)
-    return this.#copies && new Uint8Array(value)
+    return this.#isCopying ? new Uint8Array(value) : null
   }
 
-  #date(value: Date): unknown {
+  #visitDate(value: Date): unknown {
     const copy = new Date(value.getTime())
-    this.#word(tag.date)
-    this.#number(copy.getTime())
+
+    this.#hashWord(tag.date)
+    this.#hashNumber(copy.getTime())
     this.bytes += collectionBytes
     return copy
   }
 
-  #number(value: number): void {
-    if ((value | 0) === value && !Object.is(value, -0)) this.#head(tag.int32, value)
-    // There are many bit patterns for NaN, and equal values must have equal hashes.
-    else if (Number.isNaN(value)) this.#head(tag.float64, -1)
-    else {
-      scratch.setFloat64(0, value)
-      this.#head(tag.float64, scratch.getInt32(0))
-      this.#word(scratch.getInt32(4))
-    }
-  }
-
-  #string(value: string): string {
+  #visitString(value: string): string {
     this.bytes += estimateBytes(value)
-    if (value.length > shortStringMax) return this.#longString(value)
-    this.#characters(tag.string, value)
-    // `join` writes a new string, whereas `+` would only refer to its parts.
-    return this.#copies && value.length >= slicedLengthMin ? [value[0], value.slice(1)].join('') : value
+    if (value.length > shortStringLengthMax) return this.#visitLongString(value)
+
+    this.#hashCharacters(tag.string, value)
+    if (!this.#isCopying || value.length < slicedLengthMin) return value
+
+    // Detach the string from any parent. `join` writes a new string, whereas `+` would only refer to its
+    // parts.
+    return [value[0], value.slice(1)].join('')
   }
 
-  #longString(value: string): string {
+  #visitLongString(value: string): string {
     const encoding = wideCharacter.test(value) ? 'utf16le' : 'latin1'
     const bytes = Buffer.from(value, encoding)
-    this.#octets(encoding === 'latin1' ? tag.string : tag.utf16, bytes)
-    return this.#copies ? bytes.toString(encoding) : value
+
+    this.#hashBytes(encoding === 'latin1' ? tag.string : tag.utf16, bytes)
+    return this.#isCopying ? bytes.toString(encoding) : value
   }
 
-  #characters(kind: number, value: string): void {
-    const { length } = value
-    this.#head(kind, length)
-    for (let at = 0; at < length; at += 2) {
-      this.#word(value.charCodeAt(at) | (at + 1 < length ? value.charCodeAt(at + 1) << 16 : 0))
+  #hashNumber(value: number): void {
+    const isInt32 = (value | 0) === value && !Object.is(value, -0)
+
+    if (isInt32) {
+      this.#hashTagged(tag.int32, value)
+    } else if (Number.isNaN(value)) {
+      this.#hashTagged(tag.float64, nanWord)
+    } else {
+      floatBits.setFloat64(0, value)
+      this.#hashTagged(tag.float64, floatBits.getInt32(0))
+      this.#hashWord(floatBits.getInt32(wordBytes))
     }
   }
 
-  #octets(kind: number, { buffer, byteOffset, length }: Uint8Array): void {
+  /** Packs two UTF-16 code units into each word. */
+  #hashCharacters(kind: number, value: string): void {
+    const { length } = value
+    this.#hashTagged(kind, length)
+
+    for (let index = 0; index < length; index += 2) {
+      const first = value.charCodeAt(index)
+      const second = index + 1 < length ? value.charCodeAt(index + 1) : 0
+      this.#hashWord(first | (second << 16))
+    }
+  }
+
+  /** Hashes whole little-endian words, and then the remaining bytes one by one. */
+  #hashBytes(kind: number, { buffer, byteOffset, length }: Uint8Array): void {
     const view = new DataView(buffer, byteOffset, length)
-    const whole = length & ~3
-    this.#head(kind, length)
-    for (let at = 0; at < whole; at += 4) this.#word(view.getInt32(at, true))
-    for (let at = whole; at < length; at++) this.#word(view.getUint8(at))
+    const wordsEnd = length & ~(wordBytes - 1)
+
+    this.#hashTagged(kind, length)
+    for (let offset = 0; offset < wordsEnd; offset += wordBytes) this.#hashWord(view.getInt32(offset, true))
+    for (let offset = wordsEnd; offset < length; offset++) this.#hashWord(view.getUint8(offset))
   }
 
-  #head(kind: number, word: number): void {
-    this.#word(kind)
-    this.#word(word)
+  #hashTagged(kind: number, word: number): void {
+    this.#hashWord(kind)
+    this.#hashWord(word)
   }
 
-  /** Mixes a word into each half by a bijection. So if two values differ in one word, both halves differ. */
-  #word(word: number): void {
-    const low = Math.imul(this.#low ^ word, 0x9e3779b1)
-    const high = Math.imul(this.#high ^ word, 0x5f356495)
+  /** Each half is updated by a bijection, so values that differ in a single word differ in both halves. */
+  #hashWord(word: number): void {
+    const low = Math.imul(this.#low ^ word, lowMultiplier)
+    const high = Math.imul(this.#high ^ word, highMultiplier)
     this.#low = low ^ (low >>> 15)
     this.#high = high ^ (high >>> 13)
   }
 
-  /**
-   * The encoder's error names the fault and its place. Keeping track of the place here would slow down each
-   * walk.
-   */
   #reject(): never {
+    // Let the encoder throw, because its error says what is wrong and where. Tracking the path here would
+    // slow down every walk.
     encode(this.#root)
+
+    // The encoder found nothing wrong, so it must have seen a different value.
     throw new QuorateError('Unserializable', 'The value changes while it is read: remove its getters')
   }
 }
 
 /** Hashes and measures values without copying them. */
 export function walkAll(...values: readonly unknown[]): Walk {
-  const walk = new Walk(false)
+  const walk = new Walk('measure')
   for (const value of values) walk.visit(value)
   return walk
 }

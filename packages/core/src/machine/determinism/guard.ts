@@ -1,105 +1,120 @@
-// The determinism guard, for development and tests. While a machine's functions run, calls throw if their
-// result may differ between replicas. traps.ts lists these calls.
+// The determinism guard, for development and tests. While a machine's function runs, any call whose result
+// could differ between replicas hits a trap and throws. Such a call is a violation, and forbidden-calls.ts
+// lists them.
 //
-// The guard does not notice
+// The guard does not detect:
 // - functions of Node's modules, such as `fs`, unless `trapModules` was called;
-// - functions that a module took from an object before the machine ran, as with `const { now } = Date`;
-// - process.env, because libraries read their mode from it;
-// - promises, because a trap on `then` would also affect promises of other code.
+// - functions that were saved before the machine ran, as in `const { now } = Date`;
+// - `process.env`, because libraries read their mode from it;
+// - promises, because a trap on `then` would also affect the promises of other code.
 
 import { QuorateError } from '../../errors.ts'
-import { makeTemporaryTraps, setPermanentTraps, type Trap } from './traps.ts'
+import { createGlobalTraps, type Trap } from './global-traps.ts'
+import { installModuleTraps } from './module-traps.ts'
 
-/** The first forbidden call of the running function. The function fails even if it catches the error. */
-let violation: QuorateError | null = null
+/** Builds the error message for a forbidden call. `hint` says what a reducer should do instead. */
+type Explain = (call: string, hint: string) => string
+
+const explainForMachine: Explain = (call, hint) =>
+  `${call} in a reducer (or another function of the machine) is forbidden, because replicas could diverge: ${hint}`
+
+/** True within `runGuarded`. */
 let isRunning = false
-/** Whether traps throw. False while `withoutTraps` runs. */
+
+/** Whether the traps throw. Unlike `isRunning`, this is false within `withoutTraps`. */
 let isArmed = false
-let traps: readonly Trap[] | null = null
-let hasPermanentTraps = false
 
-/** Returns the message for a forbidden call. `instead` is the advice for reducers. */
-type Explain = (call: string, instead: string) => string
-
-const explainForMachine: Explain = (call, instead) =>
-  `${call} in a reducer (or another function of the machine) is forbidden, because replicas could diverge: ${instead}`
+/** Remembered so that the running function fails even if it catches the error. */
+let firstViolation: QuorateError | null = null
 
 let explainViolation = explainForMachine
+let globalTraps: readonly Trap[] | null = null
+let hasModuleTraps = false
 
-/** @throws {QuorateError} `Nondeterministic`: the machine made a forbidden call */
-export function runGuarded<T>(machine: () => T, explain: Explain = explainForMachine): T {
-  if (isRunning) return machine()
+/**
+ * Runs a function under the guard. A nested call simply runs under the outer call's guard.
+ *
+ * @throws {QuorateError} `Nondeterministic` if the function made a forbidden call
+ */
+export function runGuarded<T>(run: () => T, explain: Explain = explainForMachine): T {
+  if (isRunning) return run()
+
   explainViolation = explain
   isRunning = true
   arm()
+
   try {
-    return failOnViolation(machine)
+    return failOnViolation(run)
   } finally {
     disarm()
     isRunning = false
   }
 }
 
-/**
- * Throws the first `Nondeterministic` error that `run` has caused, even if `run` has caught or replaced it.
- */
+/** Calls `run` and throws its first violation, even if `run` caught that error or threw a different one. */
 export function failOnViolation<T>(run: () => T): T {
-  violation = null
+  firstViolation = null
+
   try {
     const result = run()
-    if (violation !== null) throw violation
+    if (firstViolation !== null) throw firstViolation
     return result
   } catch (error) {
-    throw violation ?? error
+    throw firstViolation ?? error
   } finally {
-    violation = null
+    firstViolation = null
   }
 }
 
-export const isGuarded = (): boolean => isRunning
+export function isGuarded(): boolean {
+  return isRunning
+}
 
 /**
- * Throws `Nondeterministic` if a machine runs with the guard on. Functions such as `submit` call this first.
+ * Throws `Nondeterministic` if a machine is running under the guard. Quorate's own functions, such as
+ * `submit`, call this first.
  */
-export function forbidInMachine(call: string, instead: string): void {
-  if (isRunning) violate(call, instead)
+export function forbidInMachine(call: string, hint: string): void {
+  if (isRunning) raiseViolation(call, hint)
+}
+
+/**
+ * Extends the guard to Node's built-in modules by permanently replacing their functions.
+ *
+ * Call this only in a process that belongs to Quorate and hosts all replicas of its groups, and before any of
+ * them runs. A replica without these traps would apply commands that fail on the replicas that have them.
+ */
+export function trapModules(): void {
+  if (hasModuleTraps) return
+  hasModuleTraps = true
+
+  installModuleTraps((call, hint) => {
+    if (isArmed) raiseViolation(call, hint)
+  })
 }
 
 function arm(): void {
-  traps ??= makeTemporaryTraps({ violate, withoutTraps })
-  for (const trap of traps) trap.set()
+  globalTraps ??= createGlobalTraps({ raiseViolation, withoutTraps })
+  for (const trap of globalTraps) trap.install()
   isArmed = true
 }
 
 function disarm(): void {
   isArmed = false
-  for (const trap of traps ?? []) trap.remove()
+  for (const trap of globalTraps ?? []) trap.remove()
 }
 
-/**
- * Lets the guard also notice calls of Node's modules, which it replaces for good. Call this only in a process
- * that belongs to Quorate and contains all replicas of its groups, before any of them runs. A replica without
- * these traps would apply the commands that fail on the others.
- */
-export function trapModules(): void {
-  if (hasPermanentTraps) return
-  hasPermanentTraps = true
-  setPermanentTraps((call, instead) => {
-    if (isArmed) violate(call, instead)
-  })
-}
-
-function withoutTraps<T>(harmless: () => T): T {
+function withoutTraps<T>(run: () => T): T {
   disarm()
   try {
-    return harmless()
+    return run()
   } finally {
     arm()
   }
 }
 
-function violate(call: string, instead: string): never {
-  const error = new QuorateError('Nondeterministic', explainViolation(call, instead))
-  violation ??= error
+function raiseViolation(call: string, hint: string): never {
+  const error = new QuorateError('Nondeterministic', explainViolation(call, hint))
+  firstViolation ??= error
   throw error
 }

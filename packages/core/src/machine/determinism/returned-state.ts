@@ -1,40 +1,58 @@
-// Notices a reducer in the style of Redux: `(state) => ({ ...state, n: state.n + 1 })`. Here, the returned
-// value is only the result of the command. Such a reducer would succeed, and change nothing.
+// Detects a reducer that is written in the style of Redux: `(state) => ({ ...state, n: state.n + 1 })`. In
+// Quorate, the return value is only the command's result, so such a reducer would succeed without changing
+// anything.
 //
-// The result alone does not show the mistake, because a query may return an object with the same names as the
-// state. So only reducers whose source spreads their first parameter are checked.
+// The result alone does not prove the mistake, because a query may well return an object with the same fields
+// as the state. We therefore check only reducers whose source code spreads their first parameter.
 
 import type { ReducerFunction } from '../run/machine-functions.ts'
 import { isGuarded } from './guard.ts'
 
-/** Returns a reducer that fails under the guard if it returns a changed copy of the state. */
+type Fields = Readonly<Record<string, unknown>>
+
+/** Captures a function's first parameter, either bare (`state =>`) or in parentheses (`add(state, by) {`). */
+const firstParameter = /^(?:([\w$]+)\s*=>|[^(]*\(\s*([\w$]+))/
+
+/** Captures the variable in `...state,` or `...state }`. */
+const spreadVariable = /\.\.\.\s*([\w$]+)\s*[,}]/g
+
+/**
+ * Wraps a reducer so that, under the determinism guard, it fails if it returns a modified copy of the state.
+ */
 export function forbidReturnedState(name: string, reducer: ReducerFunction): ReducerFunction {
-  if (!spreadsState(reducer)) return reducer
+  if (!spreadsFirstParameter(reducer)) return reducer
+
   return (state, input, context) => {
     const result = reducer(state, input, context)
-    const changed = isGuarded() ? changedName(state as Fields, result) : undefined
-    if (changed === undefined) return result
+    if (!isGuarded()) return result
+
+    const changedField = findChangedField(state as Fields, result)
+    if (changedField === undefined) return result
+
     throw new TypeError(
-      `'${name}' returned a changed copy of the state, which does not change the state. A reducer changes its first ` +
-        `argument in place, as in state.${changed} = …, and returns the result for its caller`,
+      `'${name}' returned a changed copy of the state, which does not change the state. ` +
+        `A reducer changes its first argument in place, as in state.${changedField} = …, ` +
+        'and returns the result for its caller',
     )
   }
 }
 
-type Fields = Readonly<Record<string, unknown>>
-
-function spreadsState(reducer: ReducerFunction): boolean {
+function spreadsFirstParameter(reducer: ReducerFunction): boolean {
   const source = Function.prototype.toString.call(reducer)
-  // The first parameter, as in `add(state, by) {`, `(state) =>` or `state =>`.
-  const [, bare, listed] = /^(?:([\w$]+)\s*=>|[^(]*\(\s*([\w$]+))/.exec(source) ?? []
-  const spread = [...source.matchAll(/\.\.\.\s*([\w$]+)\s*[,}]/g)].map(([, name]) => name)
-  return spread.includes(bare ?? listed)
+  const match = firstParameter.exec(source)
+  if (match === null) return false
+
+  const parameter = match[1] ?? match[2]
+  return [...source.matchAll(spreadVariable)].some(([, variable]) => variable === parameter)
 }
 
-/** If `result` has all properties of the state, returns the first whose value differs. */
-function changedName(state: Fields, result: unknown): string | undefined {
+/** If `result` has every field of the state, returns the first field whose value differs. */
+function findChangedField(state: Fields, result: unknown): string | undefined {
   if (typeof result !== 'object' || result === null) return undefined
-  const names = Object.keys(state)
-  if (!names.every((name) => Object.hasOwn(result, name))) return undefined
-  return names.find((name) => !Object.is((result as Fields)[name], state[name]))
+
+  const fields = Object.keys(state)
+  const looksLikeState = fields.every((field) => Object.hasOwn(result, field))
+  if (!looksLikeState) return undefined
+
+  return fields.find((field) => !Object.is((result as Fields)[field], state[field]))
 }

@@ -148,7 +148,7 @@ export class Effects {
   start({ key, name, input, isByUser, labels, avoid }: NewEffect, nowMs: number): boolean {
     if (this.#byKey.has(key)) return false
 
-    this.journal.note(() => {
+    this.journal.record(() => {
       this.#startedCount -= 1
     })
     this.#set(key, {
@@ -330,13 +330,13 @@ export class Effects {
 
     // If the work succeeded despite being stopped, `done` still receives its result.
     const finalOutcome = effect.isStopped && outcome.status !== 'done' ? { status: 'stopped' } : outcome
-    this.journal.note(() => this.#ended.pop())
+    this.journal.record(() => this.#ended.pop())
     this.#ended.push({ effect: ended, outcome: encode(finalOutcome) })
   }
 
   #setEnded(ended: EndedEffect[]): void {
     const previous = this.#ended
-    this.journal.note(() => {
+    this.journal.record(() => {
       this.#ended = previous
     })
     this.#ended = ended
@@ -345,7 +345,7 @@ export class Effects {
   /** Stores or deletes an effect, and journals the change so that it can be undone. */
   #set(key: string, effect: Effect | undefined): void {
     const previous = this.#byKey.get(key)
-    this.journal.note(() => this.#setUnjournaled(key, previous))
+    this.journal.record(() => this.#setUnjournaled(key, previous))
     this.#setUnjournaled(key, effect)
   }
 

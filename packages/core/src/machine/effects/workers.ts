@@ -178,7 +178,7 @@ export class Workers {
   /** Stores or deletes a worker, and journals the change so that it can be undone. */
   #set(incarnation: Incarnation, worker: RegisteredWorker | undefined): void {
     const previous = this.get(incarnation)
-    this.#journal.note(() => this.#setUnjournaled(incarnation, previous))
+    this.#journal.record(() => this.#setUnjournaled(incarnation, previous))
     this.#setUnjournaled(incarnation, worker)
   }
 

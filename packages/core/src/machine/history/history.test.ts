@@ -11,13 +11,8 @@ import { commands, process, type Submitted, tick, view } from '../machine.test-s
 import type { MembershipChange } from '../state/sessions.ts'
 import { Table } from '../tables/table.ts'
 import { TestGroup } from '../test-group.test-support.ts'
-import {
-  defaultHistoryLimits,
-  History,
-  type HistoryLimits,
-  HistoryLog,
-  type HistoryRecord,
-} from './history.ts'
+import { History, type HistoryRecord } from './history.ts'
+import { defaultHistoryLimits, type HistoryLimits, HistoryLog } from './history-log.ts'
 import { MachineView } from './machine-view.ts'
 
 const firstShop = defineMachine({

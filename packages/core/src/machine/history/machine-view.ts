@@ -1,49 +1,64 @@
-// One version of a machine, or of one of its parts, as an application uses it. The group may run another
-// version. A view never shows a state of another shape, and never lets a reducer get an input that another
-// version has parsed.
+// A view is one version of a machine, or of one part of a combined machine, as the application uses it.
+//
+// During an upgrade, the group may run a different version than the view's. The view can still show an older
+// version's state if no migration lies between the two, in which case we say that their states have the same
+// shape. It never shows a state of a different shape, and never lets a reducer receive an input that another
+// version parsed.
+//
+// Throughout this file, `groupVersion` is the version of the whole machine that the group runs.
 
-import { isDeepStrictEqual } from 'node:util'
 import { QuorateError } from '../../errors.ts'
 import { partsOf } from '../define/combine.ts'
 import type { Machine } from '../define/machine.ts'
-import { catchParseError, needsNewerSchema } from '../define/newer-inputs.ts'
 import { findSettings } from '../define/settings/settings.ts'
 import { findVersion, listVersions, migratesFrom } from '../define/versions.ts'
 import type { InputVariant } from '../run/commands.ts'
 import { type PartEvent, partPrefix } from '../run/context.ts'
 import { ReplicatedState } from '../state/replicated-state.ts'
+import { parseVariants } from './input-variants.ts'
 import { hasFields } from './reads/read-set.ts'
 
 /** A command that is ready to be encoded. */
 export interface ParsedCommand {
-  /** Name in the whole machine, with the prefix of the part. */
+  /** The command's name in the whole machine, including the prefix of its part. */
   readonly name: string
-  /** The input as the caller gave it. */
-  readonly given: unknown
+
+  /** The input as the caller passed it. */
+  readonly rawInput: unknown
+
   readonly variants: readonly InputVariant[]
+
   /**
-   * Returns the error if the group's version is not among those of `variants`. `null` if that cannot happen.
+   * Returns the error to report if the group runs a version that has no variant. `null` if that cannot
+   * happen.
    */
-  readonly rejection: ((groupVersion: number) => unknown) | null
+  readonly versionError: ((groupVersion: number) => unknown) | null
 }
 
-/**
- * In all methods, `groupVersion` is the version of the whole machine that the group runs, or 0 if it is
- * unknown.
- */
+/** Stands for a group whose version is not known yet, and for a part that the group does not have. */
+const noVersion = 0
+
 export class MachineView {
   readonly machine: Machine
-  /** Name of the part that is shown; `null` for the whole machine. */
+
+  /** Name of the part that this view shows, or `null` for the whole machine. */
   readonly part: string | null
-  /** Prefix of the part's commands, timers and effects; empty for the whole machine. */
+
+  /** Prefix of the part's commands, timers and effects. Empty for the whole machine. */
   readonly prefix: string
+
   /** Views of the parts. Empty unless `machine` is a combined one. */
   readonly parts: ReadonlyMap<string, MachineView>
-  /** The newest version of the whole machine that the build has. */
+
+  /** The newest version of the whole machine in this build. */
   readonly #latest: Machine
-  /** Made only once, because `subscribe` would report a new object as a change. */
+
+  /** Cached because `subscribe` would report a new object as a change. */
   #initial: unknown
-  /** States and settings of an older version, each with the one that this view shows instead. */
+
+  /**
+   * Maps an older version's states and settings to what this view shows instead. Cached for the same reason.
+   */
   readonly #adapted = new WeakMap<object, unknown>()
 
   constructor(latest: Machine, machine: Machine = latest, part: string | null = null) {
@@ -51,9 +66,12 @@ export class MachineView {
     this.machine = machine
     this.part = part
     this.prefix = part === null ? '' : partPrefix(part)
-    this.parts = new Map(
-      Object.entries(partsOf(machine)).map(([name, each]) => [name, new MachineView(latest, each, name)]),
-    )
+
+    const parts = new Map<string, MachineView>()
+    for (const [name, partMachine] of Object.entries(partsOf(machine))) {
+      parts.set(name, new MachineView(latest, partMachine, name))
+    }
+    this.parts = parts
   }
 
   get previous(): MachineView | undefined {
@@ -66,186 +84,209 @@ export class MachineView {
     return this.#initial
   }
 
+  get #isCombined(): boolean {
+    return this.parts.size > 0
+  }
+
+  // ---- Versions
+
   /**
-   * Returns the version of this machine or part that the group runs; 0 if it is unknown, or the group lacks
+   * Returns the version of this machine or part that the group runs, or 0 if it is unknown or the group lacks
    * the part.
    */
   version(groupVersion: number): number {
-    return groupVersion === 0 ? 0 : (this.#running(groupVersion)?.version ?? 0)
+    if (groupVersion === noVersion) return noVersion
+    return this.#findRunning(groupVersion)?.version ?? noVersion
   }
 
-  /** Returns whether the group has switched to a later version than this view's. */
+  /** Whether the group has switched to a later version than this view's. */
   isOutdated(groupVersion: number): boolean {
     return this.version(groupVersion) > this.machine.version
   }
 
-  /** Returns whether the group's states have this view's shape. */
-  shows(groupVersion: number): boolean {
-    if (groupVersion === 0) return true
-    if (this.parts.size > 0 && this.version(groupVersion) < this.machine.version) {
-      return [...this.parts.values()].every((part) => part.shows(groupVersion))
+  /**
+   * Returns the definition of this machine or part that the group runs, or `undefined` if the group lacks the
+   * part.
+   */
+  #findRunning(groupVersion: number): Machine | undefined {
+    const wholeMachine = findVersion(this.#latest, groupVersion)
+    return this.part === null ? wholeMachine : partsOf(wholeMachine)[this.part]
+  }
+
+  #hasSameShape(running: Machine | undefined): running is Machine {
+    if (running === undefined || running.version > this.machine.version) return false
+    return !migratesFrom(this.machine, running.version)
+  }
+
+  #versionError(subject: string, groupVersion: number): QuorateError {
+    const { name, version } = this.machine
+    const runningVersion = this.version(groupVersion)
+    const status =
+      runningVersion === noVersion ? 'does not run this part yet' : `runs version ${runningVersion}`
+    const problem = `${subject} belongs to version ${version} of machine '${name}', but the group ${status}`
+    const options = { outcome: 'unapplied' } as const
+
+    if (runningVersion > version) {
+      return new QuorateError('VersionTooNew', `${problem}. Use that version instead`, options)
     }
-    const running = this.#running(groupVersion)
-    return running === undefined || this.#fits(running)
+
+    let hint = 'It switches when all voters run the new build'
+    if (runningVersion !== noVersion) {
+      const olderApi = `replica${'.previous'.repeat(version - runningVersion)}`
+      hint += `. Until then, call the older version: if (replica.version === ${runningVersion}) ${olderApi}…`
+    }
+    return new QuorateError('VersionTooOld', `${problem}. ${hint}`, options)
+  }
+
+  // ---- State and events
+
+  /** Whether `select` can show the group's state. */
+  canShow(groupVersion: number): boolean {
+    if (groupVersion === noVersion) return true
+
+    if (this.#isCombined && this.version(groupVersion) < this.machine.version) {
+      return [...this.parts.values()].every((part) => part.canShow(groupVersion))
+    }
+
+    const running = this.#findRunning(groupVersion)
+    return running === undefined || this.#hasSameShape(running)
   }
 
   /**
-   * Returns the view's share of the group's state. The initial state is the true state before the first
-   * entry, and that of a part that the group does not have yet.
+   * Returns this view's share of the group's state. Before the first entry, and for a part that the group
+   * does not have yet, that is the initial state.
    *
-   * @throws {QuorateError} `VersionTooOld`, `VersionTooNew`: the state has another shape
+   * @throws {QuorateError} `VersionTooOld` or `VersionTooNew` if the state has a different shape
    */
   select(state: unknown, groupVersion: number): unknown {
-    const running = this.#running(groupVersion)
-    if (running === undefined || (groupVersion === 0 && running !== this.machine)) return this.initial
-    if (this.parts.size > 0 && running.version < this.machine.version) {
-      return this.#combine(state as object, groupVersion)
+    const running = this.#findRunning(groupVersion)
+    if (running === undefined) return this.initial
+    if (groupVersion === noVersion && running !== this.machine) return this.initial
+
+    if (this.#isCombined && running.version < this.machine.version) {
+      return this.#selectEachPart(state as object, groupVersion)
     }
-    if (!this.#fits(running)) throw this.#rejection('This state', groupVersion)
-    const own = this.part === null ? state : (state as Record<string, unknown>)[this.part]
-    return running.version === this.machine.version ? own : this.#fitSettings(own as object)
+    if (!this.#hasSameShape(running)) throw this.#versionError('This state', groupVersion)
+
+    const selected = this.part === null ? state : (state as Record<string, unknown>)[this.part]
+    return running.version === this.machine.version ? selected : this.#adaptSettings(selected as object)
   }
 
-  /** Returns the events that belong to this view, among those of one entry. */
+  /** Returns those of an entry's events that belong to this view. */
   selectEvents(events: readonly unknown[], groupVersion: number): readonly unknown[] {
     if (this.isOutdated(groupVersion)) return []
-    const ofParts = events as readonly PartEvent[]
-    if (this.parts.size > 0) {
-      return ofParts.filter((each) => this.parts.get(each.part)?.selectEvents([each], groupVersion).length)
+
+    const partEvents = events as readonly PartEvent[]
+    if (this.#isCombined) {
+      return partEvents.filter((event) => {
+        const view = this.parts.get(event.part)
+        return view !== undefined && view.selectEvents([event], groupVersion).length > 0
+      })
     }
-    if (!this.#fits(this.#running(groupVersion))) return []
-    return this.part === null
-      ? events
-      : ofParts.flatMap(({ part, event }) => (part === this.part ? [event] : []))
+
+    if (!this.#hasSameShape(this.#findRunning(groupVersion))) return []
+    if (this.part === null) return events
+    return partEvents.filter(({ part }) => part === this.part).map(({ event }) => event)
   }
+
+  #selectEachPart(state: object, groupVersion: number): unknown {
+    return this.#adaptOnce(state, () => {
+      const partStates = [...this.parts].map(([name, part]) => [name, part.select(state, groupVersion)])
+      return Object.fromEntries(partStates)
+    })
+  }
+
+  /**
+   * Adding a setting requires no migration, so an older state may lack it. Until the group switches versions,
+   * readers see its default alongside the current values.
+   */
+  #adaptSettings(state: object): unknown {
+    const schema = this.machine.settings
+    if (schema === null) return state
+
+    const oldSettings = findSettings(state)
+    const settings = hasFields(oldSettings)
+      ? this.#adaptOnce(oldSettings, () => schema.fitShape(oldSettings))
+      : schema.defaults
+    return this.#adaptOnce(state, () => ({ ...state, settings }))
+  }
+
+  #adaptOnce(original: object, adapt: () => object): unknown {
+    if (!this.#adapted.has(original)) this.#adapted.set(original, Object.freeze(adapt()))
+    return this.#adapted.get(original)
+  }
+
+  // ---- Commands
 
   hasCommand(name: string): boolean {
     return this.machine.functions.reducers.has(name)
   }
 
   /**
-   * Parses an input for each version that may apply the command, because the group can switch while it is in
-   * flight.
+   * Parses a command's input for every version that might apply it (see input-variants.ts).
    *
-   * @param isCurrent whether the group is known to run `groupVersion` now. Otherwise it may run a later
+   * @param isCurrent whether the group is known to run `groupVersion` right now, rather than possibly a later
    * version
    * @param isParsed see `SubmitOptions.isParsed`
-   * @throws {QuorateError} `InvalidInput`, `VersionTooOld`, `VersionTooNew`
+   * @throws {QuorateError} `InvalidInput`, `VersionTooOld` or `VersionTooNew`
    */
   parse(
     command: string,
-    given: unknown,
+    rawInput: unknown,
     groupVersion: number,
     isCurrent: boolean,
     isParsed = false,
   ): ParsedCommand {
     const name = this.prefix + command
-    const parseFor = (whole: Machine): unknown => (isParsed ? given : whole.parseInput(name, given))
-    if (this.#latest.previous === undefined && this.machine === this.#running(0)) {
-      return { name, given, variants: [{ input: parseFor(this.#latest) }], rejection: null }
-    }
-    const errors = new Map<number, unknown>()
-    const rejection = (version: number): unknown =>
-      errors.get(version) ?? this.#commandRejection(command, version)
-    const takers = listVersions(this.#latest).filter(
-      ({ version, inputs }) =>
-        version >= groupVersion &&
-        this.#takes(command, version) &&
-        (!isParsed || inputs.get(name) === this.machine.inputs.get(command)),
-    )
+    const parse = (machine: Machine): unknown => (isParsed ? rawInput : machine.parseInput(name, rawInput))
 
-    const results = takers.map((taker) => ({
-      version: taker.version,
-      result: catchParseError(() => parseFor(taker)),
-    }))
-    const newest = results.at(-1)?.result
-
-    const variants: { readonly input: unknown; readonly versions: number[] }[] = []
-    for (const { version, result } of results) {
-      if (newest !== undefined && result !== newest && needsNewerSchema(given, result, newest)) {
-        errors.set(version, this.#commandRejection(command, version, 'This input of the command'))
-      } else if (result.ok) {
-        const equal = variants.find((variant) => isDeepStrictEqual(variant.input, result.parsed))
-        if (equal === undefined) variants.push({ input: result.parsed, versions: [version] })
-        else equal.versions.push(version)
-      } else {
-        errors.set(version, result.error)
-      }
+    const isOnlyVersion = this.#latest.previous === undefined && this.machine === this.#findRunning(noVersion)
+    if (isOnlyVersion) {
+      return { name, rawInput, variants: [{ input: parse(this.#latest) }], versionError: null }
     }
 
-    const expected = isCurrent ? groupVersion : (takers.at(-1)?.version ?? groupVersion)
-    if (!variants.some(({ versions }) => versions.includes(expected))) throw rejection(expected)
-    return { name, given, variants, rejection }
+    const candidates = listVersions(this.#latest).filter(({ version, inputs }) => {
+      if (version < groupVersion || !this.#canApply(command, version)) return false
+
+      // An input that is already parsed is valid only for the versions that share this view's schema.
+      return !isParsed || inputs.get(name) === this.machine.inputs.get(command)
+    })
+
+    const { variants, errorsByVersion } = parseVariants(rawInput, candidates, {
+      parse,
+      tooOldError: (version) => this.#commandError(command, version, 'This input of the command'),
+    })
+    const versionError = (version: number): unknown =>
+      errorsByVersion.get(version) ?? this.#commandError(command, version)
+
+    // Fail early if the version that we expect to apply the command cannot do so.
+    const newestVersion = candidates.at(-1)?.version ?? groupVersion
+    const expectedVersion = isCurrent ? groupVersion : newestVersion
+    const hasVariant = variants.some(({ versions }) => versions.includes(expectedVersion))
+    if (!hasVariant) throw versionError(expectedVersion)
+
+    return { name, rawInput, variants, versionError }
+  }
+
+  #canApply(command: string, groupVersion: number): boolean {
+    const { view, localName } = this.#resolveCommand(command, groupVersion)
+    const running = view.#findRunning(groupVersion)
+    return view.#hasSameShape(running) && running.functions.reducers.has(localName)
+  }
+
+  #commandError(command: string, groupVersion: number, subject = 'The command'): QuorateError {
+    const { view } = this.#resolveCommand(command, groupVersion)
+    return view.#versionError(`${subject} '${this.prefix}${command}'`, groupVersion)
   }
 
   /**
-   * Returns the definition of this machine or part that the group runs; `undefined` if the group lacks the
-   * part.
+   * Finds the view whose version decides whether a command can run, and the command's name within that view.
    */
-  #running(groupVersion: number): Machine | undefined {
-    const whole = findVersion(this.#latest, groupVersion)
-    return this.part === null ? whole : partsOf(whole)[this.part]
-  }
+  #resolveCommand(command: string, groupVersion: number): { view: MachineView; localName: string } {
+    const [partName = ''] = command.split('/', 1)
+    const part = this.parts.get(partName)
 
-  /** Returns whether the states of `running` have this view's shape. */
-  #fits(running: Machine | undefined): running is Machine {
-    if (running === undefined || running.version > this.machine.version) return false
-    return !migratesFrom(this.machine, running.version)
-  }
-
-  #combine(state: object, groupVersion: number): unknown {
-    return this.#adapt(state, () =>
-      Object.fromEntries([...this.parts].map(([name, part]) => [name, part.select(state, groupVersion)])),
-    )
-  }
-
-  /**
-   * A new setting needs no `migrate`. So before the switch, readers see its default beside the values in
-   * force.
-   */
-  #fitSettings(state: object): unknown {
-    const { settings: schema } = this.machine
-    if (schema === null) return state
-    const old = findSettings(state)
-    const settings = hasFields(old) ? this.#adapt(old, () => schema.fitShape(old)) : schema.defaults
-    return this.#adapt(state, () => ({ ...state, settings }))
-  }
-
-  /** Returns the same object each time, because `subscribe` would report a new one as a change. */
-  #adapt(old: object, make: () => object): unknown {
-    if (!this.#adapted.has(old)) this.#adapted.set(old, Object.freeze(make()))
-    return this.#adapted.get(old)
-  }
-
-  #takes(command: string, groupVersion: number): boolean {
-    const [view, own] = this.#ownerOf(command, groupVersion)
-    const running = view.#running(groupVersion)
-    return view.#fits(running) && running.functions.reducers.has(own)
-  }
-
-  #commandRejection(command: string, groupVersion: number, subject = 'The command'): QuorateError {
-    const [view] = this.#ownerOf(command, groupVersion)
-    return view.#rejection(`${subject} '${this.prefix}${command}'`, groupVersion)
-  }
-
-  /** Returns the view whose version decides on a command, and the command's name there. */
-  #ownerOf(command: string, groupVersion: number): readonly [MachineView, string] {
-    const [first = ''] = command.split('/', 1)
-    const part = this.isOutdated(groupVersion) ? undefined : this.parts.get(first)
-    return part === undefined ? [this, command] : [part, command.slice(part.prefix.length)]
-  }
-
-  #rejection(what: string, groupVersion: number): QuorateError {
-    const { name, version } = this.machine
-    const running = this.version(groupVersion)
-    const runs = running === 0 ? 'does not run this part yet' : `runs version ${running}`
-    const problem = `${what} belongs to version ${version} of machine '${name}', but the group ${runs}`
-    const options = { outcome: 'unapplied' } as const
-    if (running > version) {
-      return new QuorateError('VersionTooNew', `${problem}. Use that version instead`, options)
-    }
-    const branch = `. Until then, call the older version: if (replica.version === ${running}) replica${'.previous'.repeat(version - running)}…`
-    const advice = `It switches when all voters run the new build${running === 0 ? '' : branch}`
-    return new QuorateError('VersionTooOld', `${problem}. ${advice}`, options)
+    if (this.isOutdated(groupVersion) || part === undefined) return { view: this, localName: command }
+    return { view: part, localName: command.slice(part.prefix.length) }
   }
 }

@@ -1,21 +1,30 @@
-// The timers and effects of a machine, as `replica.admin.timers()` and `replica.admin.effects()` show them.
+// Read-only descriptions of a machine's pending timers and effects, for `replica.admin.timers()` and
+// `replica.admin.effects()`.
+//
+// In a combined machine, keys and names start with the prefix of their part. The functions here list only
+// what belongs to one prefix, and strip it. The empty prefix selects the whole machine.
 
 import { decode } from '../data/decode.ts'
 import { type Effect, isReserved } from '../effects/effects.ts'
 import type { ReplicatedState } from '../state/replicated-state.ts'
 import { decodeTimer, type Timer } from '../state/timers.ts'
 
-/** Name of a timer's function or of an effect, and its input. */
+/** The name and input of a timer's function or of an effect. */
 export interface PendingCall {
   readonly name: string
   readonly input: unknown
 }
 
-/** A timer that waits for its time. */
+/** A timer that is waiting to fire. */
 export class PendingTimer {
   readonly key: string
-  /** Milliseconds since 1970. Infinite if the next time of a cron expression is not known yet. */
+
+  /**
+   * When the timer fires, in milliseconds since 1970. Infinite if the next time of a cron expression is not
+   * known yet.
+   */
   readonly dueMs: number
+
   readonly #timer: Timer
   readonly #prefix: string
 
@@ -27,12 +36,12 @@ export class PendingTimer {
     this.#prefix = prefix
   }
 
-  /** Expression by which the timer repeats; `null` if it fires once. */
+  /** The timer's cron expression, or `null` if it fires only once. */
   get cron(): string | null {
     return this.#timer.cron?.expression ?? null
   }
 
-  /** Decoded at each access. */
+  /** Decoded on every access. */
   get call(): PendingCall {
     const { name, input } = decodeTimer(this.#timer)
     return { name: `${name}`.slice(this.#prefix.length), input }
@@ -44,47 +53,55 @@ export class PendingTimer {
   }
 }
 
-/** An effect that has started, and has not ended. */
+/** An effect that has started but not yet finished. */
 export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt' | 'lastError'> {
-  /** Decoded at each access. */
+  /** Decoded on every access. */
   readonly call: PendingCall
+
   /** Size of the encoded input. */
   readonly bytes: number
-  /** Node that performs the effect; `null` while it waits. */
+
+  /** The node that is running the effect, or `null` while the effect is waiting. */
   readonly nodeid: number | null
+
   /**
-   * Earliest time of the next attempt, in milliseconds since 1970; `null` while a node performs the effect.
+   * Earliest time of the next attempt, in milliseconds since 1970, or `null` while the effect is running.
    */
   readonly dueMs: number | null
 }
 
-/** @param prefix that of a part of a combined machine; empty for the whole machine */
+/** Iterates over the timers in the order in which they are due. */
 export function* listTimers(replicated: ReplicatedState, prefix: string): Generator<PendingTimer, undefined> {
-  const { timers, timeOfDayOffsetMs: offsetMs } = replicated
-  for (const timer of timers.inOrder(offsetMs)) {
-    if (timer.key.startsWith(prefix)) {
-      yield new PendingTimer(timer, timers.timeOfDayOf(timer, offsetMs), prefix)
-    }
+  const { timers, timeOfDayOffsetMs } = replicated
+
+  for (const timer of timers.inOrder(timeOfDayOffsetMs)) {
+    if (!timer.key.startsWith(prefix)) continue
+
+    const dueMs = timers.timeOfDayOf(timer, timeOfDayOffsetMs)
+    yield new PendingTimer(timer, dueMs, prefix)
   }
 }
 
-/** @param prefix that of a part of a combined machine; empty for the whole machine */
+/** Iterates over the application's effects, omitting those that Quorate uses internally. */
 export function* listEffects(
   { effects, timeOfDayOffsetMs }: ReplicatedState,
   prefix: string,
 ): Generator<PendingEffect, undefined> {
-  for (const { key, name, input, labels, attempt, lastError, worker, waitsUntilMs } of effects.values()) {
+  for (const effect of effects.values()) {
+    const { key, name, input, waitsUntilMs } = effect
     if (isReserved(name) || !key.startsWith(prefix)) continue
+
+    const worker = effect.worker === null ? undefined : effects.worker(effect.worker)
     yield {
       key: key.slice(prefix.length),
       get call() {
         return { name: name.slice(prefix.length), input: decode(input) }
       },
       bytes: input.length,
-      labels: [...labels],
-      attempt,
-      lastError,
-      nodeid: worker === null ? null : (effects.worker(worker)?.nodeid ?? null),
+      labels: [...effect.labels],
+      attempt: effect.attempt,
+      lastError: effect.lastError,
+      nodeid: worker?.nodeid ?? null,
       dueMs: waitsUntilMs === null ? null : waitsUntilMs + timeOfDayOffsetMs,
     }
   }

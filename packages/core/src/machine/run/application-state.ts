@@ -178,7 +178,7 @@ export class ApplicationState {
     // One entry can run several migrations. Using the version as the call's index gives each of them
     // different random numbers.
     context.beginCall(this.#machine.version, 'migrate')
-    const migrated = this.#callMachine(runMigration, { mayMakeTables: true })
+    const migrated = this.#callMachine(runMigration, { mayCreateTables: true })
     context.endCall()
 
     checkIsState(migrated)
@@ -367,8 +367,8 @@ export class ApplicationState {
   /**
    * Runs application code with write access to the tables, and with the determinism checks if they are on.
    */
-  #callMachine<T>(run: () => T, options?: { readonly mayMakeTables: boolean }): T {
-    const runJournaled = () => this.#tables.journal.run(run, options?.mayMakeTables)
+  #callMachine<T>(run: () => T, options?: { readonly mayCreateTables: boolean }): T {
+    const runJournaled = () => this.#tables.journal.run(run, options)
     return isGuarded() ? failOnViolation(() => forbidWrites(runJournaled)) : runJournaled()
   }
 
@@ -377,7 +377,7 @@ export class ApplicationState {
     checkDraft(draft)
     const state: object = immer.finishDraft(draft)
 
-    this.#tables.checkPlaces(state, this.#state)
+    this.#tables.checkLocations(state, this.#state)
     checkState(state, this.#state, this.functions.hasParts)
     this.#state = state
   }

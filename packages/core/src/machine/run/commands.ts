@@ -14,10 +14,11 @@
 import { digestOf } from '../../digest.ts'
 import { QuorateError } from '../../errors.ts'
 import type { CommandsBody } from '../../model/entry.ts'
-import { Reader, read } from '../data/decode.ts'
+import { decodeNext } from '../data/decode.ts'
 import { encodeAll, encodeCanonical } from '../data/encode.ts'
 import { tag } from '../data/format.ts'
-import { unknownEnd, valueEnd } from '../data/value-end.ts'
+import { Reader } from '../data/reader.ts'
+import { findValueEnd, unknownEnd } from '../data/value-end.ts'
 import { withoutKey } from '../state/idempotency.ts'
 import { type Caller, readCaller } from './caller.ts'
 
@@ -154,8 +155,8 @@ export class CommandBatch implements CommandSource {
     const reader = this.#reader
     reader.seek(this.#offsetOf(index) + lengthBytes, this.#offsetOf(index + 1))
 
-    this.name = String(read(reader))
-    this.input = read(reader)
+    this.name = String(decodeNext(reader))
+    this.input = decodeNext(reader)
     if (this.#version !== anyVersion) this.#selectVariant()
   }
 
@@ -167,14 +168,14 @@ export class CommandBatch implements CommandSource {
   #selectVariant(): void {
     const reader = this.#reader
 
-    while (reader.left > 0) {
-      const versions = read(reader)
+    while (reader.remainingBytes > 0) {
+      const versions = decodeNext(reader)
       if (Array.isArray(versions) && versions.includes(this.#version)) return
 
-      if (reader.left === 0) {
+      if (reader.remainingBytes === 0) {
         this.name = null
       } else {
-        this.input = read(reader)
+        this.input = decodeNext(reader)
       }
     }
   }
@@ -238,20 +239,20 @@ function isCommand(bytes: Uint8Array, start: number, end: number): boolean {
   if (!startsWithName) return false
 
   // It is usually enough to check tags and lengths, which is much faster than decoding.
-  const inputStart = valueEnd(bytes, start, end, 0)
+  const inputStart = findValueEnd(bytes, start, end, 0)
   if (inputStart === unknownEnd) return false
-  if (valueEnd(bytes, inputStart, end, 0) === end) return true
+  if (findValueEnd(bytes, inputStart, end, 0) === end) return true
 
   // The input is corrupt, contains a bigint, or is followed by versions. Fall back to decoding it, which
   // throws `Malformed` only in the first case.
   const reader = new Reader(bytes.subarray(inputStart, end))
   do {
-    read(reader)
-    if (reader.left === 0) return true
+    decodeNext(reader)
+    if (reader.remainingBytes === 0) return true
 
-    const versions = read(reader)
+    const versions = decodeNext(reader)
     if (!Array.isArray(versions)) return false
-  } while (reader.left > 0)
+  } while (reader.remainingBytes > 0)
 
   return true
 }

@@ -10,7 +10,7 @@
 
 import { QuorateError } from '../../errors.ts'
 import { adopt, localPrototype } from '../../realms.ts'
-import { describeInstance, describePath } from '../data/encode.ts'
+import { describeInstance, describePath } from '../data/describe.ts'
 import { depthMax } from '../data/format.ts'
 import { isGuarded } from '../determinism/guard.ts'
 import { registerMutables } from '../determinism/mutable-values.ts'
@@ -76,7 +76,7 @@ function checkObject(value: object, before: unknown): void {
       checkPlainObject(value, before)
       break
     default: {
-      // `StateTables.checkPlaces` has already checked the tables at this depth.
+      // `StateTables.checkLocations` has already checked the tables at this depth.
       const isStateTable = value instanceof Table && path.length === tableDepth
       if (!isStateTable) fail(`it is ${describeInstance(prototype)}`)
     }

@@ -26,7 +26,7 @@ type Completion = (self: Incarnation) => readonly CommandOutcome[]
 
 /** The part of the replica's history that records the calls of each phase, given as an encoded batch. */
 interface CallRecorder {
-  called(context: EntryContext, commands: Uint8Array, responses?: readonly CommandResponse[]): void
+  recordCalls(context: EntryContext, commands: Uint8Array, responses?: readonly CommandResponse[]): void
 }
 
 const none: readonly never[] = []
@@ -153,7 +153,7 @@ export class EntryRunner {
     const change = diffMembership(group.members, view)
     context.beginPhase('membership')
     yield* this.#application.changeMembership(change, context, this.#pacer)
-    this.#history?.called(context, encodeCommand('onMembership', change))
+    this.#history?.recordCalls(context, encodeCommand('onMembership', change))
     group.effects.setMembers(change.members, allVoters(view.voters))
 
     return () => {
@@ -177,7 +177,7 @@ export class EntryRunner {
       this.#application.begin(findVersion(this.#machine, version))
     } else {
       // The state was migrated before the entry started, so all that is left is to record the call.
-      this.#history?.called(this.#context, encodeCommand('migrate', { from: oldVersion, to: version }))
+      this.#history?.recordCalls(this.#context, encodeCommand('migrate', { from: oldVersion, to: version }))
     }
   }
 
@@ -201,7 +201,7 @@ export class EntryRunner {
 
   *#callMachine(commands: CommandSource): Steps<readonly CommandResponse[]> {
     const responses = yield* this.#application.apply(commands, this.#context, this.#pacer)
-    this.#history?.called(this.#context, commands.encoded(), responses)
+    this.#history?.recordCalls(this.#context, commands.encoded(), responses)
     return responses
   }
 }

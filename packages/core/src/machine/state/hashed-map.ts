@@ -6,7 +6,7 @@
 
 import { estimateBytes } from '../data/size.ts'
 import { walkAll } from '../data/walk.ts'
-import { EntryHash } from '../tables/table-tree.ts'
+import { EntryHash } from '../tables/entry-hash.ts'
 
 /** Estimated overhead of one value, for its slots in this map and in the owner's queues. */
 export const entryBytes = 100

@@ -5,9 +5,10 @@
 // because a key with sequence numbers replaces its record many times between two digests (R10.12), and only
 // the last version needs to reach the tree.
 
-import { Reader, read } from '../data/decode.ts'
+import { decodeNext } from '../data/decode.ts'
 import { encodeAll } from '../data/encode.ts'
 import { frozenCopy } from '../data/frozen-copy.ts'
+import { Reader } from '../data/reader.ts'
 import { isUserName } from '../run/caller.ts'
 import { type CommandResponse, failedResponse, RejectedResponse } from '../run/responses.ts'
 import { copyRow, TableTree } from '../tables/table-tree.ts'
@@ -67,7 +68,7 @@ const indexes = { expiry: (record: unknown) => expiryOf(record as KeyRecord) }
 const wholeIndex = { from: undefined, below: undefined, reverse: false }
 
 /** Keys change only after an entry has succeeded, so there is never anything to undo. */
-const noJournal = { note: () => {} }
+const noJournal = { record: () => {} }
 
 /** The start of every encoded rejection. */
 const rejectedPrefix = encodeAsString(['rejected'])
@@ -264,9 +265,9 @@ function encodeAsString(values: readonly unknown[]): string {
 
 function decodeResponse(encoded: string, message: string): CommandResponse {
   const reader = new Reader(Buffer.from(encoded, 'latin1'))
-  const readValue = (): unknown => frozenCopy(read(reader), 'A remembered response')
+  const readValue = (): unknown => frozenCopy(decodeNext(reader), 'A remembered response')
 
-  const kind = read(reader)
+  const kind = decodeNext(reader)
   if (kind === 'failed') return failedResponse
   if (kind === 'result') return readValue()
 

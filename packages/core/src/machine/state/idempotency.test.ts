@@ -6,7 +6,7 @@ import { choiceFrom } from '../../seeded-random.test-support.ts'
 import { depthMax } from '../data/format.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import type { StateOf } from '../define/machine.ts'
-import { HistoryLog } from '../history/history.ts'
+import { HistoryLog } from '../history/history-log.ts'
 import { process, type Submitted, tick, view } from '../machine.test-support.ts'
 import { TestGroup } from '../test-group.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
@@ -174,7 +174,7 @@ test('the history shows the first copy as an ordinary command, and no other', ()
   const group = new Group()
   group.send([keyed('a', 'add', 2), keyed('a', 'add', 2)])
   group.send([keyed('a', 'add', 2)])
-  const records = group.history.entries.flatMap(({ calls }) => group.history.recordsOf(calls, 1))
+  const records = group.history.entries.flatMap(({ calls }) => group.history.decodeRecords(calls, 1))
   assert.equal(
     records.filter(({ kind }) => kind === 'command').map(({ name, input }) => [name, input]),
     [['add', 2]],

@@ -182,7 +182,7 @@ export class Nodes {
 
   #set(state: SavedNodes): void {
     const previous = this.#state
-    this.#journal.note(() => this.#setUnjournaled(previous))
+    this.#journal.record(() => this.#setUnjournaled(previous))
     this.#setUnjournaled(state)
   }
 

@@ -26,7 +26,7 @@ import type { ResetSetting } from '../define/settings/schema.ts'
 import { callInitial, findVersion } from '../define/versions.ts'
 import { runGuarded } from '../determinism/guard.ts'
 import type { Effects } from '../effects/effects.ts'
-import type { HistoryLog } from '../history/history.ts'
+import type { HistoryLog } from '../history/history-log.ts'
 import type { ApplicationState, ReadableApplication } from '../run/application-state.ts'
 import { EntryContext, type EntryContextOptions } from '../run/context.ts'
 import { explain, type MachineFailure } from '../run/machine-failure.ts'
@@ -405,7 +405,7 @@ export class ReplicatedState<State = unknown> {
     if (body.type === 'commands') this.#application.recordAppliedBytes(body.commands.length)
     const outcomes = complete(self)
     group.keys.sweep(entry.nowMs)
-    this.#history?.applied(this, context.events)
+    this.#history?.recordEntry(this, context.events)
 
     pacer.endEntry()
     return { outcomes, events: context.events, failures: context.failures }
@@ -463,7 +463,7 @@ export class ReplicatedState<State = unknown> {
   }
 
   #rollback(): void {
-    this.#history?.undone()
+    this.#history?.discardCalls()
     this.#application.rollback()
     this.#group.timers.journal.rollback()
     this.#group.effects.journal.rollback()

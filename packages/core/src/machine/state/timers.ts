@@ -262,7 +262,7 @@ export class Timers {
     const stallStartMs = expectedMs - pulseIntervalMs
 
     const { stalledMs } = this
-    this.journal.note(() => {
+    this.journal.record(() => {
       this.stalledMs = stalledMs
     })
     this.stalledMs += nowMs - stallStartMs - countedMs
@@ -330,7 +330,7 @@ export class Timers {
   #set(key: string, timer: Timer | undefined): void {
     const previous = this.#byKey.get(key)
     const { scheduled } = this
-    this.journal.note(() => {
+    this.journal.record(() => {
       this.#setUnjournaled(key, previous)
       this.scheduled = scheduled
     })

@@ -137,5 +137,6 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
 
 function order(a: IndexKey, b: IndexKey): number {
   if (typeof a !== typeof b) return typeof a < typeof b ? -1 : 1
-  return a < b ? -1 : a > b ? 1 : 0
+  if (a < b) return -1
+  return a > b ? 1 : 0
 }

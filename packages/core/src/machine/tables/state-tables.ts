@@ -1,19 +1,22 @@
-// The tables of a machine's state. Each is a property at the top level of the state or, in a combined
-// machine, of a part's state. Reducers write into the tables directly, and must leave them in their places.
-// Readers and snapshots get a copy of the state, in which the tables never change.
+// Manages the tables in a machine's state.
+//
+// A table is a top-level property of the state or, in a combined machine, of a part's state. Its location is
+// the name of that property, such as `jobs` or `cron.jobs`. Reducers write to tables in place, and must not
+// add, move or remove them. Readers and snapshots therefore get a copy of the state whose tables never
+// change.
 
 import { badOption } from '../../errors.ts'
 import { localPrototype } from '../../realms.ts'
 import { setProperty } from '../data/decode.ts'
 import { frozenCopy } from '../data/frozen-copy.ts'
 import { TableJournal } from '../data/journal.ts'
-import { internalsOf, Table, type TableOwner, tableFrom } from './table.ts'
+import { internalsOf, listIndexes, Table, type TableOwner, tableFrom } from './table.ts'
 import type { IndexFunctions } from './table-indexes.ts'
 import { TableTree } from './table-tree.ts'
 
 /**
- * The last copy for readers. It is up to date as long as `source` is the machine's state, and `changeCount`
- * equals that of the journal.
+ * A cached copy of the state for readers. It is valid while `source` is the machine's state and `changeCount`
+ * matches the journal's.
  */
 interface ReadableState {
   readonly source: object
@@ -24,12 +27,16 @@ interface ReadableState {
 export class StateTables {
   readonly journal: TableJournal = new TableJournal()
   readonly #hasParts: boolean
-  /** Owners of the tables, by place. */
+
+  /** The owners of the writable tables, by location. */
   readonly #owners = new Map<string, TableOwner>()
-  /** Tables for readers, by tree. Each tree has only one, so that `subscribe` can compare tables by `===`. */
+
+  /** One read-only table for each tree snapshot, so that `subscribe` can compare tables with `===`. */
   readonly #readableTables = new WeakMap<TableTree, Table<unknown>>()
+
   #readableState: ReadableState | null = null
 
+  /** @param hasParts whether the machine is a combined one */
   constructor(hasParts: boolean) {
     this.#hasParts = hasParts
   }
@@ -40,28 +47,22 @@ export class StateTables {
   }
 
   /**
-   * Returns a copy of a state that `initial` or `migrate` returned. Reducers can write into the copy's
-   * tables.
+   * Copies a state that `initial` or `migrate` returned, and makes the copy's tables writable for reducers.
+   *
+   * @param subject names the state in error messages
    */
-  adopt(given: unknown, what: string): unknown {
+  adopt(state: unknown, subject: string): unknown {
     const copy = this.#hasParts
-      ? mapProperties(given, (part, name) => copyOfState(part, `${what} of ${name}`))
-      : copyOfState(given, what)
-    return this.#mapTables(copy, (table, place) =>
-      tableFrom(internalsOf(table).tree.copy(), this.#owner(place)),
-    )
-  }
+      ? mapProperties(state, (part, name) => copyExceptTables(part, `${subject} of ${name}`))
+      : copyExceptTables(state, subject)
 
-  /** Returns the state of a snapshot, with tables in place of their trees. */
-  restore(saved: unknown): unknown {
-    this.#readableState = null
-    return this.#map(saved, (value, place) =>
-      value instanceof TableTree ? tableFrom(value, this.#owner(place)) : value,
+    return this.#mapTables(copy, (table, location) =>
+      this.#createWritableTable(internalsOf(table).tree.copy(), location),
     )
   }
 
   /**
-   * Returns `state` with trees in place of its tables, for a snapshot. Later changes do not affect the
+   * Prepares a state for a snapshot by replacing its tables with their trees. Later writes do not affect the
    * result.
    */
   save(state: object): object {
@@ -69,121 +70,143 @@ export class StateTables {
     return this.#mapTables(state, (table) => internalsOf(table).tree.snapshot())
   }
 
+  /** Reverses `save`, turning the trees in a snapshot's state back into tables. */
+  restore(saved: unknown): unknown {
+    this.#readableState = null
+
+    return this.#mapLocations(saved, (value, location) =>
+      value instanceof TableTree ? this.#createWritableTable(value, location) : value,
+    )
+  }
+
   /** Returns an immutable copy of `state` for readers. It is the same object until the next change. */
   readable(state: object): object {
     if (this.isEmpty) return state
+
     const { changeCount } = this.journal
-    if (this.#readableState?.source !== state || this.#readableState.changeCount !== changeCount) {
-      const readable = this.#mapTables(state, (table, place) => this.#readableTable(table, place))
-      this.#readableState = { source: state, changeCount, state: readable }
-    }
-    return this.#readableState.state
+    const cached = this.#readableState
+    if (cached?.source === state && cached.changeCount === changeCount) return cached.state
+
+    const readable = this.#mapTables(state, (table, location) => this.#toReadableTable(table, location))
+    this.#readableState = { source: state, changeCount, state: readable }
+    return readable
   }
 
-  /** Returns `state`, with each table indexed like the one at the same place in `from`. */
-  indexLike<State>(from: unknown, state: State): State {
-    const models = new Map<string, IndexFunctions | null>()
-    this.#mapTables(from, (table, place) => {
-      models.set(place, internalsOf(table).tree.indexFunctions)
-      return table
+  /** Returns `state`, with each table indexed like the table at the same location in `template`. */
+  indexLike<State>(template: unknown, state: State): State {
+    const functionsByLocation = new Map<string, IndexFunctions | null>()
+    this.#forEachTable(template, (table, location) => {
+      functionsByLocation.set(location, internalsOf(table).tree.indexFunctions)
     })
-    return this.#mapTables(state, (table, place) => {
+
+    return this.#mapTables(state, (table, location) => {
       const { tree } = internalsOf(table)
-      const functions = models.get(place) ?? null
+      const functions = functionsByLocation.get(location) ?? null
       if (functions === null && tree.indexFunctions === null) return table
-      return tableFrom(tree.indexedBy(functions), this.#owner(place))
+
+      return this.#createWritableTable(tree.indexedBy(functions), location)
     })
   }
 
-  /** Returns the indexes of the tables in `state`, such as `jobs.status`. */
+  /** Returns the qualified names of all indexes in `state`, such as `jobs.status`. */
   listIndexes(state: unknown): string[] {
-    const indexes: string[] = []
-    this.#mapTables(state, (table, place) => {
-      for (const name of Object.keys(internalsOf(table).tree.indexFunctions ?? {})) {
-        indexes.push(`${place}.${name}`)
-      }
-      return table
+    const names: string[] = []
+    this.#forEachTable(state, (table, location) => {
+      for (const index of listIndexes(table)) names.push(`${location}.${index}`)
     })
-    return indexes
+    return names
   }
 
   listTrees(state: object): TableTree[] {
     const trees: TableTree[] = []
-    this.#mapTables(state, (table) => {
-      trees.push(internalsOf(table).tree)
-      return table
-    })
+    this.#forEachTable(state, (table) => trees.push(internalsOf(table).tree))
     return trees
   }
 
-  /** Makes all changes so far final, and releases the readers' state if it is outdated. */
+  /** Makes all changes so far final, and releases the readers' copy if it is outdated. */
   finalize(): void {
     this.journal.finalize()
     if (this.#readableState?.changeCount !== this.journal.changeCount) this.#readableState = null
   }
 
-  /** @throws {QuorateError} `BadOption`: a reducer has added, moved or removed a table */
-  checkPlaces(state: object, before: object): void {
-    const partsBefore = propertiesOf(before)
-    if (this.#hasParts) {
-      for (const [name, part] of Object.entries(state)) checkTables(`state.${name}`, part, partsBefore[name])
-    } else {
-      checkTables('state', state, before)
+  /** @throws {QuorateError} `BadOption` if a reducer added, moved or removed a table */
+  checkLocations(state: object, oldState: object): void {
+    if (!this.#hasParts) {
+      checkSameTables('state', state, oldState)
+      return
+    }
+
+    const oldParts = propertiesOf(oldState)
+    for (const [name, part] of Object.entries(state)) {
+      checkSameTables(`state.${name}`, part, oldParts[name])
     }
   }
 
-  /**
-   * Replaces the value at each place that can have a table, such as `jobs`, or `cron.jobs` in a combined
-   * machine.
-   */
-  #map<State>(state: State, change: (value: unknown, place: string) => unknown): State {
-    if (!this.#hasParts) return mapProperties(state, change)
-    return mapProperties(state, (part, name) =>
-      mapProperties(part, (value, property) => change(value, `${name}.${property}`)),
+  /** Transforms the value at every location that could hold a table. */
+  #mapLocations<State>(state: State, transform: (value: unknown, location: string) => unknown): State {
+    if (!this.#hasParts) return mapProperties(state, transform)
+
+    return mapProperties(state, (part, partName) =>
+      mapProperties(part, (value, name) => transform(value, `${partName}.${name}`)),
     )
   }
 
-  #mapTables<State>(state: State, change: (table: Table<unknown>, place: string) => unknown): State {
-    return this.#map(state, (value, place) => (value instanceof Table ? change(value, place) : value))
+  #mapTables<State>(state: State, transform: (table: Table<unknown>, location: string) => unknown): State {
+    return this.#mapLocations(state, (value, location) =>
+      value instanceof Table ? transform(value, location) : value,
+    )
   }
 
-  #owner(place: string): TableOwner {
-    const owner = this.#owners.get(place) ?? ownerOf(`state.${place}`, this.journal)
-    this.#owners.set(place, owner)
-    return owner
+  #forEachTable(state: unknown, visit: (table: Table<unknown>, location: string) => void): void {
+    this.#mapLocations(state, (value, location) => {
+      if (value instanceof Table) visit(value, location)
+      return value
+    })
   }
 
-  #readableTable(table: Table<unknown>, place: string): Table<unknown> {
-    const tree = internalsOf(table).tree.snapshot()
-    const readable = this.#readableTables.get(tree) ?? tableFrom(tree, ownerOf(`state.${place}`, null))
-    this.#readableTables.set(tree, readable)
+  #createWritableTable(tree: TableTree, location: string): Table<unknown> {
+    const owner = this.#owners.get(location) ?? createOwner(location, this.journal)
+    this.#owners.set(location, owner)
+    return tableFrom(tree, owner)
+  }
+
+  #toReadableTable(table: Table<unknown>, location: string): Table<unknown> {
+    const snapshot = internalsOf(table).tree.snapshot()
+    const cached = this.#readableTables.get(snapshot)
+    if (cached !== undefined) return cached
+
+    const readable = tableFrom(snapshot, createOwner(location, null))
+    this.#readableTables.set(snapshot, readable)
     return readable
   }
 }
 
-/**
- * Returns a frozen copy of the state of a machine that is not combined. The copy contains the same tables.
- */
-function copyOfState(given: unknown, what: string): unknown {
-  const rest = mapProperties(given, (value) => (value instanceof Table ? null : value))
-  const copy = frozenCopy(rest, what)
-  const values = propertiesOf(given)
-  return mapProperties(copy, (value, name) => (values[name] instanceof Table ? values[name] : value))
+/** Returns a frozen copy of a single machine's state, which shares only its tables with the original. */
+function copyExceptTables(state: unknown, subject: string): unknown {
+  // `frozenCopy` rejects tables, so blank them out and put them back afterwards.
+  const withoutTables = mapProperties(state, (value) => (value instanceof Table ? null : value))
+  const copy = frozenCopy(withoutTables, subject)
+
+  const originals = propertiesOf(state)
+  return mapProperties(copy, (value, name) => (originals[name] instanceof Table ? originals[name] : value))
 }
 
-function checkTables(path: string, state: unknown, before: unknown): void {
-  if (state === before) return
-  const values = propertiesOf(state)
-  const valuesBefore = propertiesOf(before)
-  for (const [name, value] of Object.entries(values)) {
-    if (value instanceof Table && value !== valuesBefore[name]) {
+function checkSameTables(path: string, newState: unknown, oldState: unknown): void {
+  if (newState === oldState) return
+
+  const newValues = propertiesOf(newState)
+  const oldValues = propertiesOf(oldState)
+
+  for (const [name, value] of Object.entries(newValues)) {
+    if (value instanceof Table && value !== oldValues[name]) {
       badOption(
         `A reducer put a Table at ${path}.${name}, which only initial and migrate can do. Copy its entries instead`,
       )
     }
   }
-  for (const [name, value] of Object.entries(valuesBefore)) {
-    if (value instanceof Table && value !== values[name]) {
+
+  for (const [name, value] of Object.entries(oldValues)) {
+    if (value instanceof Table && value !== newValues[name]) {
       badOption(
         `A reducer removed the Table at ${path}.${name}. Call its clear() instead, or remove it in migrate`,
       )
@@ -191,8 +214,10 @@ function checkTables(path: string, state: unknown, before: unknown): void {
   }
 }
 
-/** @param journal records changes of the table; `null` makes the table read-only */
-function ownerOf(path: string, journal: TableJournal | null): TableOwner {
+/** @param journal records the table's changes. Without one, the table is read-only */
+function createOwner(location: string, journal: TableJournal | null): TableOwner {
+  const path = `state.${location}`
+
   return {
     path,
     assertWritable() {
@@ -202,25 +227,28 @@ function ownerOf(path: string, journal: TableJournal | null): TableOwner {
         )
       }
     },
-    note: (undo) => journal?.note(undo),
+    record: (undo) => journal?.record(undo),
   }
 }
 
-/** Returns a frozen copy with changed properties, or `state` itself if `change` changes none. */
-function mapProperties<State>(state: State, change: (part: unknown, name: string) => unknown): State {
-  const parts = propertiesOf(state)
-  const changed = Object.entries(parts).map(([name, part]) => [name, change(part, name)] as const)
-  if (changed.every(([name, part]) => part === parts[name])) return state
+/** Returns a frozen copy with transformed properties, or `state` itself if no property changes. */
+function mapProperties<State>(state: State, transform: (value: unknown, name: string) => unknown): State {
+  const properties = propertiesOf(state)
+  const entries = Object.entries(properties).map(([name, value]) => [name, transform(value, name)] as const)
+
+  const isUnchanged = entries.every(([name, value]) => value === properties[name])
+  if (isUnchanged) return state
+
   const copy = Object.create(localPrototype(state as object))
-  for (const [name, part] of changed) setProperty(copy, name, part)
+  for (const [name, value] of entries) setProperty(copy, name, value)
   return Object.freeze(copy)
 }
 
-/**
- * Returns the properties of a plain object. Other states cannot have tables, so the result is `{}` for them.
- */
+/** Only a plain object can hold tables, so any other state is treated as having no properties. */
 function propertiesOf(state: unknown): Readonly<Record<string, unknown>> {
   if (typeof state !== 'object' || state === null) return {}
+
   const prototype = localPrototype(state)
-  return prototype === Object.prototype || prototype === null ? (state as Record<string, unknown>) : {}
+  const isPlainObject = prototype === Object.prototype || prototype === null
+  return isPlainObject ? (state as Record<string, unknown>) : {}
 }

@@ -1,78 +1,131 @@
-// Continues an iteration over a table after a cursor, even in a later state, and on another replica.
+// Pagination for tables. A cursor is a string that identifies the last entry returned: its key or, when
+// iterating over an index, its index item. Because a cursor refers to nothing in memory, the iteration can
+// resume in a later state and on another replica.
 
 import { badOption, QuorateError } from '../../errors.ts'
-import { compareItems, type IndexBounds, type IndexItem, type IndexKey } from './table-indexes.ts'
+import { keyAfter } from '../data/sorted-tree.ts'
+import {
+  type IndexBounds,
+  type IndexItem,
+  type IndexKey,
+  meetsLowerBound,
+  meetsUpperBound,
+} from './table-indexes.ts'
 import type { Bounds, TableTree } from './table-tree.ts'
 
-/** The entries that a call of `range`, `prefix` or `where` has selected. */
-export type Scan = { readonly tree: TableTree; readonly path: string; readonly limit: number | undefined } & (
+/** A range of the table's own keys, or a range of one of its indexes. */
+export type RowRange =
   | { readonly index: null; readonly bounds: Bounds }
   | { readonly index: string; readonly bounds: IndexBounds }
-)
 
-/** The property under which an iterator of a table has its `Scan`. */
+/** Describes the entries that a call to `range`, `prefix`, `where` or `whereRange` selected. */
+export type Scan = RowRange & {
+  readonly tree: TableTree
+  readonly path: string
+  readonly limit: number | undefined
+}
+
+/** The property in which a table's iterator carries its `Scan`. */
 export const scanProperty: unique symbol = Symbol('scan')
 
-/** An entry of a table, with the cursor that selects the entries after it. */
+/** An entry of a table, with the cursor that resumes after it. */
 export type CursorEntry = readonly [cursor: string, value: unknown, key: string]
 
 /**
- * Returns those entries of a table's iterator that come after a cursor; `null` for any other iterator. No
- * cursor leads out of the iterator's range.
+ * Returns the entries of a table's iterator that come after a cursor, or `null` for any other iterator. A
+ * cursor can only narrow the iterator's range, never widen it.
  *
  * @param cursor `undefined` selects all entries
- * @throws {QuorateError} `InvalidInput`: the cursor is malformed; `BadOption`: the iterator has a `limit`
+ * @throws {QuorateError} `InvalidInput` if the cursor is malformed, or `BadOption` if the iterator has a
+ * `limit`
  */
 export function seekEntries(iterator: object, cursor: string | undefined): Iterable<CursorEntry> | null {
   const scan = findScan(iterator)
   if (scan === undefined) return null
-  if (scan.limit !== undefined) badOption('The entries for a page cannot have a limit. Remove this option')
+
+  if (scan.limit !== undefined) badOption('A paginated query must not set `limit`. Remove this option')
   return seekScan(scan, cursor)
 }
 
-export const findScan = (value: unknown): Scan | undefined =>
-  (value as { readonly [scanProperty]?: Scan } | null | undefined)?.[scanProperty]
+/** Returns the scan behind a table's iterator, or `undefined` for any other value. */
+export function findScan(value: unknown): Scan | undefined {
+  const iterator = value as { readonly [scanProperty]?: Scan } | null | undefined
+  return iterator?.[scanProperty]
+}
 
+/** Returns the entries of a scan that come after a cursor, ignoring the scan's `limit`. */
 export function seekScan(scan: Scan, cursor: string | undefined): Iterable<CursorEntry> {
-  if (scan.index === null) return seekKeys(scan.tree, scan.bounds, cursor)
-  return seekItems(scan.tree, scan.index, scan.bounds, cursor === undefined ? undefined : parseItem(cursor))
-}
-
-function* seekKeys(tree: TableTree, { from, below, reverse }: Bounds, last?: string): Iterable<CursorEntry> {
-  if (last !== undefined && reverse && (below === undefined || last < below)) below = last
-  if (last !== undefined && !reverse && (from === undefined || last >= from)) from = `${last}\0`
-  for (const [key, value] of tree.pairs({ from, below, reverse })) yield [key, value, key]
-}
-
-function* seekItems(
-  tree: TableTree,
-  index: string,
-  { from, below, reverse }: IndexBounds,
-  last?: IndexItem,
-): Iterable<CursorEntry> {
-  if (last && reverse && (below === undefined || compareItems(last, below) < 0)) below = last
-  if (last && !reverse && (from === undefined || compareItems(last, from) >= 0)) {
-    from = { by: last.by, key: `${last.key}\0` }
+  if (scan.index === null) {
+    const bounds = cursor === undefined ? scan.bounds : boundsAfterKey(scan.bounds, cursor)
+    return iterateByKey(scan.tree, bounds)
   }
-  for (const item of tree.indexItems(index, { from, below, reverse })) {
-    yield [formatItem(item), tree.get(item.key), item.key]
+
+  const bounds = cursor === undefined ? scan.bounds : boundsAfterItem(scan.bounds, parseIndexCursor(cursor))
+  return iterateByIndex(scan.tree, scan.index, bounds)
+}
+
+function boundsAfterKey(bounds: Bounds, lastKey: string): Bounds {
+  const { from, below, reverse } = bounds
+
+  if (reverse) {
+    const narrowsRange = below === undefined || lastKey < below
+    return narrowsRange ? { from, below: lastKey, reverse } : bounds
+  }
+
+  const narrowsRange = from === undefined || lastKey >= from
+  return narrowsRange ? { from: keyAfter(lastKey), below, reverse } : bounds
+}
+
+function boundsAfterItem(bounds: IndexBounds, lastItem: IndexItem): IndexBounds {
+  const { from, below, reverse } = bounds
+
+  if (reverse) {
+    return meetsUpperBound(lastItem, below) ? { from, below: lastItem, reverse } : bounds
+  }
+
+  const nextItem = { by: lastItem.by, key: keyAfter(lastItem.key) }
+  return meetsLowerBound(lastItem, from) ? { from: nextItem, below, reverse } : bounds
+}
+
+function* iterateByKey(tree: TableTree, bounds: Bounds): Iterable<CursorEntry> {
+  for (const [key, value] of tree.pairs(bounds)) yield [key, value, key]
+}
+
+function* iterateByIndex(tree: TableTree, index: string, bounds: IndexBounds): Iterable<CursorEntry> {
+  for (const item of tree.indexItems(index, bounds)) {
+    yield [formatIndexCursor(item), tree.get(item.key), item.key]
   }
 }
 
-const formatItem = ({ by, key }: IndexItem): string => `${typeof by}:${key.length}:${key}${by}`
+/**
+ * Both keys may contain any character, so a length tells them apart. For example, the entry `job` with the
+ * index key 42 has the cursor `number:3:job42`.
+ */
+function formatIndexCursor({ by, key }: IndexItem): string {
+  return `${typeof by}:${key.length}:${key}${by}`
+}
 
-function parseItem(cursor: string): IndexItem {
-  const [, type, length, rest = ''] = /^(\w+):(\d{1,4}):(.*)$/s.exec(cursor) ?? []
-  const by = parseIndexKey(type, rest.slice(Number(length)))
-  if (by !== undefined) return { by, key: rest.slice(0, Number(length)) }
-  throw new QuorateError('InvalidInput', 'The cursor must be one that a page of this list has returned', {
-    outcome: 'unapplied',
-  })
+function parseIndexCursor(cursor: string): IndexItem {
+  const match = /^(\w+):(\d{1,4}):(.*)$/s.exec(cursor)
+  if (match === null) throw invalidCursorError()
+
+  const [, type, keyLength, bothKeys = ''] = match
+  const key = bothKeys.slice(0, Number(keyLength))
+  const by = parseIndexKey(type, bothKeys.slice(key.length))
+  if (by === undefined) throw invalidCursorError()
+
+  return { by, key }
 }
 
 function parseIndexKey(type: string | undefined, text: string): IndexKey | undefined {
   if (type === 'string') return text
   if (type === 'boolean') return text === 'true'
   if (type === 'bigint' && /^-?\d+$/.test(text)) return BigInt(text)
-  return type === 'number' && !Number.isNaN(Number(text)) ? Number(text) : undefined
+  if (type === 'number' && !Number.isNaN(Number(text))) return Number(text)
+  return undefined
+}
+
+function invalidCursorError(): QuorateError {
+  const message = 'The cursor must come from a previous page of this list'
+  return new QuorateError('InvalidInput', message, { outcome: 'unapplied' })
 }

@@ -1,29 +1,33 @@
-// The indexes of a table. Each index has a function that returns the index keys of a value, if any. The index
-// sorts the keys of the table by these index keys. It contains no values.
+// The secondary indexes of a table. An index is defined by a function that maps a value to any number of
+// index keys. It is stored as a sorted set of items, each of which pairs an index key with the key of a table
+// entry, and it holds no values.
 //
-// Snapshots do not contain indexes. Each replica computes its indexes from the entries, so equal entries lead
-// to equal indexes.
+// Indexes are not saved in snapshots. Each replica derives them from the entries, so equal entries lead to
+// equal indexes.
 
 import { badOption, messageOf } from '../../errors.ts'
 import { estimateBytes } from '../data/size.ts'
-import { BTree } from '../data/sorted-tree.ts'
-import { lendMutables } from '../determinism/mutable-values.ts'
-
-type Tree = BTree<IndexItem, undefined>
+import { BTree, compareKeys } from '../data/sorted-tree.ts'
+import { backUpMutables } from '../determinism/mutable-values.ts'
 
 /** A value by which an index sorts. Values of different types are sorted by the names of their types. */
 export type IndexKey = string | number | bigint | boolean
 
-/** Functions from a value to its index key or keys, by the names of the indexes. */
-export type IndexFunctions = Readonly<Record<string, (value: unknown) => unknown>>
+/** Application code that should return an index key, an array of them, or `undefined`. */
+type IndexFunction = (value: unknown) => unknown
 
-/** An item of an index: an index key, and the key of an entry that has it. */
+/** The function of each index, by index name. */
+export type IndexFunctions = Readonly<Record<string, IndexFunction>>
+
 export interface IndexItem {
+  /** The index key, by which items are sorted first. */
   readonly by: IndexKey
+
+  /** The key of the table entry, which breaks ties. */
   readonly key: string
 }
 
-/** A range of index items. It includes `from` and excludes `below`. `undefined` sets no limit. */
+/** The items from `from` (inclusive) to `below` (exclusive). `undefined` leaves that end open. */
 export interface ItemRange {
   readonly from: IndexItem | undefined
   readonly below: IndexItem | undefined
@@ -33,123 +37,161 @@ export interface IndexBounds extends ItemRange {
   readonly reverse: boolean
 }
 
-/** The index keys of a value, one list for each index; `null` if there is no value. */
-type IndexKeys = readonly (readonly IndexKey[])[] | null
+/** The index keys of a value: one list for each index, in the order in which the indexes were defined. */
+type KeysPerIndex = readonly (readonly IndexKey[])[]
 
-/** The index keys of an entry before and after a change of its value. */
+/** The index keys of an entry before and after a write. `null` means that the entry does not exist. */
 export interface IndexMove {
   readonly key: string
-  readonly from: IndexKeys
-  readonly to: IndexKeys
+  readonly from: KeysPerIndex | null
+  readonly to: KeysPerIndex | null
 }
 
 interface TableIndex {
   readonly name: string
-  readonly keyOf: (value: unknown) => unknown
-  readonly tree: Tree
+  readonly keyOf: IndexFunction
+  readonly tree: BTree<IndexItem, undefined>
 }
 
+/** Estimated memory of an item, without its two keys. */
+const itemBytes = 16
+
+const noKeys: readonly IndexKey[] = []
+
 export class TableIndexes {
-  readonly #all: readonly TableIndex[]
+  readonly #indexes: readonly TableIndex[]
+
   /** Estimated memory of all indexes. */
   bytes: number
 
-  constructor(all: readonly TableIndex[], bytes = 0) {
+  constructor(indexes: readonly TableIndex[], bytes = 0) {
+    this.#indexes = indexes
     this.bytes = bytes
-    this.#all = all
   }
 
-  /** @throws the error of an index function, or `BadOption` if it returned something other than index keys */
-  keysOf(value: unknown): IndexKeys {
-    lendMutables(value)
-    return this.#all.map(({ name, keyOf }) => checkedKeys(name, keyOf(value)))
+  get functions(): IndexFunctions {
+    return Object.fromEntries(this.#indexes.map(({ name, keyOf }) => [name, keyOf]))
   }
 
-  /** Like `keysOf`, for one index. */
-  keysIn(index: string, value: unknown): readonly IndexKey[] {
-    return checkedKeys(index, this.#find(index).keyOf(value))
+  /**
+   * Calls every index function on a value.
+   *
+   * @throws whatever an index function throws, or `BadOption` if it returns something other than index keys
+   */
+  computeAllKeys(value: unknown): KeysPerIndex {
+    backUpMutables(value)
+    return this.#indexes.map(({ name, keyOf }) => toIndexKeys(name, keyOf(value)))
   }
 
+  /** Like `computeAllKeys`, but for a single index. */
+  computeKeys(indexName: string, value: unknown): readonly IndexKey[] {
+    return toIndexKeys(indexName, this.#find(indexName).keyOf(value))
+  }
+
+  /** Replaces an entry's old items with its new ones, in every index. */
   move({ key, from, to }: IndexMove): void {
-    for (const [at, { tree }] of this.#all.entries()) {
-      const before = from?.[at] ?? none
-      const after = to?.[at] ?? none
-      if (isEqual(before, after)) continue
-      for (const by of before) if (tree.delete({ by, key })) this.bytes -= bytesOfItem(by, key)
-      for (const by of after) if (tree.set({ by, key }, undefined)) this.bytes += bytesOfItem(by, key)
+    for (const [position, index] of this.#indexes.entries()) {
+      const oldKeys = from?.[position] ?? noKeys
+      const newKeys = to?.[position] ?? noKeys
+      if (areKeysEqual(oldKeys, newKeys)) continue
+
+      for (const by of oldKeys) this.#deleteItem(index, { by, key })
+      for (const by of newKeys) this.#addItem(index, { by, key })
     }
   }
 
-  /** Iterates over the items of an index in their order. The table must not change meanwhile. */
-  *items(index: string, { from, below, reverse }: IndexBounds): IterableIterator<IndexItem> {
-    const { tree } = this.#find(index)
-    const items = reverse ? tree.entriesReversed(below, undefined, true) : tree.entries(from)
-    for (const [item] of items) {
-      if (reverse ? isBelow(item, from) : below !== undefined && !isBelow(item, below)) return
+  /** Iterates over a range of an index. The table must not change during the iteration. */
+  *items(indexName: string, { from, below, reverse }: IndexBounds): IterableIterator<IndexItem> {
+    const { tree } = this.#find(indexName)
+    const skipUpperBound = true
+    const entries = reverse ? tree.entriesReversed(below, undefined, skipUpperBound) : tree.entries(from)
+
+    for (const [item] of entries) {
+      const isWithinBounds = reverse ? meetsLowerBound(item, from) : meetsUpperBound(item, below)
+      if (!isWithinBounds) return
       yield item
     }
   }
 
-  get functions(): IndexFunctions {
-    return Object.fromEntries(this.#all.map(({ name, keyOf }) => [name, keyOf]))
-  }
-
   copy(): TableIndexes {
-    return new TableIndexes(
-      this.#all.map((index) => ({ ...index, tree: index.tree.clone() })),
-      this.bytes,
-    )
+    const indexes = this.#indexes.map((index) => ({ ...index, tree: index.tree.clone() }))
+    return new TableIndexes(indexes, this.bytes)
   }
 
-  #find(index: string): TableIndex {
-    return this.#all.find(({ name }) => name === index) as TableIndex
+  /** The index must exist. */
+  #find(indexName: string): TableIndex {
+    return this.#indexes.find(({ name }) => name === indexName) as TableIndex
+  }
+
+  #addItem({ tree }: TableIndex, item: IndexItem): void {
+    // The item may already exist, because an index function can return the same key twice.
+    const wasAdded = tree.set(item, undefined)
+    if (wasAdded) this.bytes += estimateItemBytes(item)
+  }
+
+  #deleteItem({ tree }: TableIndex, item: IndexItem): void {
+    const wasDeleted = tree.delete(item)
+    if (wasDeleted) this.bytes -= estimateItemBytes(item)
   }
 }
 
-const bytesOfItem = (by: IndexKey, key: string): number => 16 + estimateBytes(by) + estimateBytes(key)
-
-const none: readonly IndexKey[] = []
-
 export function emptyIndexes(functions: IndexFunctions): TableIndexes {
-  const tree = (): Tree => new BTree(undefined, compareItems)
-  return new TableIndexes(Object.entries(functions).map(([name, keyOf]) => ({ name, keyOf, tree: tree() })))
+  const indexes = Object.entries(functions).map(([name, keyOf]) => ({
+    name,
+    keyOf,
+    tree: new BTree<IndexItem, undefined>(undefined, compareItems),
+  }))
+  return new TableIndexes(indexes)
 }
 
 export function compareItems(a: IndexItem, b: IndexItem): number {
-  if (a.by === b.by) return a.key < b.key ? -1 : a.key > b.key ? 1 : 0
+  if (a.by === b.by) return compareKeys(a.key, b.key)
+
   const typeA = typeof a.by
   const typeB = typeof b.by
-  return (typeA === typeB ? a.by < b.by : typeA < typeB) ? -1 : 1
+  if (typeA !== typeB) return compareKeys(typeA, typeB)
+
+  return a.by < b.by ? -1 : 1
 }
 
-const isBelow = (item: IndexItem, end: IndexItem | undefined): boolean =>
-  end !== undefined && compareItems(item, end) < 0
-
-export const isInRange = (item: IndexItem, { from, below }: ItemRange): boolean =>
-  !isBelow(item, from) && (below === undefined || isBelow(item, below))
-
-function isEqual(a: readonly IndexKey[], b: readonly IndexKey[]): boolean {
-  return a.length === b.length && a.every((key, at) => key === b[at])
+export function isInRange(item: IndexItem, { from, below }: ItemRange): boolean {
+  return meetsLowerBound(item, from) && meetsUpperBound(item, below)
 }
 
-function checkedKeys(index: string, returned: unknown): readonly IndexKey[] {
-  if (returned === undefined) return none
-  const keys = Array.isArray(returned) ? returned : [returned]
+export function meetsLowerBound(item: IndexItem, from: IndexItem | undefined): boolean {
+  return from === undefined || compareItems(item, from) >= 0
+}
+
+export function meetsUpperBound(item: IndexItem, below: IndexItem | undefined): boolean {
+  return below === undefined || compareItems(item, below) < 0
+}
+
+export function isIndexKey(key: unknown): key is IndexKey {
+  // NaN cannot be ordered, so an item with that key could never be found again.
+  if (typeof key === 'number') return !Number.isNaN(key)
+  return typeof key === 'string' || typeof key === 'bigint' || typeof key === 'boolean'
+}
+
+/** Validates the result of an index function, and normalizes it to a list. */
+function toIndexKeys(indexName: string, result: unknown): readonly IndexKey[] {
+  if (result === undefined) return noKeys
+
+  const keys = Array.isArray(result) ? result : [result]
   for (const key of keys) {
     if (!isIndexKey(key)) {
       badOption(
-        `The index '${index}' of a table returned ${messageOf(key)}. Return a string, number, bigint or boolean, an ` +
-          'array of them, or undefined to leave the entry out',
+        `The index '${indexName}' of a table returned ${messageOf(key)}. ` +
+          'Return a string, number, bigint or boolean, an array of them, or undefined to leave the entry out',
       )
     }
   }
   return keys
 }
 
-/** NaN is not an index key. It has no place in any order, so its entry could not be found again. */
-export function isIndexKey(key: unknown): key is IndexKey {
-  const type = typeof key
-  return (
-    type === 'string' || type === 'bigint' || type === 'boolean' || (type === 'number' && !Number.isNaN(key))
-  )
+function areKeysEqual(a: readonly IndexKey[], b: readonly IndexKey[]): boolean {
+  return a.length === b.length && a.every((key, position) => key === b[position])
+}
+
+function estimateItemBytes({ by, key }: IndexItem): number {
+  return itemBytes + estimateBytes(by) + estimateBytes(key)
 }

@@ -9,7 +9,7 @@ import { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { decode } from '../data/decode.ts'
 import { encode } from '../data/encode.ts'
 import { fingerprintOf } from '../data/fingerprint.ts'
-import { PackedValue } from '../data/frozen-copy.ts'
+import { PackedValue } from '../data/packed-value.ts'
 import { joined } from '../data/values.test-support.ts'
 import { defineMachine } from '../define/define-machine.ts'
 import { commands, errorOf, startedState } from '../machine.test-support.ts'
@@ -20,7 +20,7 @@ import { copyRow, TableTree } from './table-tree.ts'
 
 const test = suite('tables in snapshots')
 
-const unlogged = { note: () => undefined }
+const unlogged = { record: () => undefined }
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const treeOf = (...keys: readonly string[]): TableTree =>
   internalsOf(new Table(keys.map((key) => [key, key.length]))).tree
@@ -36,6 +36,7 @@ function decoded(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
  * An encoded table: its kind, the count, the two halves of the hash, and then alternating keys and values.
  */
 const golden = '90038419096ac88453e4e50684c400000086000086026131028604f09f988002'
+
 /** A snapshot of a state without tables. */
 const tableless =
   '8b06860d71756f726174652d73746174651086036f6c64018c12860269648c03860672616e646f6d01860a67656e65726174696f' +
@@ -177,7 +178,7 @@ test('a restored table can be read, saved and changed in any order', () => {
     assert.is(again.snapshot().get('k1003'), value)
     assert.is(hex(encoded(again)), bytes, 'after one value was read')
     const log: (() => void)[] = []
-    again.set(copyRow('k1004', 'other'), { note: (undo) => void log.push(undo) })
+    again.set(copyRow('k1004', 'other'), { record: (undo) => void log.push(undo) })
     log[0]?.()
     again.set(copyRow('k1005', large(6)), unlogged)
     again.set(copyRow('k1005', large(5)), unlogged)
@@ -199,7 +200,7 @@ test('the bytes of a packed value are released when the value is read', async ()
   }
   assert.ok(await isHeld())
   assert.ok(encoded.equals(packed.bytes as Uint8Array))
-  assert.equal(packed.value, large(1))
+  assert.equal(packed.unpack(), large(1))
   assert.not(await isHeld())
   assert.is(packed.bytes, null)
 })
@@ -323,6 +324,7 @@ test('a write into a table changes the digest, even if the rest of the state is 
 })
 
 const own = new Table([['a1', 1]])
+
 /** A large frozen state. Its fingerprint must not be remembered, because its table can still change. */
 const keptState = Object.freeze({ list: Object.freeze([...Array(500).keys()]), own })
 

@@ -1,14 +1,15 @@
-// The entries of a table in a B+ tree, sorted by the UTF-16 code units of the keys, with a hash of all
-// entries.
+// The storage behind a `Table`: a B+ tree of entries, sorted by the UTF-16 code units of their keys. Every
+// write also updates the table's hash, its estimated memory and its indexes.
 //
-// Taking a snapshot is fast for any number of entries: the snapshot shares the nodes of the tree, and the
-// first change to a shared node copies it. Values of a restored snapshot stay encoded until they are read.
+// The tree is copy-on-write, which makes a snapshot cheap for any number of entries. The snapshot shares the
+// tree's nodes, and the first write to a shared node copies it.
 
 import { encode } from '../data/encode.ts'
-import { PackedValue } from '../data/frozen-copy.ts'
+import { PackedValue } from '../data/packed-value.ts'
 import { rowBytes } from '../data/size.ts'
-import { BTree, countBelow, diffTrees } from '../data/sorted-tree.ts'
+import { BTree, compareKeys, countBelow, diffTrees } from '../data/sorted-tree.ts'
 import { Walk, walkAll } from '../data/walk.ts'
+import { EntryHash } from './entry-hash.ts'
 import {
   emptyIndexes,
   type IndexBounds,
@@ -18,20 +19,26 @@ import {
   type TableIndexes,
 } from './table-indexes.ts'
 
-type Tree = BTree<string, unknown>
+/**
+ * A value as the tree holds it: the value itself, `storedUndefined`, or a `PackedValue` from a restored
+ * snapshot. `undefined` means that the key is missing.
+ */
+type StoredValue = unknown
+
+type Tree = BTree<string, StoredValue>
 
 export type Pair = [key: string, value: unknown]
 
-/** The keys from `from`, included, to `below`, excluded. */
+/** The keys from `from` (inclusive) to `below` (exclusive). */
 export interface Bounds {
   readonly from?: string | undefined
   readonly below?: string | undefined
   readonly reverse?: boolean | undefined
 }
 
-/** Receives functions that undo changes. `note` is called before the change is made. */
-export interface ChangeLog {
-  note(undo: () => void): void
+export interface UndoLog {
+  /** Called before each change, with a function that reverts it. */
+  record(undo: () => void): void
 }
 
 export interface EntryChange {
@@ -40,42 +47,48 @@ export interface EntryChange {
   readonly after: unknown
 }
 
-/** Estimated memory of the shared nodes that a write copies. */
-const nodeBytes = 2000
+/**
+ * An entry that is ready to be stored: a frozen copy of its key and value, and the walk that hashed and
+ * measured them.
+ */
+export interface Row {
+  readonly key: string
+  readonly value: unknown
+  readonly walk: Walk
+}
+
+/** Estimated memory of the shared nodes that one write copies. */
+const copiedBytesPerWrite = 2000
 
 /** Stored in place of the value `undefined`, to distinguish it from a missing key. */
 const storedUndefined = Symbol('undefined')
 
 export class TableTree {
-  #tree: Tree
   readonly hash: EntryHash
-  readonly #isSnapshot: boolean
-  /** `null` if there are none. */
-  #indexes: TableIndexes | null
-  /** Snapshot of the current entries; `null` if none was taken. */
-  #snapshot: TableTree | null = null
-  #writtenBytes = 0
+  #tree: Tree
+  #indexes: TableIndexes | null = null
   #entryBytes: number
+  #writtenBytes = 0
+  #isSnapshot = false
 
-  constructor(
-    tree: Tree = emptyTree(),
-    hash: EntryHash = new EntryHash(),
-    entryBytes = 0,
-    indexes: TableIndexes | null = null,
-    isSnapshot = false,
-  ) {
-    this.#tree = tree
+  /** The result of `snapshot`, until the next change. */
+  #cachedSnapshot: TableTree | null = null
+
+  /** To restore a saved table, pass its `hash` and `entryBytes`, and then `append` its entries. */
+  constructor(hash: EntryHash = new EntryHash(), entryBytes = 0, tree: Tree = emptyTree()) {
     this.hash = hash
     this.#entryBytes = entryBytes
-    this.#indexes = indexes
-    this.#isSnapshot = isSnapshot
+    this.#tree = tree
   }
 
   get size(): number {
     return this.#tree.size
   }
 
-  /** Estimated memory of the entries. Snapshots contain it, so that their values can stay encoded. */
+  /**
+   * Estimated memory of the entries. It is saved with the table, so that restoring need not decode the
+   * values.
+   */
   get entryBytes(): number {
     return this.#entryBytes
   }
@@ -97,112 +110,60 @@ export class TableTree {
     return this.#indexes?.functions ?? null
   }
 
-  /** Checks the type, because `compareKeys` finds values such as `undefined` equal to every string. */
+  // ---- Reading
+
   has(key: string): boolean {
-    return typeof key === 'string' && this.#tree.get(key) !== undefined
+    return this.#lookUp(key) !== undefined
   }
 
   get(key: string): unknown {
-    return typeof key === 'string' ? unstored(this.#tree.get(key)) : undefined
+    return fromStored(this.#lookUp(key))
   }
 
-  /** Stores a row that `copyRow` returned. If an index function throws, nothing changes. */
-  set({ key, value, walk }: Row, log: ChangeLog): void {
-    const stored = this.#tree.get(key)
-    const move = this.#moveOf(key, stored, toStored(value))
-    this.#noteEntry(log, key, stored, move)
-    if (stored !== undefined) this.#subtract(key, unstored(stored))
-    this.hash.add(walk)
-    const bytes = rowBytes + walk.bytes
-    this.#entryBytes += bytes
-    this.#writtenBytes += bytes + nodeBytes
-    this.#put(key, value)
-    if (move !== null) this.#indexes?.move(move)
+  first(): Pair | undefined {
+    const key = this.#tree.minKey()
+    return key === undefined ? undefined : [key, this.get(key)]
   }
 
-  delete(key: string, log: ChangeLog): boolean {
-    const stored = typeof key === 'string' ? this.#tree.get(key) : undefined
-    if (stored === undefined) return false
-    const move = this.#moveOf(key, stored, undefined)
-    this.#noteEntry(log, key, stored, move)
-    this.#subtract(key, unstored(stored))
-    this.#tree.delete(key)
-    this.#writtenBytes += nodeBytes
-    this.#snapshot = null
-    if (move !== null) this.#indexes?.move(move)
-    return true
-  }
-
-  clear(log: ChangeLog): void {
-    const tree = this.#tree
-    const indexes = this.#indexes
-    const restore = this.#restorer()
-    log.note(() => {
-      this.#tree = tree
-      this.#indexes = indexes
-      restore()
-    })
-    this.#tree = emptyTree()
-    Object.assign(this.hash, { low: 0, high: 0 })
-    this.#entryBytes = 0
-    this.#snapshot = null
-    if (this.#indexes !== null) this.#indexes = emptyIndexes(this.#indexes.functions)
-  }
-
-  edge(isLast: boolean): Pair | undefined {
-    const key = isLast ? this.#tree.maxKey() : this.#tree.minKey()
+  last(): Pair | undefined {
+    const key = this.#tree.maxKey()
     return key === undefined ? undefined : [key, this.get(key)]
   }
 
   count({ from, below }: Bounds): number {
+    const start = from === undefined ? 0 : countBelow(this.#tree, from)
     const end = below === undefined ? this.size : countBelow(this.#tree, below)
-    return Math.max(0, end - (from === undefined ? 0 : countBelow(this.#tree, from)))
+    return Math.max(0, end - start)
   }
 
-  /** Iterates over entries in order. The tree must not change meanwhile. */
+  /** Iterates over a range of entries. The tree must not change during the iteration. */
   *pairs({ from, below, reverse = false }: Bounds = {}): IterableIterator<Pair> {
-    const pairs = reverse ? this.#tree.entriesReversed(below, undefined, true) : this.#tree.entries(from)
-    for (const [key, stored] of pairs) {
-      if (reverse ? from !== undefined && key < from : below !== undefined && key >= below) return
-      yield [key, unstored(stored)]
+    if (reverse) {
+      const skipUpperBound = true
+      for (const [key, stored] of this.#tree.entriesReversed(below, undefined, skipUpperBound)) {
+        if (from !== undefined && key < from) return
+        yield [key, fromStored(stored)]
+      }
+    } else {
+      for (const [key, stored] of this.#tree.entries(from)) {
+        if (below !== undefined && key >= below) return
+        yield [key, fromStored(stored)]
+      }
     }
   }
 
   /**
-   * Iterates over all entries for encoding, without decoding packed values. Each step overwrites the yielded
+   * Iterates over all entries for the encoder, leaving packed values packed. Every step reuses the same
    * array.
    */
   *packedPairs(): IterableIterator<Pair> {
     for (const pair of this.#tree.entries(undefined, [])) {
-      pair[1] = encodable(pair[1])
+      pair[1] = toEncodable(pair[1])
       yield pair
     }
   }
 
-  /** Returns an immutable copy. It is the same object until the next change. */
-  snapshot(): TableTree {
-    if (this.#isSnapshot) return this
-    this.#snapshot ??= this.#copy(this.#indexes?.copy() ?? null, true)
-    return this.#snapshot
-  }
-
-  /** Returns a copy that can be changed. */
-  copy(): TableTree {
-    return this.#copy(this.#indexes?.copy() ?? null)
-  }
-
-  /** Returns a copy with these indexes instead of the current ones. Throws what an index function throws. */
-  indexedBy(functions: IndexFunctions | null): TableTree {
-    if (functions === null) return this.#copy(null)
-    const indexes = emptyIndexes(functions)
-    for (const [key, stored] of this.#tree.entries(undefined, [])) {
-      const value = stored instanceof PackedValue ? stored.peek() : unstored(stored)
-      indexes.move({ key: key as string, from: null, to: indexes.keysOf(value) })
-    }
-    return this.#copy(indexes)
-  }
-
-  /** Iterates over entries in the order of an index. The tree must not change meanwhile. */
+  /** Iterates over entries in the order of an index. The tree must not change during the iteration. */
   *indexedPairs(index: string, bounds: IndexBounds): IterableIterator<Pair> {
     for (const { key } of this.indexItems(index, bounds)) yield [key, this.get(key)]
   }
@@ -211,159 +172,240 @@ export class TableTree {
     return this.#indexes?.items(index, bounds) ?? []
   }
 
-  /** Returns the entries whose values differ from those of an earlier version, in the order of keys. */
+  /** Returns the items under which an index lists one entry. */
+  indexItemsForKey(index: string, key: string): IndexItem[] {
+    if (this.#indexes === null || !this.has(key)) return []
+    return this.#indexes.computeKeys(index, this.get(key)).map((by) => ({ by, key }))
+  }
+
+  /**
+   * Checks the key's type, because `compareKeys` considers values such as `undefined` equal to every string.
+   */
+  #lookUp(key: string): StoredValue {
+    return typeof key === 'string' ? this.#tree.get(key) : undefined
+  }
+
+  // ---- Writing
+
+  /** Stores a row from `copyRow`. If an index function throws, nothing changes. */
+  set({ key, value, walk }: Row, log: UndoLog): void {
+    const previous = this.#tree.get(key)
+    const move = this.#planIndexMove(key, previous, toStored(value))
+    this.#recordUndo(log, key, previous, move)
+
+    if (previous !== undefined) this.#subtractFromTotals(key, previous)
+    const bytes = rowBytes + walk.bytes
+    this.hash.add(walk)
+    this.#entryBytes += bytes
+    this.#writtenBytes += bytes + copiedBytesPerWrite
+
+    this.#store(key, value)
+    if (move !== null) this.#indexes?.move(move)
+  }
+
+  /** Returns whether the key existed. */
+  delete(key: string, log: UndoLog): boolean {
+    const previous = this.#lookUp(key)
+    if (previous === undefined) return false
+
+    const move = this.#planIndexMove(key, previous, undefined)
+    this.#recordUndo(log, key, previous, move)
+
+    this.#subtractFromTotals(key, previous)
+    this.#writtenBytes += copiedBytesPerWrite
+
+    this.#tree.delete(key)
+    this.#cachedSnapshot = null
+    if (move !== null) this.#indexes?.move(move)
+    return true
+  }
+
+  clear(log: UndoLog): void {
+    const tree = this.#tree
+    const indexes = this.#indexes
+    const restoreBookkeeping = this.#saveBookkeeping()
+    log.record(() => {
+      this.#tree = tree
+      this.#indexes = indexes
+      restoreBookkeeping()
+    })
+
+    this.#tree = emptyTree()
+    this.hash.reset()
+    this.#entryBytes = 0
+    this.#cachedSnapshot = null
+    if (indexes !== null) this.#indexes = emptyIndexes(indexes.functions)
+  }
+
+  /** Whether `key` sorts after every key in the tree. */
+  canAppend(key: string): boolean {
+    const lastKey = this.#tree.maxKey()
+    return lastKey === undefined || key > lastKey
+  }
+
+  /** Adds the next entry of a saved table, which `hash` and `entryBytes` already include. */
+  append(key: string, value: unknown): void {
+    this.#store(key, value)
+  }
+
+  #store(key: string, value: unknown): void {
+    this.#tree.set(key, toStored(value))
+    this.#cachedSnapshot = null
+  }
+
+  #subtractFromTotals(key: string, stored: StoredValue): void {
+    const walk = walkAll(key, fromStored(stored))
+    this.hash.remove(walk)
+    this.#entryBytes -= rowBytes + walk.bytes
+  }
+
+  /**
+   * Computes how a write affects the indexes, if there are any. Index functions can throw, so this must
+   * precede every change.
+   */
+  #planIndexMove(key: string, before: StoredValue, after: StoredValue): IndexMove | null {
+    const indexes = this.#indexes
+    if (indexes === null) return null
+
+    const from = before === undefined ? null : indexes.computeAllKeys(fromStored(before))
+    const to = after === undefined ? null : indexes.computeAllKeys(fromStored(after))
+    return { key, from, to }
+  }
+
+  #recordUndo(log: UndoLog, key: string, previous: StoredValue, move: IndexMove | null): void {
+    const restoreBookkeeping = this.#saveBookkeeping()
+
+    log.record(() => {
+      if (previous === undefined) this.#tree.delete(key)
+      else this.#tree.set(key, previous)
+
+      if (move !== null) this.#indexes?.move({ key, from: move.to, to: move.from })
+      restoreBookkeeping()
+    })
+  }
+
+  /** Returns a function that restores the current hash, memory estimate and cached snapshot. */
+  #saveBookkeeping(): () => void {
+    const { low, high } = this.hash
+    const entryBytes = this.#entryBytes
+    const snapshot = this.#cachedSnapshot
+
+    return () => {
+      this.hash.reset(low, high)
+      this.#entryBytes = entryBytes
+      this.#cachedSnapshot = snapshot
+    }
+  }
+
+  // ---- Copying
+
+  /** Returns a copy that must not be modified. It is the same object until the next change. */
+  snapshot(): TableTree {
+    if (this.#isSnapshot) return this
+
+    if (this.#cachedSnapshot === null) {
+      this.#cachedSnapshot = this.copy()
+      this.#cachedSnapshot.#isSnapshot = true
+    }
+    return this.#cachedSnapshot
+  }
+
+  /** Returns a copy that can be modified independently. */
+  copy(): TableTree {
+    return this.#copyWithIndexes(this.#indexes?.copy() ?? null)
+  }
+
+  /**
+   * Returns a copy with these indexes instead of the current ones. Errors from the index functions propagate.
+   */
+  indexedBy(functions: IndexFunctions | null): TableTree {
+    if (functions === null) return this.#copyWithIndexes(null)
+
+    const indexes = emptyIndexes(functions)
+    for (const [key, stored] of this.#tree.entries(undefined, [])) {
+      const value = stored instanceof PackedValue ? stored.peek() : fromStored(stored)
+      indexes.move({ key, from: null, to: indexes.computeAllKeys(value) })
+    }
+    return this.#copyWithIndexes(indexes)
+  }
+
+  #copyWithIndexes(indexes: TableIndexes | null): TableTree {
+    const hash = new EntryHash(this.hash.low, this.hash.high)
+    const copy = new TableTree(hash, this.#entryBytes, this.#tree.clone())
+    copy.#indexes = indexes
+    copy.#writtenBytes = this.#writtenBytes
+    return copy
+  }
+
+  // ---- Comparing versions
+
+  /** Returns the entries that differ from an earlier version of the table, in key order. */
   changesSince(earlier: TableTree): EntryChange[] {
     const changes: EntryChange[] = []
     for (const [key, before, after] of diffTrees(earlier.#tree, this.#tree)) {
       if (before === undefined || after === undefined || !isEqual(before, after)) {
-        changes.push({ key, before: unstored(before), after: unstored(after) })
+        changes.push({ key, before: fromStored(before), after: fromStored(after) })
       }
     }
     return changes
   }
 
   /**
-   * Iterates over the keys that were written since an earlier version, in order, even if their values are
-   * equal. The time depends on their number.
+   * Yields the keys that were written since an earlier version, in order, even if the new value equals the
+   * old one. The time taken depends on the number of such keys.
    */
   *writtenSince(earlier: TableTree, { from, below }: Bounds = {}): IterableIterator<string> {
     for (const [key] of diffTrees(earlier.#tree, this.#tree, from, below)) yield key
   }
 
-  /** Estimates how many keys `writtenSince` returns. */
+  /** Estimates how many keys `writtenSince` yields. */
   estimateWrites(earlier: TableTree): number {
-    return (this.#writtenBytes - earlier.#writtenBytes) / nodeBytes + Math.abs(this.size - earlier.size)
+    const writtenBytes = this.#writtenBytes - earlier.#writtenBytes
+    return writtenBytes / copiedBytesPerWrite + Math.abs(this.size - earlier.size)
   }
 
-  /** Returns whether both trees have this key, with equal values. */
-  hasEqual(other: TableTree, key: string): boolean {
-    const own = this.#tree.get(key)
-    const others = other.#tree.get(key)
-    return own !== undefined && others !== undefined && (own === others || isEqual(own, others))
-  }
+  /** Whether both trees have this key, with equal values. */
+  hasEqualEntry(other: TableTree, key: string): boolean {
+    const stored = this.#tree.get(key)
+    const otherStored = other.#tree.get(key)
+    if (stored === undefined || otherStored === undefined) return false
 
-  /** Returns the items that an index has for a key of the table. */
-  itemsOf(index: string, key: string): IndexItem[] {
-    if (this.#indexes === null || !this.has(key)) return []
-    return this.#indexes.keysIn(index, this.get(key)).map((by) => ({ by, key }))
-  }
-
-  /**
-   * Adds the next entry of a snapshot, without hashing it. Returns false if the tree has this key or a higher
-   * one.
-   */
-  append(key: string, value: unknown): boolean {
-    const last = this.#tree.maxKey()
-    if (last !== undefined && key <= last) return false
-    this.#put(key, value)
-    return true
-  }
-
-  #subtract(key: string, value: unknown): void {
-    const walk = walkAll(key, value)
-    this.hash.remove(walk)
-    this.#entryBytes -= rowBytes + walk.bytes
-  }
-
-  #copy(indexes: TableIndexes | null, isSnapshot = false): TableTree {
-    const hash = new EntryHash(this.hash.low, this.hash.high)
-    const copy = new TableTree(this.#tree.clone(), hash, this.#entryBytes, indexes, isSnapshot)
-    copy.#writtenBytes = this.#writtenBytes
-    return copy
-  }
-
-  /** @param move change of the entry's index keys; `null` if there are no indexes */
-  #noteEntry(log: ChangeLog, key: string, stored: unknown, move: IndexMove | null): void {
-    const restore = this.#restorer()
-    log.note(() => {
-      if (stored === undefined) this.#tree.delete(key)
-      else this.#tree.set(key, stored)
-      if (move !== null) this.#indexes?.move({ key, from: move.to, to: move.from })
-      restore()
-    })
-  }
-
-  /** Returns a function that restores the current hash, size and snapshot. */
-  #restorer(): () => void {
-    const { low, high } = this.hash
-    const entryBytes = this.#entryBytes
-    const snapshot = this.#snapshot
-    return () => {
-      Object.assign(this.hash, { low, high })
-      this.#entryBytes = entryBytes
-      this.#snapshot = snapshot
-    }
-  }
-
-  /** Calls the index functions. They can throw, so this must happen before any change. */
-  #moveOf(key: string, before: unknown, after: unknown): IndexMove | null {
-    const indexes = this.#indexes
-    if (indexes === null) return null
-    const keysOf = (stored: unknown) => (stored === undefined ? null : indexes.keysOf(unstored(stored)))
-    return { key, from: keysOf(before), to: keysOf(after) }
-  }
-
-  #put(key: string, value: unknown): void {
-    this.#tree.set(key, toStored(value))
-    this.#snapshot = null
+    return stored === otherStored || isEqual(stored, otherStored)
   }
 }
 
-/** A frozen copy of a key and a value, and the walk that has hashed and measured them. */
-export interface Row {
-  readonly key: string
-  readonly value: unknown
-  readonly walk: Walk
-}
-
-/** @throws {QuorateError} `Unserializable`: the message says what in the value cannot be stored */
+/**
+ * @throws {QuorateError} `Unserializable`, with a message that says which part of the value cannot be stored
+ */
 export function copyRow(key: string, value: unknown): Row {
-  const walk = new Walk(true)
+  const walk = new Walk('copy')
   return { key: walk.visit(key), value: walk.visit(value), walk }
 }
 
-const toStored = (value: unknown): unknown => (value === undefined ? storedUndefined : value)
+function emptyTree(): Tree {
+  return new BTree(undefined, compareKeys)
+}
 
-function unstored(stored: unknown): unknown {
-  if (stored instanceof PackedValue) return stored.value
+function toStored(value: unknown): StoredValue {
+  return value === undefined ? storedUndefined : value
+}
+
+function fromStored(stored: StoredValue): unknown {
+  if (stored instanceof PackedValue) return stored.unpack()
   return stored === storedUndefined ? undefined : stored
 }
 
-function encodable(stored: unknown): unknown {
-  return stored instanceof PackedValue && stored.bytes !== null ? stored : unstored(stored)
+function toEncodable(stored: StoredValue): unknown {
+  const isPacked = stored instanceof PackedValue && stored.bytes !== null
+  return isPacked ? stored : fromStored(stored)
 }
 
-/** Compares bytes, because a restored snapshot contains other objects for the same values. */
-const isEqual = (a: unknown, b: unknown): boolean => Buffer.compare(bytesOf(a), bytesOf(b)) === 0
-
-function bytesOf(stored: unknown): Uint8Array {
-  return (stored instanceof PackedValue ? stored.bytes : null) ?? encode(unstored(stored))
+/** Compares encodings, because a restored snapshot holds different objects for the same values. */
+function isEqual(a: StoredValue, b: StoredValue): boolean {
+  return Buffer.compare(encodeStored(a), encodeStored(b)) === 0
 }
 
-const emptyTree = (): Tree => new BTree(undefined, compareKeys)
-
-const compareKeys = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
-
-/**
- * The hash of all entries: the sum of their hashes, in two halves of 32 bits. It does not depend on their
- * order, so replicas with equal entries have equal hashes. `remove` subtracts the hash of the removed entry.
- */
-export class EntryHash {
-  low: number
-  high: number
-
-  constructor(low = 0, high = 0) {
-    this.low = low
-    this.high = high
-  }
-
-  add({ low, high }: Walk): void {
-    this.low = (this.low + low) | 0
-    this.high = (this.high + high) | 0
-  }
-
-  remove({ low, high }: Walk): void {
-    this.low = (this.low - low) | 0
-    this.high = (this.high - high) | 0
-  }
+function encodeStored(stored: StoredValue): Uint8Array {
+  const packedBytes = stored instanceof PackedValue ? stored.bytes : null
+  return packedBytes ?? encode(fromStored(stored))
 }

@@ -8,6 +8,7 @@ import { Table, type TableRange } from './table.ts'
 const test = suite('table')
 
 const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] => [...entries].map(([key]) => key)
+
 /** Keys in the order of their UTF-16 code units. */
 const sorted = ['', 'B', 'a', 'a1', 'a10', 'a2', 'ab', 'b', 'é', '\ud800', '😀', '\uffff', '\uffff\uffff']
 const table = (): Table<number> => new Table([...sorted].reverse().map((key, at) => [key, at]))

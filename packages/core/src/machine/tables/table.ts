@@ -1,65 +1,54 @@
-// The class `Table`, a sorted map for large collections in a machine's state. The owner of a table accepts or
-// rejects writes:
-// - A table that is not part of a state accepts all writes.
-// - A table of the current state accepts writes only from reducers, and can undo them.
-// - A table that a reader received accepts no writes.
+// `Table` is a sorted map for large collections in a machine's state. It is the public face of a `TableTree`,
+// which holds the entries.
+//
+// Every table has an owner, which decides whether a write is allowed:
+// - A table that is not yet part of a state accepts all writes.
+// - A table in the current state accepts writes only from reducers, and records how to undo them.
+// - A table that was handed to a reader accepts no writes.
 
 import { type InspectOptions, inspect } from 'node:util'
-import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
+import { unknownName } from '../../check-options.ts'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'
-import { describedAs } from '../data/encode.ts'
-import { mayMakeTable } from '../data/journal.ts'
+import { describedAs } from '../data/describe.ts'
+import { mayCreateTable } from '../data/journal.ts'
+import { keyAfter } from '../data/sorted-tree.ts'
 import type { Draft, Immutable } from '../define/mutability.ts'
-import { lendMutables } from '../determinism/mutable-values.ts'
+import { backUpMutables } from '../determinism/mutable-values.ts'
 import { createImmer } from '../run/drafts.ts'
 import { type Scan, scanProperty } from './table-cursors.ts'
+import type { IndexBounds, IndexFunctions, IndexKey } from './table-indexes.ts'
 import {
-  type IndexBounds,
-  type IndexFunctions,
-  type IndexItem,
-  type IndexKey,
-  isIndexKey,
-} from './table-indexes.ts'
-import { type Bounds, type ChangeLog, copyRow, type Pair, type Row, TableTree } from './table-tree.ts'
+  boundOptions,
+  checkOptions,
+  checkStringBounds,
+  endOfPrefix,
+  indexKeyRange,
+  keyLengthMax,
+  partOptions,
+  rangeOptions,
+  singleKeyRange,
+  type TablePart,
+  type TableRange,
+  toIndexBound,
+} from './table-ranges.ts'
+import { type Bounds, copyRow, type Pair, type Row, TableTree, type UndoLog } from './table-tree.ts'
+
+export type { TablePart, TableRange }
 
 const immer = createImmer({ autoFreeze: false })
 
-/** Maximum length of a key, in UTF-16 code units. */
-const keyLengthMax = 1024
+/** How much of an overlong key an error message shows. */
+const shownKeyLength = 20
 
-/** Options of `Table.prefix` and `Table.where`. */
-export interface TablePart {
-  /** Whether to iterate from the last key to the first. Default: false. */
-  readonly reverse?: boolean | undefined
-  /** Maximum number of entries to return. Default: all. */
-  readonly limit?: number | undefined
-}
-
-/**
- * Options of `Table.range` and `Table.whereRange`. `{ from: 'a', below: 'b' }` selects all keys that start
- * with `a`. For an open end, leave its bound out. A bound that is `undefined` is an error, so missing data
- * cannot widen a range.
- */
-export interface TableRange<Key = string> extends TablePart {
-  /** Lowest key, included. Default: the first. */
-  readonly from?: Key
-  /** Upper end, excluded. Default: no upper end. */
-  readonly below?: Key
-}
-
-const partNames = namesOf<TablePart>({ reverse: true, limit: true })
-const boundNames = ['from', 'below'] as const
-const rangeNames = namesOf<TableRange>({ from: true, below: true, reverse: true, limit: true })
-
-/** Entries of a table, in the order of their keys. The values are frozen. */
+/** Entries of a table, in key order. The values are frozen. */
 export type TableEntries<Value> = IterableIterator<[key: string, value: Immutable<Value>]>
 
 /**
- * The entries of `range`, `prefix`, `where` or `whereRange` without a `limit`. A watch of a service can
- * return them.
+ * The result of `range`, `prefix`, `where` or `whereRange` without a `limit`, which a service's watch can
+ * return.
  */
 export interface TableSelection<Value> extends TableEntries<Value> {
-  /** Only the compiler has this property. */
+  /** Exists only at compile time. */
   readonly selects: Immutable<Value>
 }
 
@@ -88,24 +77,36 @@ type TableIndexes<Value, Keys> = {
   readonly [Name in keyof Keys]: (value: Immutable<Value>) => Keys[Name] | readonly Keys[Name][] | undefined
 }
 
-/** Decides who can write into a table, and records the changes. */
-export interface TableOwner extends ChangeLog {
-  /** Path of the table, for error messages: `state.seats`. */
+/** Decides who may write to a table, and records how to undo the writes. */
+export interface TableOwner extends UndoLog {
+  /** The table's path, such as `state.seats`. */
   readonly path: string
-  /** @throws {QuorateError} `BadOption`: the table cannot be written now */
-  assertWritable(): void
-  /** Only present while the reads of a function are recorded. */
+
+  /** Present only while a function's reads are being recorded. */
   readonly reads?: ReadLog
+
+  /** @throws {QuorateError} `BadOption` if the table is not writable right now */
+  assertWritable(): void
 }
 
-/** Learns which entries a function depends on. */
+/** Records which entries a function depends on. */
 export interface ReadLog {
-  /** It depends on which keys exist in this range, but not on their values. */
-  keys(bounds: Bounds): void
-  rows(bounds: Bounds): void
-  indexed(index: string, bounds: IndexBounds): void
+  /** The function depends on which keys exist in this range, but not on their values. */
+  recordKeys(bounds: Bounds): void
+
+  /** The function depends on both the keys and the values in this range. */
+  recordRows(bounds: Bounds): void
+
+  /** The function depends on the entries in this range of an index. */
+  recordIndexRange(index: string, bounds: IndexBounds): void
 }
 
+/** The owner of every table that is not part of a state. */
+const standaloneOwner: TableOwner = { path: 'table', assertWritable: () => {}, record: () => {} }
+
+/**
+ * The private fields of a table. This is a class so that the constructor of `Table` can tell it from entries.
+ */
 class TableInternals {
   readonly tree: TableTree
   readonly owner: TableOwner
@@ -116,9 +117,12 @@ class TableInternals {
   }
 }
 
-/** Gives other modules access to the private tree and owner of a table. */
+// The static block of `Table` defines these two functions, which keeps them out of the class's public API.
+
+/** Gives other modules access to a table's private tree and owner. */
 export let internalsOf: <Value>(table: Table<Value>) => TableInternals
-/** Makes a table from a tree, without copying it. */
+
+/** Wraps a tree in a table, without copying it. */
 export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
 
 /**
@@ -143,7 +147,7 @@ export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
  * ```
  *
  * - A table is a property at the top level of a machine's state. `initial` or `migrate` puts it there.
- * - Only reducers can write into it. If a command is rejected, its writes are undone.
+ * - Only reducers can write to it. If a command is rejected, its writes are undone.
  * - Keys have at most 1,024 UTF-16 code units and are sorted by them, so `'B'` comes before `'a'`.
  * - A value can be anything that a state can contain, except for a table. `set` stores a copy, and all
  *   methods return frozen values.
@@ -154,56 +158,64 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     tableFrom = (tree, owner) => new Table(new TableInternals(tree, owner) as never)
   }
 
-  /** Only the compiler has this property. With it, code that needs an index accepts no table without it. */
+  /** Exists only at compile time, so that code that needs an index rejects tables that lack it. */
   declare readonly indexKeys?: Keys
+
   readonly #tree: TableTree
   readonly #owner: TableOwner
 
   /**
-   * Makes a table, with the given entries if there are any: `new Table([['a1', { holder: 'ann' }]])`.
+   * Creates a table, optionally with initial entries: `new Table([['a1', { holder: 'ann' }]])`.
    *
-   * @throws {QuorateError} `BadOption`: a reducer calls it, or a key is not valid
+   * @throws {QuorateError} `BadOption` if it is called from a reducer, or a key is invalid
    */
   constructor(entries: Iterable<readonly [key: string, value: Immutable<Value>]> = []) {
-    const isInternal = entries instanceof TableInternals
-    const { tree, owner } = isInternal ? entries : new TableInternals(new TableTree(), newTableOwner())
-    this.#tree = tree
-    this.#owner = owner
+    if (entries instanceof TableInternals) {
+      this.#tree = entries.tree
+      this.#owner = entries.owner
+    } else {
+      checkMayCreateTable()
+      this.#tree = new TableTree()
+      this.#owner = standaloneOwner
+      for (const [key, value] of entries) this.set(key, value)
+    }
+
     Object.freeze(this)
-    if (!isInternal) for (const [key, value] of entries) this.set(key, value)
   }
 
   get size(): number {
-    this.#owner.reads?.keys({})
+    this.#owner.reads?.recordKeys({})
     return this.#tree.size
   }
 
   has(key: string): boolean {
-    this.#owner.reads?.keys(onlyKey(key))
+    this.#owner.reads?.recordKeys(singleKeyRange(key))
     return this.#tree.has(key)
   }
 
-  /** Returns the value of a key, frozen; `undefined` if there is none. */
+  /** Returns the frozen value of a key, or `undefined` if there is none. */
   get(key: string): Immutable<Value> | undefined {
-    this.#owner.reads?.rows(onlyKey(key))
-    return this.#lend(this.#tree.get(key))
+    this.#owner.reads?.recordRows(singleKeyRange(key))
+    return this.#handOut(this.#tree.get(key))
   }
 
   /**
    * Stores a copy of `value`.
    *
-   * @throws {QuorateError} `BadOption`: only a running reducer can write into this table, or the key is not
-   * valid; `Unserializable`: a state cannot hold the value
+   * @throws {QuorateError} `BadOption` if the table belongs to a state and the caller is not a reducer, or if
+   * the key is invalid; `Unserializable` if a state cannot hold the value
    */
   set(key: string, value: Immutable<Value>): this {
     this.#owner.assertWritable()
     this.#checkKey(key)
-    this.#tree.set(this.#copy(key, value), this.#owner)
+
+    const row = this.#copyRow(key, value)
+    this.#tree.set(row, this.#owner)
     return this
   }
 
   /**
-   * Changes a value. `change` either changes it in place, or returns a new one.
+   * Updates a value. `change` either modifies it in place or returns a replacement.
    *
    * ```ts
    * state.seats.update('a1', (seat) => {
@@ -211,7 +223,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * })
    * ```
    *
-   * @returns the new value, frozen; `undefined` if the table has no such key
+   * @returns the new, frozen value, or `undefined` if the table has no such key
    * @throws {QuorateError} the same errors as `set`
    */
   update(
@@ -221,9 +233,11 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   ): Immutable<Value> | undefined {
     this.#owner.assertWritable()
     if (!this.has(key)) return undefined
+
     const before = this.get(key)
     const after = immer.produce(before, change as (value: unknown) => unknown) as Immutable<Value>
     if (!Object.is(after, before)) this.set(key, after)
+
     return this.get(key)
   }
 
@@ -234,50 +248,60 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   }
 
   /**
-   * Deletes all entries, which takes the same time for any number of them. Throws the same errors as `set`.
+   * Deletes all entries in constant time. Throws the same errors as `set`.
    */
   clear(): void {
     this.#owner.assertWritable()
     if (this.size > 0) this.#tree.clear(this.#owner)
   }
 
-  /** Returns the entry with the lowest key; `undefined` if the table is empty. */
+  /** Returns the entry with the lowest key, or `undefined` if the table is empty. */
   first(): [key: string, value: Immutable<Value>] | undefined {
-    return this.#edge(false)
+    const pair = this.#tree.first()
+
+    // The result also depends on the absence of any lower key.
+    this.#owner.reads?.recordRows({ below: pair && keyAfter(pair[0]) })
+    return pair && this.#handOutPair(pair)
   }
 
-  /** Returns the entry with the highest key; `undefined` if the table is empty. */
+  /** Returns the entry with the highest key, or `undefined` if the table is empty. */
   last(): [key: string, value: Immutable<Value>] | undefined {
-    return this.#edge(true)
+    const pair = this.#tree.last()
+
+    // The result also depends on the absence of any higher key.
+    this.#owner.reads?.recordRows({ from: pair?.[0] })
+    return pair && this.#handOutPair(pair)
   }
 
   /**
-   * Iterates over the current entries in the order of their keys. Later changes do not affect the iteration.
+   * Iterates over the current entries in key order. Later changes do not affect the iteration.
    *
    * ```ts
    * for (const [key, job] of state.jobs.range({ from: '2026-01', below: '2026-02', limit: 100 })) …
    * ```
    *
-   * @throws {QuorateError} `BadOption`: an option is unknown or has a wrong type
+   * @throws {QuorateError} `BadOption` if an option is unknown or has the wrong type
    */
   range(range?: Unlimited<TableRange>): TableSelection<Value>
   range(range: TableRange): TableEntries<Value>
   range(range: TableRange = {}): TableEntries<Value> {
-    checkOptions(range)
+    checkOptions(range, rangeOptions)
     const { from, below, reverse, limit } = range
-    checkBounds(range)
-    return this.#scan(limit, null, { from, below, reverse })
+    checkStringBounds(range)
+
+    return this.#scanKeys({ from, below, reverse }, limit)
   }
 
   /**
-   * Returns the number of entries in a range of keys. This takes some microseconds, however many there are.
+   * Returns the number of entries in a range of keys. This takes a few microseconds, however many there are.
    *
-   * @throws {QuorateError} `BadOption`: an option is unknown or has a wrong type
+   * @throws {QuorateError} `BadOption` if an option is unknown or has the wrong type
    */
   count(range: Pick<TableRange, 'from' | 'below'>): number {
-    checkOptions(range, boundNames)
-    checkBounds(range)
-    this.#owner.reads?.keys(range)
+    checkOptions(range, boundOptions)
+    checkStringBounds(range)
+
+    this.#owner.reads?.recordKeys(range)
     return this.#tree.count(range)
   }
 
@@ -285,10 +309,11 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   prefix(prefix: string, part?: Unlimited<TablePart>): TableSelection<Value>
   prefix(prefix: string, part: TablePart): TableEntries<Value>
   prefix(prefix: string, part: TablePart = {}): TableEntries<Value> {
-    checkOptions(part, partNames)
-    // A call of `range` with `{ ...part, … }` would take several times as long.
+    checkOptions(part, partOptions)
+
+    // Delegating to `range` with `{ ...part, … }` would take several times as long.
     const { reverse, limit } = part
-    return this.#scan(limit, null, { from: prefix, below: endOfPrefix(prefix), reverse })
+    return this.#scanKeys({ from: prefix, below: endOfPrefix(prefix), reverse }, limit)
   }
 
   [Symbol.iterator](): TableEntries<Value> {
@@ -296,7 +321,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   }
 
   /**
-   * Returns a copy of this table with indexes, by which `where` and `whereRange` find entries.
+   * Returns a copy of this table with indexes, which `where` and `whereRange` use to find entries.
    *
    * ```ts
    * initial: () => ({
@@ -308,27 +333,27 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * index keys, or `undefined` to leave the entry out of the index. If it throws, `set` throws the same
    * error.
    *
-   * The functions are part of the machine: raise its version when you change one. A migrated state gets the
-   * indexes that `initial` defines. A migration or a restart rebuilds them, in some seconds for a million
-   * entries.
+   * The functions are part of the machine, so raise its version when you change one. A migrated state gets
+   * the indexes that `initial` defines. Indexes are rebuilt after a migration or a restart, which takes a few
+   * seconds for a million entries.
    *
-   * @throws {QuorateError} `BadOption`: a reducer calls it, or a function returned a value that is not an
-   * index key
+   * @throws {QuorateError} `BadOption` if it is called from a reducer, or a function returns something other
+   * than index keys
    */
   indexedBy<NewKeys extends TableIndexKeys<NewKeys>>(
     indexes: TableIndexes<Value, NewKeys>,
   ): Table<Value, NewKeys> {
-    const owner = newTableOwner()
-    this.#owner.reads?.rows({})
+    checkMayCreateTable()
+    this.#owner.reads?.recordRows({})
+
     for (const [name, keyOf] of Object.entries(indexes)) {
       if (typeof keyOf !== 'function') {
         badOption(`indexedBy: '${name}' must be a function, such as (value) => value.${name}`)
       }
     }
-    return tableFrom(this.#tree.indexedBy(indexes as IndexFunctions), owner) as unknown as Table<
-      Value,
-      NewKeys
-    >
+
+    const tree = this.#tree.indexedBy(indexes as IndexFunctions)
+    return tableFrom(tree, standaloneOwner) as unknown as Table<Value, NewKeys>
   }
 
   /**
@@ -338,8 +363,8 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * for (const [key, job] of state.jobs.where('status', 'failed')) …
    * ```
    *
-   * @throws {QuorateError} `BadOption`: the table has no such index, `key` is not an index key, or an option
-   * is not valid
+   * @throws {QuorateError} `BadOption` if the table has no such index, `key` is not an index key, or an
+   * option is invalid
    */
   where<Name extends keyof Keys>(
     index: Name,
@@ -349,10 +374,11 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   where<Name extends keyof Keys>(index: Name, key: Keys[Name], part: TablePart): TableEntries<Value>
   where(index: string, key: IndexKey, part: TablePart = {}): TableEntries<Value> {
     this.#checkIndex('where', index)
-    checkOptions(part, partNames)
+    checkOptions(part, partOptions)
+
     const { reverse = false, limit } = part
-    const { from, below } = boundsAt(key)
-    return this.#scan(limit, index, { from, below, reverse })
+    const { from, below } = indexKeyRange(key)
+    return this.#scanIndex(index, { from, below, reverse }, limit)
   }
 
   /**
@@ -363,7 +389,7 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
    * for (const [key, job] of state.jobs.whereRange('dueMs', { below: now, limit: 100 })) …
    * ```
    *
-   * @throws {QuorateError} `BadOption`: the table has no such index, or an option is not valid
+   * @throws {QuorateError} `BadOption` if the table has no such index, or an option is invalid
    */
   whereRange<Name extends keyof Keys>(
     index: Name,
@@ -372,11 +398,12 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   whereRange<Name extends keyof Keys>(index: Name, range: TableRange<Keys[Name]>): TableEntries<Value>
   whereRange(index: string, range: TableRange<IndexKey> = {}): TableEntries<Value> {
     this.#checkIndex('whereRange', index)
-    checkOptions(range)
+    checkOptions(range, rangeOptions)
+
     const { reverse = false, limit } = range
-    const from = lowestItem('from', range.from)
-    const below = lowestItem('below', range.below)
-    return this.#scan(limit, index, { from, below, reverse })
+    const from = toIndexBound('from', range.from)
+    const below = toIndexBound('below', range.below)
+    return this.#scanIndex(index, { from, below, reverse }, limit)
   }
 
   /**
@@ -396,9 +423,15 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
         `changesSince: the argument must be an earlier version of the table (got ${inspect(earlier)})`,
       )
     }
-    for (const table of [this, earlier]) table.#owner.reads?.rows({})
+
+    this.#owner.reads?.recordRows({})
+    earlier.#owner.reads?.recordRows({})
+
     const changes = this.#tree.changesSince(earlier.#tree)
-    for (const { before, after } of changes) for (const value of [before, after]) this.#lend(value)
+    for (const { before, after } of changes) {
+      backUpMutables(before)
+      backUpMutables(after)
+    }
     return changes as TableChange<Value>[]
   }
 
@@ -407,56 +440,68 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
     return [...this]
   }
 
-  #scan(limit: number | undefined, index: string | null, bounds: Bounds | IndexBounds): TableEntries<Value> {
+  #scanKeys(bounds: Bounds, limit: number | undefined): TableEntries<Value> {
     const { path, reads } = this.#owner
+    reads?.recordRows(bounds)
+
     const tree = this.#tree.snapshot()
-    const scan = { tree, path, limit, index, bounds } as Scan
-    if (scan.index === null) reads?.rows(scan.bounds)
-    else reads?.indexed(scan.index, scan.bounds)
-    const pairs = scan.index === null ? tree.pairs(scan.bounds) : tree.indexedPairs(scan.index, scan.bounds)
-    const entries: TableEntries<Value> & { [scanProperty]?: Scan } = this.#pairs(pairs, limit)
-    entries[scanProperty] = scan
-    return entries
+    return this.#createIterator(tree.pairs(bounds), { tree, path, limit, index: null, bounds })
   }
 
-  *#pairs(pairs: Iterable<Pair>, limit = Number.POSITIVE_INFINITY): TableEntries<Value> {
-    let left = limit
-    if (left > 0) {
-      for (const pair of pairs) {
-        yield this.#lendPair(pair)
-        if (--left === 0) return
-      }
+  #scanIndex(index: string, bounds: IndexBounds, limit: number | undefined): TableEntries<Value> {
+    const { path, reads } = this.#owner
+    reads?.recordIndexRange(index, bounds)
+
+    const tree = this.#tree.snapshot()
+    return this.#createIterator(tree.indexedPairs(index, bounds), { tree, path, limit, index, bounds })
+  }
+
+  /** The iterator carries its scan, so that pagination and watches can tell what it selects. */
+  #createIterator(pairs: Iterable<Pair>, scan: Scan): TableEntries<Value> {
+    const iterator: TableEntries<Value> & { [scanProperty]?: Scan } = this.#handOutPairs(pairs, scan.limit)
+    iterator[scanProperty] = scan
+    return iterator
+  }
+
+  *#handOutPairs(pairs: Iterable<Pair>, limit = Number.POSITIVE_INFINITY): TableEntries<Value> {
+    if (limit === 0) return
+
+    let count = 0
+    for (const pair of pairs) {
+      yield this.#handOutPair(pair)
+      count += 1
+      if (count === limit) return
     }
   }
 
-  #edge(isLast: boolean): [string, Immutable<Value>] | undefined {
-    const pair = this.#tree.edge(isLast)
-    this.#owner.reads?.rows(isLast ? { from: pair?.[0] } : { below: pair && onlyKey(pair[0]).below })
-    return pair && this.#lendPair(pair)
-  }
-
-  #lendPair(pair: Pair): [string, Immutable<Value>] {
-    this.#lend(pair[1])
+  #handOutPair(pair: Pair): [string, Immutable<Value>] {
+    this.#handOut(pair[1])
     return pair as [string, Immutable<Value>]
   }
 
-  #lend(value: unknown): Immutable<Value> {
-    lendMutables(value)
+  /**
+   * Prepares a value for the application, so that the determinism guard notices writes to its dates and byte
+   * arrays.
+   */
+  #handOut(value: unknown): Immutable<Value> {
+    backUpMutables(value)
     return value as Immutable<Value>
   }
 
-  #copy(key: string, value: unknown): Row {
+  /** Like `copyRow`, but names the entry in the error message. */
+  #copyRow(key: string, value: unknown): Row {
     try {
       return copyRow(key, value)
     } catch (cause) {
-      const what = `${this.#owner.path}['${key}']`
-      throw new QuorateError('Unserializable', `${what}: ${messageOf(cause)}`, { cause })
+      const entryPath = `${this.#owner.path}['${key}']`
+      throw new QuorateError('Unserializable', `${entryPath}: ${messageOf(cause)}`, { cause })
     }
   }
 
   #checkIndex(method: string, index: string): void {
     const names = Object.keys(this.#tree.indexFunctions ?? {})
     if (names.includes(index)) return
+
     const { path } = this.#owner
     if (names.length === 0) {
       badOption(
@@ -470,10 +515,12 @@ export class Table<in out Value, Keys extends TableIndexKeys<Keys> = Record<neve
   #checkKey(key: unknown): void {
     const { path } = this.#owner
     if (typeof key !== 'string') badOption(`${path}.set(${inspect(key)}, …): the key must be a string`)
+
     if (key.length > keyLengthMax) {
       badOption(
-        `${path}.set('${key.slice(0, 20)}…', …): the key must have at most ${keyLengthMax} UTF-16 code units (got ` +
-          `${key.length}). If the key comes from a client, check its length first`,
+        `${path}.set('${key.slice(0, shownKeyLength)}…', …): ` +
+          `the key must have at most ${keyLengthMax} UTF-16 code units (got ${key.length}). ` +
+          'If the key comes from a client, check its length first',
       )
     }
   }
@@ -486,94 +533,33 @@ Object.defineProperty(Table.prototype, describedAs, {
 
 Object.defineProperty(Table.prototype, inspect.custom, { value: inspectTable })
 
-/** Shows a table like a Map, for example in `console.log`. Shows only the first entries if there are many. */
+/** Formats a table like a Map, for example in `console.log`. A large table shows only its first entries. */
 function inspectTable(
   this: Table<unknown>,
   depth: number | null,
   options: InspectOptions,
-  show: typeof inspect,
+  format: typeof inspect,
 ): string {
   if (depth !== null && depth < 0) return '[Table]'
-  const { maxArrayLength = 100 } = options
-  // `maxArrayLength` can be any number, even a negative one, and `null` for no limit.
-  const limit = Number.isFinite(maxArrayLength)
-    ? Math.max(0, Math.trunc(maxArrayLength as number))
-    : undefined
-  const shown = new Map(this.range({ limit }))
-  const text = show(shown, { ...options, depth })
-  const more = this.size - shown.size
-  return `Table(${this.size}) ${text.slice(text.indexOf('{'))}${more > 0 ? ` and ${more} more` : ''}`
+
+  const shownEntries = new Map(this.range({ limit: inspectLimit(options) }))
+  const mapText = format(shownEntries, { ...options, depth })
+  const body = mapText.slice(mapText.indexOf('{'))
+
+  const omittedCount = this.size - shownEntries.size
+  const suffix = omittedCount > 0 ? ` and ${omittedCount} more` : ''
+  return `Table(${this.size}) ${body}${suffix}`
 }
 
-function newTableOwner(): TableOwner {
-  if (!mayMakeTable()) {
+/** Converts `maxArrayLength`, which may be `null` or any number, even a negative one, to a valid `limit`. */
+function inspectLimit({ maxArrayLength = 100 }: InspectOptions): number | undefined {
+  if (maxArrayLength === null || !Number.isFinite(maxArrayLength)) return undefined
+  return Math.max(0, Math.trunc(maxArrayLength))
+}
+
+function checkMayCreateTable(): void {
+  if (!mayCreateTable()) {
     badOption('A reducer cannot make a Table. Make it in initial or migrate, and fill it in the reducer')
-  }
-  return noOwner
-}
-
-const noOwner: TableOwner = { path: 'table', assertWritable: () => undefined, note: () => undefined }
-
-/** Callers can pass any value as a key. */
-const onlyKey = (key: unknown): Bounds =>
-  typeof key === 'string' ? { from: key, below: `${key}\0` } : { below: '' }
-
-/** Returns the first string that sorts after all strings with this prefix; `undefined` if there is none. */
-function endOfPrefix(prefix: string): string | undefined {
-  if (typeof prefix !== 'string') {
-    badOption(`Table.prefix: the prefix must be a string (got ${inspect(prefix)})`)
-  }
-  let end = prefix.length
-  while (end > 0 && prefix.charCodeAt(end - 1) === 0xffff) end--
-  return end === 0
-    ? undefined
-    : prefix.slice(0, end - 1) + String.fromCharCode(prefix.charCodeAt(end - 1) + 1)
-}
-
-function boundsAt(by: IndexKey): Omit<IndexBounds, 'reverse'> {
-  checkIndexKey('where: the key', by)
-  return { from: { by, key: '' }, below: { by, key: aboveAllKeys } }
-}
-
-const aboveAllKeys = '\uffff'.repeat(keyLengthMax + 1)
-
-/** Returns the position in an index at which the entries with this index key start. */
-function lowestItem(name: string, by: IndexKey | undefined): IndexItem | undefined {
-  if (by === undefined) return undefined
-  checkIndexKey(`whereRange: ${name}`, by)
-  return { by, key: '' }
-}
-
-/** Without this check, a misspelt option or a missing value would select all entries. */
-function checkOptions(range: TableRange<unknown>, names: readonly string[] = rangeNames): void {
-  if (typeof range !== 'object' || range === null || Array.isArray(range)) {
-    badOption(
-      `The range of a table must be an object such as { from: 'a', below: 'b' } (got ${inspect(range)})`,
-    )
-  }
-  failOnProblem('The range of a table: ', unknownName(Object.keys(range), names, 'option '))
-  for (const name of boundNames) {
-    if (name in range && range[name] === undefined) {
-      badOption(`The range of a table: ${name} is undefined. For a range without this bound, leave it out`)
-    }
-  }
-  const { limit } = range
-  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0)) {
-    badOption(`The range of a table: limit must be an integer of at least 0 (got ${inspect(limit)})`)
-  }
-}
-
-function checkBounds({ from, below }: TableRange): void {
-  for (const bound of [from, below]) {
-    if (bound !== undefined && typeof bound !== 'string') {
-      badOption(`The range of a table: from and below must be strings (got ${inspect(bound)})`)
-    }
-  }
-}
-
-function checkIndexKey(name: string, key: unknown): void {
-  if (!isIndexKey(key)) {
-    badOption(`${name} must be an index key: a string, number, bigint or boolean (got ${inspect(key)})`)
   }
 }
 

@@ -19,7 +19,8 @@ import { defineMachine } from '../define/define-machine.ts'
 import type { ReadonlyState } from '../define/machine.ts'
 import type { Immutable } from '../define/mutability.ts'
 import type { Context } from '../define/reducer-context.ts'
-import { History, HistoryLog } from '../history/history.ts'
+import { History } from '../history/history.ts'
+import { HistoryLog } from '../history/history-log.ts'
 import { MachineView } from '../history/machine-view.ts'
 import {
   commands,
@@ -51,6 +52,7 @@ const seedAlone = globalThis.process.env['QUORATE_SEED']
 const one = incarnation(1)
 
 type Value = { n: number; tags: unknown[] } | number | string | undefined
+
 /**
  * The state. Its tables have the type `Of`. That is `Table` in the machine, `Map` in the naive model, and
  * `Rows` in the shared reducers.
@@ -337,12 +339,15 @@ const keysOf = (entries: Iterable<readonly [string, unknown]>): string[] =>
 /** A snapshot that is encoded chunk by chunk, while further entries are applied. */
 interface Capture {
   readonly encoder: ChunkEncoder
+
   /**
    * The same snapshot, encoded as a whole, for a comparison with the chunks. Empty if there is no comparison.
    */
   readonly whole: Uint8Array
+
   readonly decoder: ChunkDecoder
   readonly chunks: Uint8Array[]
+
   /** Entries that were applied since the snapshot was begun. */
   readonly since: [number, EntryBody][]
 }
@@ -371,12 +376,16 @@ class Run {
     naiveCommands,
     60_000,
   )
+
   /** States that readers got earlier, and their contents at that time. */
   readonly #kept: { readonly state: ReadonlyState<State>; readonly before: unknown }[] = []
+
   readonly #historyLog = new HistoryLog({ entriesMax: 40, bytesMax: 1e9 }, false)
   readonly #history = new History<State>(this.#historyLog, new MachineView(machine))
+
   /** The state of the naive model after each entry, by the entry's index. */
   readonly #copies = [plainNaive(this.#naive.state)]
+
   #follower = new ReplicatedState<ReadonlyState<State>>(machine, { history: this.#historyLog })
   #capture: Capture | null = null
   #where = ''
@@ -411,7 +420,9 @@ class Run {
     this.#copies[index] = plainNaive(this.#naive.state)
     this.#checkRecords(outcomes, sent)
     for (const { type } of outcomes) {
-      seen[type === 'result' ? 'results' : type === 'failed' ? 'failures' : 'rejections'] += 1
+      if (type === 'result') seen.results += 1
+      else if (type === 'failed') seen.failures += 1
+      else seen.rejections += 1
     }
     seen.entriesMax = Math.max(seen.entriesMax, this.#replicated.state.left.size)
   }

@@ -11,7 +11,7 @@ import { digestCommand, encodeVariants } from '../../machine/run/commands.ts'
 import { type Idempotency, type KeyedInput, keyedCommand } from '../../machine/state/idempotency.ts'
 import type { SubmitOptions } from './call-options.ts'
 
-type Command = Omit<ParsedCommand, 'rejection'>
+type Command = Omit<ParsedCommand, 'versionError'>
 
 /**
  * Encodes a command together with its idempotency key and its caller, if it has them.
@@ -40,7 +40,7 @@ export function encodeSubmission(command: Command, call: SubmitOptions, bytesMax
 }
 
 function addIdempotencyKey(command: Command, idempotency: Idempotency): Command['variants'] {
-  const { name, given: rawInput, variants } = command
+  const { name, rawInput, variants } = command
   const { client, key, notAfterMs = null, retryOn = null, sequence = 0, isOperator = false } = idempotency
 
   // A retry is recognized by its unparsed input, because the schema may fill in different defaults each time,

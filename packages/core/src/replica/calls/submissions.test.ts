@@ -268,9 +268,12 @@ function alone(openCommandsMax: number, openBytesMax: number) {
   })
   const submit = (name: string, bytes: number, signal?: AbortSignal) =>
     submissions
-      .submit(() => ({ name, given: null, variants: [{ input: 'x'.repeat(bytes) }], rejection: null }), {
-        signal,
-      })
+      .submit(
+        () => ({ name, rawInput: null, variants: [{ input: 'x'.repeat(bytes) }], versionError: null }),
+        {
+          signal,
+        },
+      )
       .catch(() => {})
   const respond = (number: number) => submissions.complete([{ type: 'result', number, result: null }], [])
   return { sent, submissions, submit, respond }

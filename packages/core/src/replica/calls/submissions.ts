@@ -59,7 +59,7 @@ interface Submission {
   onApplied: SubmitOptions['onApplied']
 
   /** Builds the error to report if the group runs a version for which the command has no input. */
-  readonly versionError: ParsedCommand['rejection']
+  readonly versionError: ParsedCommand['versionError']
 
   /** Stops watching the caller's deadline and signal. */
   disarm: () => void
@@ -120,7 +120,7 @@ export class Submissions {
       const { overload, clock, commandBytesMax } = this.#options
       const parsed = parse()
       const command = encodeSubmission(parsed, call, commandBytesMax)
-      const submission = createSubmission(parsed.name, parsed.rejection, command, resolve, reject)
+      const submission = createSubmission(parsed.name, parsed.versionError, command, resolve, reject)
       submission.onApplied = call.onApplied
 
       if (this.#queued.size === 0 && this.#hasRoomFor(submission)) {
@@ -139,7 +139,11 @@ export class Submissions {
   submitInternal(name: string, input: unknown, call: OnceOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { clock, commandBytesMax } = this.#options
-      const command = encodeSubmission({ name, given: input, variants: [{ input }] }, call, commandBytesMax)
+      const command = encodeSubmission(
+        { name, rawInput: input, variants: [{ input }] },
+        call,
+        commandBytesMax,
+      )
       const submission = createSubmission(name, null, command, resolve, reject)
 
       this.#admit(submission)

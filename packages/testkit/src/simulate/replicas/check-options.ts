@@ -72,7 +72,7 @@ function checkClients(machine: Machine, options: object, path: string, mayUpgrad
     bad(`${path}invariant must be a function${got(invariant)}`)
   }
   if (previous === undefined) {
-    if (mayUpgrade && !new MachineView(machine).shows(lowestVersion(machine))) {
+    if (mayUpgrade && !new MachineView(machine).canShow(lowestVersion(machine))) {
       bad(
         `${path}previous is missing. The client of version ${machine.version} cannot use the group before migrate has ` +
           'run. Give previous: { client } for the version before it, or upgrade: false',

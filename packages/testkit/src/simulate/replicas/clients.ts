@@ -462,7 +462,7 @@ export class ClientsWorkload implements Workload {
     const invoked = this.#invoke(view, replica, { read: name })
     replica.read(() => {
       const { index, state, versions } = replica.loop.replicated
-      if (!view.shows(versions.machine)) {
+      if (!view.canShow(versions.machine)) {
         this.#group.census.count('rejected for its version')
         return
       }

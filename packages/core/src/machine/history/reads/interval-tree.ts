@@ -1,17 +1,31 @@
-// Finds the ranges that contain an item, without visiting the others. It is a treap (Seidel and Aragon,
-// 1996), sorted by the lower ends. Each node knows the highest upper end below it (Cormen et al., "Interval
-// trees").
+// An interval tree, which finds the ranges that contain an item without visiting all the others.
+//
+// It is a binary search tree ordered by lower bound. Each node also stores the highest upper bound in its
+// subtree, which lets a search skip subtrees that end too early (Cormen et al., "Interval trees"). The tree
+// is balanced as a treap: every node has a pseudorandom priority, and a parent outranks its children (Seidel
+// and Aragon, 1996).
+//
+// A bound of `undefined` means that the range is open at that end.
 
 import { mix } from '../../../digest.ts'
-import { compareItems, type IndexItem, type ItemRange, isInRange } from '../../tables/table-indexes.ts'
+import {
+  compareItems,
+  type IndexItem,
+  type ItemRange,
+  meetsLowerBound,
+  meetsUpperBound,
+} from '../../tables/table-indexes.ts'
 
-/** A range in the tree. */
+/** A node of the tree, which also serves as the handle for deleting its range. */
 export interface Interval<Value> extends ItemRange {
   readonly value: Value
-  /** Sorts intervals with equal lower ends. Its hash is the priority. */
+
+  /** Breaks ties between equal lower bounds, and determines the priority. */
   readonly id: number
+
   left: Subtree<Value>
   right: Subtree<Value>
+
   /** The highest `below` in this subtree. */
   belowMax: IndexItem | undefined
 }
@@ -27,69 +41,122 @@ export class IntervalTree<Value> {
   }
 
   add({ from, below }: ItemRange, value: Value): Interval<Value> {
-    const interval = { from, below, value, id: ++this.#lastId, left: null, right: null, belowMax: below }
-    const [lower, higher] = split(this.#root, interval)
+    this.#lastId += 1
+    const interval = { from, below, value, id: this.#lastId, left: null, right: null, belowMax: below }
+
+    const { lower, higher } = split(this.#root, interval)
     this.#root = join(join(lower, interval), higher)
     return interval
   }
 
-  /** @param interval a result of `add` that was not deleted yet */
+  /** @param interval a result of `add` that is still in the tree */
   delete(interval: Interval<Value>): void {
     this.#root = remove(this.#root as Interval<Value>, interval)
   }
 
-  /** Returns the values of the ranges that contain an item. Without one, returns all. */
-  find(item?: IndexItem): Value[] {
+  /** Returns the values of the ranges that contain an item. */
+  findContaining(item: IndexItem): Value[] {
     const values: Value[] = []
-    const visit = (node: Subtree<Value>): void => {
-      if (node === null || (item && node.belowMax && compareItems(item, node.belowMax) >= 0)) return
-      visit(node.left)
-      if (item && node.from && compareItems(item, node.from) < 0) return
-      if (!item || isInRange(item, node)) values.push(node.value)
-      visit(node.right)
-    }
-    visit(this.#root)
+    collectContaining(this.#root, item, values)
+    return values
+  }
+
+  values(): Value[] {
+    const values: Value[] = []
+    collectAll(this.#root, values)
     return values
   }
 }
 
-function isBefore<Value>(a: Interval<Value>, b: Interval<Value>): boolean {
-  const order = a.from && b.from ? compareItems(a.from, b.from) : Number(!b.from) - Number(!a.from)
-  return (order || a.id - b.id) < 0
+function collectContaining<Value>(node: Subtree<Value>, item: IndexItem, values: Value[]): void {
+  if (node === null || !meetsUpperBound(item, node.belowMax)) return
+
+  collectContaining(node.left, item, values)
+
+  // If this range starts after the item, so do all ranges to its right.
+  if (!meetsLowerBound(item, node.from)) return
+
+  if (meetsUpperBound(item, node.below)) values.push(node.value)
+  collectContaining(node.right, item, values)
 }
 
-function link<Value>(node: Interval<Value>, left: Subtree<Value>, right: Subtree<Value>): Interval<Value> {
+function collectAll<Value>(node: Subtree<Value>, values: Value[]): void {
+  if (node === null) return
+
+  collectAll(node.left, values)
+  values.push(node.value)
+  collectAll(node.right, values)
+}
+
+/** Splits a tree into the intervals that sort before `pivot` and those that sort after it. */
+function split<Value>(
+  node: Subtree<Value>,
+  pivot: Interval<Value>,
+): { lower: Subtree<Value>; higher: Subtree<Value> } {
+  if (node === null) return { lower: null, higher: null }
+
+  if (sortsBefore(node, pivot)) {
+    const { lower, higher } = split(node.right, pivot)
+    return { lower: setChildren(node, node.left, lower), higher }
+  }
+
+  const { lower, higher } = split(node.left, pivot)
+  return { lower, higher: setChildren(node, higher, node.right) }
+}
+
+/** Merges two trees. Every interval in `lower` must sort before every interval in `higher`. */
+function join<Value>(lower: Subtree<Value>, higher: Subtree<Value>): Subtree<Value> {
+  if (lower === null) return higher
+  if (higher === null) return lower
+
+  if (priorityOf(lower) > priorityOf(higher)) {
+    return setChildren(lower, lower.left, join(lower.right, higher))
+  }
+  return setChildren(higher, join(lower, higher.left), higher.right)
+}
+
+/** Removes an interval from a subtree that contains it, and returns the subtree's new root. */
+function remove<Value>(node: Interval<Value>, interval: Interval<Value>): Subtree<Value> {
+  if (node === interval) return join(node.left, node.right)
+
+  if (sortsBefore(interval, node)) {
+    return setChildren(node, remove(node.left as Interval<Value>, interval), node.right)
+  }
+  return setChildren(node, node.left, remove(node.right as Interval<Value>, interval))
+}
+
+/** Replaces a node's children, updates its `belowMax`, and returns the node. */
+function setChildren<Value>(
+  node: Interval<Value>,
+  left: Subtree<Value>,
+  right: Subtree<Value>,
+): Interval<Value> {
   node.left = left
   node.right = right
-  node.belowMax = higherEnd(higherEnd(node.below, left), right)
+
+  node.belowMax = node.below
+  if (left !== null) node.belowMax = maxUpperBound(node.belowMax, left.belowMax)
+  if (right !== null) node.belowMax = maxUpperBound(node.belowMax, right.belowMax)
   return node
 }
 
-function higherEnd<Value>(end: IndexItem | undefined, tree: Subtree<Value>): IndexItem | undefined {
-  if (tree === null || end === undefined) return end
-  return tree.belowMax && compareItems(tree.belowMax, end) < 0 ? end : tree.belowMax
+function priorityOf<Value>(node: Interval<Value>): number {
+  return mix(node.id | 0)
 }
 
-function split<Value>(tree: Subtree<Value>, at: Interval<Value>): [Subtree<Value>, Subtree<Value>] {
-  if (tree === null) return [null, null]
-  if (isBefore(tree, at)) {
-    const [lower, higher] = split(tree.right, at)
-    return [link(tree, tree.left, lower), higher]
-  }
-  const [lower, higher] = split(tree.left, at)
-  return [lower, link(tree, higher, tree.right)]
+function sortsBefore<Value>(a: Interval<Value>, b: Interval<Value>): boolean {
+  const order = compareLowerBounds(a.from, b.from)
+  return order === 0 ? a.id < b.id : order < 0
 }
 
-function join<Value>(lower: Subtree<Value>, higher: Subtree<Value>): Subtree<Value> {
-  if (lower === null || higher === null) return lower ?? higher
-  return mix(lower.id | 0) > mix(higher.id | 0)
-    ? link(lower, lower.left, join(lower.right, higher))
-    : link(higher, join(lower, higher.left), higher.right)
+function compareLowerBounds(a: IndexItem | undefined, b: IndexItem | undefined): number {
+  if (a === b) return 0
+  if (a === undefined) return -1
+  if (b === undefined) return 1
+  return compareItems(a, b)
 }
 
-function remove<Value>(tree: Interval<Value>, interval: Interval<Value>): Subtree<Value> {
-  if (tree === interval) return join(tree.left, tree.right)
-  return isBefore(interval, tree)
-    ? link(tree, remove(tree.left as Interval<Value>, interval), tree.right)
-    : link(tree, tree.left, remove(tree.right as Interval<Value>, interval))
+function maxUpperBound(a: IndexItem | undefined, b: IndexItem | undefined): IndexItem | undefined {
+  if (a === undefined || b === undefined) return undefined
+  return compareItems(a, b) > 0 ? a : b
 }

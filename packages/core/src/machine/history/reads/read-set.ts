@@ -1,8 +1,10 @@
-// Records what a function reads of a state: its top-level fields, and the keys and ranges of its tables. The
-// function returns the same for each state that agrees in these. Convex calls this a read set.
+// Records which parts of a state a function reads: top-level fields, and keys and ranges of tables. As in
+// Convex, we call this the function's read set. The function returns the same result for any state that
+// agrees on those parts.
 //
-// The function gets stand-ins for the state and its tables, so other readers pay nothing. They are new
-// objects each time. Otherwise, a cache by state or by table would hide the reads.
+// The function receives recording stand-ins for the state and its tables, so that other readers pay nothing.
+// The stand-ins are created afresh for every call, because a cache keyed by state or by table would otherwise
+// hide reads.
 
 import { inspect } from 'node:util'
 import { localPrototype } from '../../../realms.ts'
@@ -10,95 +12,138 @@ import { internalsOf, type ReadLog, Table, tableFrom } from '../../tables/table.
 import type { IndexItem, ItemRange } from '../../tables/table-indexes.ts'
 import type { Bounds } from '../../tables/table-tree.ts'
 
-/** Stands for all keys of a table. A read in this order depends on which keys exist. */
-export const keyOrder: unique symbol = Symbol('keys')
-/** Stands for all keys of a table, too. A read in this order also depends on the values. */
-export const rowOrder: unique symbol = Symbol('rows')
+/** The table's own keys, for reads that depend only on which keys exist. */
+export const keysOnly: unique symbol = Symbol('keys')
 
-/** The order to which a range belongs: one of the symbols above, or the name of an index. */
-export type Order = typeof keyOrder | typeof rowOrder | string
+/** The table's own keys, for reads that depend on the values too. */
+export const keysAndValues: unique symbol = Symbol('rows')
 
-interface RangeRead extends ItemRange {
-  /** The field of the state that has the table. */
+/** What a range refers to: the table's own keys, or the index with this name. */
+export type KeySpace = typeof keysOnly | typeof keysAndValues | string
+
+export type Fields = Readonly<Record<string, unknown>>
+
+export interface RangeRead extends ItemRange {
+  /** The field of the state that holds the table. */
   readonly field: string
-  readonly order: Order
+
+  readonly keySpace: KeySpace
 }
 
 export interface ReadSet {
   /** The fields that were read as a whole. `null` stands for the whole state. */
   readonly fields: Set<string | null>
+
   readonly ranges: RangeRead[]
 }
 
-/** Returns the place of a key in `keyOrder` and `rowOrder`. */
-export const placeOf = (key: string): IndexItem => ({ by: key, key: '' })
+/** Represents a table's own key as an index item, so that all key spaces can be handled alike. */
+export function keyToItem(key: string): IndexItem {
+  return { by: key, key: '' }
+}
 
-/** Returns whether a state is a plain object. Only those have fields and tables. */
-export function hasFields(state: unknown): state is Readonly<Record<string, unknown>> {
+/** Whether a state is a plain object, which is the only kind of state that has fields and tables. */
+export function hasFields(state: unknown): state is Fields {
   if (typeof state !== 'object' || state === null) return false
+
   const prototype = localPrototype(state)
   return prototype === Object.prototype || prototype === null
 }
 
-/** Calls `read` with a stand-in for a frozen state. Its result must not keep the stand-in, or a table. */
+/**
+ * Calls `read` on a frozen state, and returns its result and its read set. The result must not hold on to the
+ * state's stand-in or to a table.
+ */
 export function recordReads<State, Result>(
   state: State,
   read: (state: State) => Result,
 ): { readonly result: Result; readonly reads: ReadSet } {
   const reads: ReadSet = { fields: new Set(), ranges: [] }
-  if (hasFields(state)) return { result: read(createStandIn(state, reads) as State), reads }
-  reads.fields.add(null)
-  return { result: read(state), reads }
+
+  if (!hasFields(state)) {
+    reads.fields.add(null)
+    return { result: read(state), reads }
+  }
+
+  const standIn = createStandIn(state, reads) as State
+  return { result: read(standIn), reads }
 }
 
-function createStandIn(state: Readonly<Record<string, unknown>>, reads: ReadSet): object {
-  const tables = new Map<string, Table<unknown>>()
-  const get = (field: string | symbol): unknown => {
-    const value = Reflect.get(state, field)
-    if (typeof field === 'symbol') return value
-    if (!(value instanceof Table)) {
-      reads.fields.add(field)
-      return value
-    }
-    if (!tables.has(field)) {
-      const { tree, owner } = internalsOf(value)
-      tables.set(field, tableFrom(tree, { ...owner, reads: createReadLog(field, reads.ranges) }))
-    }
-    return tables.get(field)
-  }
-  const has = (field: string | symbol): boolean => get(field) !== undefined || field in state
-  // The target is empty, because a proxy must return the very properties of a frozen target.
+function createStandIn(state: Fields, reads: ReadSet): object {
+  const readField = createFieldReader(state, reads)
+
+  // The state itself cannot be the target, because a proxy may not substitute the properties of a frozen
+  // target.
   const target = Object.create(Object.getPrototypeOf(state))
-  // The console looks behind a proxy, and would print `{}`.
+
+  // The console bypasses proxies, and would otherwise print the empty target.
   target[inspect.custom] = () => state
+
   return new Proxy(target, {
-    get: (_, field) => get(field),
-    has: (_, field) => has(field),
+    get: (_, field) => readField(field),
+
+    has(_, field) {
+      // Asking whether a field exists counts as reading it.
+      readField(field)
+      return field in state
+    },
+
     ownKeys() {
       reads.fields.add(null)
       return Reflect.ownKeys(state)
     },
-    getOwnPropertyDescriptor: (_, field) =>
-      has(field) && Object.hasOwn(state, field)
-        ? { value: get(field), enumerable: true, configurable: true }
-        : undefined,
+
+    getOwnPropertyDescriptor(_, field) {
+      const value = readField(field)
+      return Object.hasOwn(state, field) ? { value, enumerable: true, configurable: true } : undefined
+    },
+
     set: () => false,
     defineProperty: () => false,
     deleteProperty: () => false,
   })
 }
 
+/**
+ * Returns a function that reads a field and records the read. For a table, it returns a stand-in that records
+ * individual ranges instead.
+ */
+function createFieldReader(state: Fields, reads: ReadSet): (field: string | symbol) => unknown {
+  const tableStandIns = new Map<string, Table<unknown>>()
+
+  return (field) => {
+    const value = Reflect.get(state, field)
+    if (typeof field === 'symbol') return value
+
+    if (!(value instanceof Table)) {
+      reads.fields.add(field)
+      return value
+    }
+
+    if (!tableStandIns.has(field)) {
+      const { tree, owner } = internalsOf(value)
+      const recordingOwner = { ...owner, reads: createReadLog(field, reads.ranges) }
+      tableStandIns.set(field, tableFrom(tree, recordingOwner))
+    }
+    return tableStandIns.get(field)
+  }
+}
+
 function createReadLog(field: string, ranges: RangeRead[]): ReadLog {
-  const add = (order: Order, { from, below }: Bounds): void =>
-    void ranges.push({
+  function recordKeyRange(keySpace: KeySpace, { from, below }: Bounds): void {
+    ranges.push({
       field,
-      order,
-      from: from === undefined ? from : placeOf(from),
-      below: below === undefined ? below : placeOf(below),
+      keySpace,
+      from: from === undefined ? undefined : keyToItem(from),
+      below: below === undefined ? undefined : keyToItem(below),
     })
+  }
+
   return {
-    keys: (bounds) => add(keyOrder, bounds),
-    rows: (bounds) => add(rowOrder, bounds),
-    indexed: (order, { from, below }) => void ranges.push({ field, order, from, below }),
+    recordKeys: (bounds) => recordKeyRange(keysOnly, bounds),
+    recordRows: (bounds) => recordKeyRange(keysAndValues, bounds),
+    recordIndexRange(index, { from, below }) {
+      ranges.push({ field, keySpace: index, from, below })
+    },
   }
 }

@@ -1,135 +1,224 @@
-// Finds the readers that a change of the state concerns. The time depends on the size of the change and on
-// the number of these readers, and hardly on the number of others.
+// Finds the readers that a state change affects. A reader is anything with a read set (see read-set.ts), such
+// as a query that waits for its result to change.
+//
+// Readers are indexed by the fields and table ranges that they read. The time to process a change therefore
+// depends on its size and on the number of affected readers, and hardly at all on the number of other
+// readers.
 
 import { internalsOf, type Table } from '../../tables/table.ts'
 import type { IndexItem } from '../../tables/table-indexes.ts'
 import type { TableTree } from '../../tables/table-tree.ts'
 import { type Interval, IntervalTree } from './interval-tree.ts'
-import { hasFields, keyOrder, type Order, placeOf, type ReadSet, rowOrder } from './read-set.ts'
+import {
+  type Fields,
+  hasFields,
+  type KeySpace,
+  keysAndValues,
+  keysOnly,
+  keyToItem,
+  type RangeRead,
+  type ReadSet,
+} from './read-set.ts'
 
-/** A larger change of a table concerns all of its readers. Otherwise, one `clear` could take seconds. */
-const writesMax = 10_000
+/**
+ * After this many writes to a table, we assume that all of its readers are affected. Without a limit, a
+ * single `clear` could take seconds.
+ */
+const examinedWritesMax = 10_000
 
-/** Estimated memory of one range of a reader. */
+/** Estimated memory of one registered range. */
 const rangeBytes = 300
 
-/** One reader can take this fraction of the remaining memory. */
-const readerShare = 1 / 64
+/** The share of the remaining memory that a single reader may use. */
+const readerShareMax = 1 / 64
 
+/** The ranges that were read from one table. */
+type TableReaders<Reader> = Map<KeySpace, IntervalTree<Reader>>
+
+interface RegisteredRange<Reader> {
+  readonly tree: IntervalTree<Reader>
+  readonly interval: Interval<Reader>
+}
+
+/** Everywhere a reader is listed, so that it can be removed again. */
 interface Registration<Reader> {
-  readonly fields: readonly Set<Reader>[]
-  readonly ranges: readonly (readonly [IntervalTree<Reader>, Interval<Reader>])[]
+  readonly fieldSets: Set<Reader>[]
+  readonly ranges: RegisteredRange<Reader>[]
 }
 
 export class Readers<Reader> {
-  readonly #all = new Map<Reader, Registration<Reader>>()
-  /** The readers of whole fields. `null` stands for the whole state. */
-  readonly #ofFields = new Map<string | null, Set<Reader>>()
-  /** The readers of ranges, by the field of the table. */
-  readonly #ofTables = new Map<string, Map<Order, IntervalTree<Reader>>>()
-  #rangesLeft: number
+  readonly #registrations = new Map<Reader, Registration<Reader>>()
+
+  /** The readers of whole fields, where `null` stands for the whole state. */
+  readonly #fieldReaders = new Map<string | null, Set<Reader>>()
+
+  /** The readers of ranges, by the field that holds the table. */
+  readonly #tableReaders = new Map<string, TableReaders<Reader>>()
+
+  /** Number of further ranges that fit into memory. */
+  #rangeBudget: number
 
   /**
-   * @param bytesMax memory for ranges. If a reader's ranges do not fit, each change of their tables concerns
-   * it
+   * @param bytesMax the memory available for ranges. A reader whose ranges do not fit is treated as having
+   * read their tables in full
    */
   constructor(bytesMax: number) {
-    this.#rangesLeft = Math.floor(bytesMax / rangeBytes)
+    this.#rangeBudget = Math.floor(bytesMax / rangeBytes)
   }
 
   get size(): number {
-    return this.#all.size
+    return this.#registrations.size
   }
 
-  /** @param reader must not be among the readers */
+  /** Registers a reader, which must not be registered already. */
   add(reader: Reader, reads: ReadSet): void {
-    const fits = reads.ranges.length <= this.#rangesLeft * readerShare
-    const fields = fits ? reads.fields : new Set([...reads.fields, ...reads.ranges.map(({ field }) => field)])
-    const ranges = (fits ? reads.ranges : []).map((range) => {
-      const orders = findOrAdd(this.#ofTables, range.field, () => new Map<Order, IntervalTree<Reader>>())
-      const tree = findOrAdd(orders, range.order, () => new IntervalTree<Reader>())
-      return [tree, tree.add(range, reader)] as const
-    })
-    this.#rangesLeft -= ranges.length
-    this.#all.set(reader, {
-      fields: Array.from(fields, (field) => findOrAdd(this.#ofFields, field, () => new Set()).add(reader)),
-      ranges,
+    const fitsBudget = reads.ranges.length <= this.#rangeBudget * readerShareMax
+    const { fields, ranges } = fitsBudget ? reads : widenToFields(reads)
+
+    this.#rangeBudget -= ranges.length
+    this.#registrations.set(reader, {
+      ranges: ranges.map((range) => this.#registerRange(reader, range)),
+      fieldSets: Array.from(fields, (field) => this.#registerField(reader, field)),
     })
   }
 
   delete(reader: Reader): void {
-    const registration = this.#all.get(reader)
+    const registration = this.#registrations.get(reader)
     if (registration === undefined) return
-    this.#all.delete(reader)
-    for (const readers of registration.fields) readers.delete(reader)
-    for (const [tree, interval] of registration.ranges) tree.delete(interval)
-    this.#rangesLeft += registration.ranges.length
+
+    this.#registrations.delete(reader)
+    for (const readers of registration.fieldSets) readers.delete(reader)
+    for (const { tree, interval } of registration.ranges) tree.delete(interval)
+    this.#rangeBudget += registration.ranges.length
   }
 
   /** Removes and returns all readers. */
-  takeAll(): Reader[] {
-    const readers = [...this.#all.keys()]
+  removeAll(): Reader[] {
+    const readers = [...this.#registrations.keys()]
     for (const reader of readers) this.delete(reader)
     return readers
   }
 
   /**
-   * Removes and returns the readers of anything that differs between two states of one version of a machine.
+   * Removes and returns the readers of anything that differs between two states. Both must belong to the same
+   * version of the machine.
    */
-  takeConcerned(earlier: unknown, state: unknown): Reader[] {
-    if (Object.is(earlier, state)) return []
-    if (!hasFields(earlier) || !hasFields(state)) return this.takeAll()
-    const taken: Reader[] = []
-    const take = (readers: Iterable<Reader>): void => {
+  removeAffected(oldState: unknown, newState: unknown): Reader[] {
+    if (Object.is(oldState, newState)) return []
+    if (!hasFields(oldState) || !hasFields(newState)) return this.removeAll()
+
+    const removed: Reader[] = []
+    const remove = (readers: Iterable<Reader>): void => {
       for (const reader of readers) {
-        if (this.#all.has(reader)) taken.push(reader)
+        // A reader with overlapping ranges is found more than once.
+        if (this.#registrations.has(reader)) removed.push(reader)
         this.delete(reader)
       }
     }
-    for (const [field, readers] of this.#ofFields) {
-      if (readers.size === 0) this.#ofFields.delete(field)
-      else if (field === null || !hasSame(earlier, state, field)) take(readers)
+
+    for (const [field, readers] of this.#fieldReaders) {
+      if (readers.size === 0) this.#fieldReaders.delete(field)
+      else if (field === null || hasFieldChanged(oldState, newState, field)) remove(readers)
     }
-    for (const [field, orders] of this.#ofTables) {
-      if (earlier[field] !== state[field]) {
-        findInTable(orders, treeOf(earlier[field]), treeOf(state[field]), take)
+
+    for (const [field, tableReaders] of this.#tableReaders) {
+      if (oldState[field] !== newState[field]) {
+        removeAffectedByWrites(tableReaders, treeOf(oldState[field]), treeOf(newState[field]), remove)
       }
     }
-    return taken
+
+    return removed
+  }
+
+  #registerField(reader: Reader, field: string | null): Set<Reader> {
+    const readers = getOrCreate(this.#fieldReaders, field, () => new Set<Reader>())
+    readers.add(reader)
+    return readers
+  }
+
+  #registerRange(reader: Reader, range: RangeRead): RegisteredRange<Reader> {
+    const tableReaders = getOrCreate(this.#tableReaders, range.field, (): TableReaders<Reader> => new Map())
+    const tree = getOrCreate(tableReaders, range.keySpace, () => new IntervalTree<Reader>())
+    const interval = tree.add(range, reader)
+    return { tree, interval }
   }
 }
 
-function findInTable<Reader>(
-  orders: Map<Order, IntervalTree<Reader>>,
-  earlier: TableTree,
-  tree: TableTree,
-  take: (readers: Reader[]) => void,
+/** Replaces each range with a read of the whole field that holds its table. */
+function widenToFields(reads: ReadSet): ReadSet {
+  const fields = new Set(reads.fields)
+  for (const range of reads.ranges) fields.add(range.field)
+  return { fields, ranges: [] }
+}
+
+/**
+ * Goes through the writes to a table, and removes each reader as soon as it is found, so that the search can
+ * stop once no readers are left.
+ */
+function removeAffectedByWrites<Reader>(
+  tableReaders: TableReaders<Reader>,
+  oldTree: TableTree,
+  newTree: TableTree,
+  remove: (readers: Reader[]) => void,
 ): void {
-  const keys = tree.writtenSince(earlier)
-  for (let writes = 0; writes < writesMax; writes++) {
-    for (const [order, readers] of orders) if (readers.isEmpty) orders.delete(order)
-    const key: string | undefined = orders.size === 0 ? undefined : keys.next().value
-    if (key === undefined) return
-    for (const [order, readers] of orders) {
-      for (const item of listPlaces(order, key, earlier, tree)) take(readers.find(item))
+  const writtenKeys = newTree.writtenSince(oldTree)
+
+  for (let examined = 0; examined < examinedWritesMax; examined++) {
+    pruneEmptyKeySpaces(tableReaders)
+    if (tableReaders.size === 0) return
+
+    const { done, value: key } = writtenKeys.next()
+    if (done) return
+
+    for (const [keySpace, ranges] of tableReaders) {
+      for (const item of listAffectedItems(keySpace, key, oldTree, newTree)) {
+        remove(ranges.findContaining(item))
+      }
     }
   }
-  for (const readers of orders.values()) take(readers.find())
+
+  // There are too many writes to examine.
+  for (const ranges of tableReaders.values()) remove(ranges.values())
 }
 
-/** Returns the places in an order that the write of a key concerns. */
-function listPlaces(order: Order, key: string, earlier: TableTree, tree: TableTree): IndexItem[] {
-  if (order === rowOrder) return [placeOf(key)]
-  if (order === keyOrder) return earlier.has(key) === tree.has(key) ? [] : [placeOf(key)]
-  return [...earlier.itemsOf(order, key), ...tree.itemsOf(order, key)]
+function pruneEmptyKeySpaces<Reader>(tableReaders: TableReaders<Reader>): void {
+  for (const [keySpace, ranges] of tableReaders) {
+    if (ranges.isEmpty) tableReaders.delete(keySpace)
+  }
 }
 
-const treeOf = (table: unknown): TableTree => internalsOf(table as Table<unknown>).tree
+/** Returns the points in a key space that a write to `key` affects. */
+function listAffectedItems(
+  keySpace: KeySpace,
+  key: string,
+  oldTree: TableTree,
+  newTree: TableTree,
+): IndexItem[] {
+  if (keySpace === keysAndValues) return [keyToItem(key)]
 
-const hasSame = (a: Readonly<Record<string, unknown>>, b: typeof a, field: string): boolean =>
-  Object.is(a[field], b[field]) && field in a === field in b
+  if (keySpace === keysOnly) {
+    const wasAddedOrDeleted = oldTree.has(key) !== newTree.has(key)
+    return wasAddedOrDeleted ? [keyToItem(key)] : []
+  }
 
-function findOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value): Value {
+  // The row may have moved within the index, which affects the readers of both its old and its new position.
+  return [...oldTree.indexItemsForKey(keySpace, key), ...newTree.indexItemsForKey(keySpace, key)]
+}
+
+function hasFieldChanged(oldState: Fields, newState: Fields, field: string): boolean {
+  if (!Object.is(oldState[field], newState[field])) return true
+
+  // A field that is `undefined` differs from a missing one.
+  const existed = field in oldState
+  const exists = field in newState
+  return existed !== exists
+}
+
+function treeOf(table: unknown): TableTree {
+  return internalsOf(table as Table<unknown>).tree
+}
+
+function getOrCreate<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value): Value {
   const value = map.get(key) ?? create()
   map.set(key, value)
   return value

@@ -122,7 +122,7 @@ for (const [name, bytesMax] of [
       for (let step = 0; step < 120; step++) {
         const earlier = stage.state
         stage.change(stage.below(4))
-        for (const read of readers.takeConcerned(earlier, stage.state)) add(read)
+        for (const read of readers.removeAffected(earlier, stage.state)) add(read)
         for (const [read, result] of results) ok(isDeepStrictEqual(read(stage.state), result), `${read}`)
         is(readers.size, results.size)
       }
@@ -156,7 +156,7 @@ test('a write concerns no other readers', () => {
     const earlier = stage.state
     for (const [name, read] of Object.entries(cases)) readers.add(name, recordReads(earlier, read).reads)
     write()
-    return readers.takeConcerned(earlier, stage.state).sort()
+    return readers.removeAffected(earlier, stage.state).sort()
   }
   equal(
     findConcerned(() => set('b/1', 2)),
@@ -179,7 +179,7 @@ test('a huge change concerns all readers of its table, and no others', () => {
     for (let key = 0; key <= 10_000; key++) other.set(`${key}`, 0)
     other.set('z', 0)
   })
-  equal(readers.takeConcerned(earlier, stage.state), ['other'])
+  equal(readers.removeAffected(earlier, stage.state), ['other'])
 })
 
 const selections: ((state: State) => Iterable<[string, Row]>)[] = [
@@ -191,6 +191,29 @@ const selections: ((state: State) => Iterable<[string, Row]>)[] = [
   ({ rows }) => rows.whereRange('tag', { from: '7' }),
 ]
 
+/** Applies a selection's changes to its earlier rows, interrupting the comparison at random. */
+function replayChanges(selection: Selection, earlier: unknown, stage: Stage): Map<string, unknown> {
+  const rows = new Map(Array.from(selection.list(earlier, undefined), ([, row, key]) => [key, row]))
+
+  for (let last: string | undefined, isDone = false; !isDone; ) {
+    isDone = true
+    for (const change of selection.compare(earlier, stage.state, last)) {
+      if (typeof change === 'string') continue
+
+      const { key, before, after } = change
+      is(rows.get(key), before)
+      ok(!isDeepStrictEqual(before, after))
+      if (after === undefined) rows.delete(key)
+      else rows.set(key, after)
+
+      last = key
+      isDone = stage.below(20) > 0
+      if (!isDone) break
+    }
+  }
+  return rows
+}
+
 test("a selection's changes lead from its earlier rows to its later ones, even if they are interrupted", () => {
   for (const [seed, keyCount] of (isSample ? [10, 200] : [10, 200, 4_000]).entries()) {
     const stage = new Stage(seed, keyCount)
@@ -200,21 +223,7 @@ test("a selection's changes lead from its earlier rows to its later ones, even i
       stage.change([1, 5, 300][step % 3] as number)
       for (const select of selections) {
         const selection = Selection.of(select(earlier)) as Selection
-        const rows = new Map(Array.from(selection.list(earlier, undefined), ([, row, key]) => [key, row]))
-        for (let last: string | undefined, isDone = false; !isDone; ) {
-          isDone = true
-          for (const change of selection.compare(earlier, stage.state, last)) {
-            if (typeof change === 'string') continue
-            const { key, before, after } = change
-            is(rows.get(key), before)
-            ok(!isDeepStrictEqual(before, after))
-            if (after === undefined) rows.delete(key)
-            else rows.set(key, after)
-            last = key
-            isDone = stage.below(20) > 0
-            if (!isDone) break
-          }
-        }
+        const rows = replayChanges(selection, earlier, stage)
         ok(isDeepStrictEqual(rows, new Map(select(stage.state))), `${select}`)
       }
     }

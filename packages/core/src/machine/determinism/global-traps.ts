@@ -1,0 +1,164 @@
+// Temporary traps, which replace properties of global objects such as Date, Math, Intl and process while a
+// machine runs. Reducers are synchronous, so no other code ever sees the replacements.
+//
+// The console remains available to a machine, because its methods return nothing.
+
+import { forbiddenGlobals, hints, type MemberRule } from './forbidden-calls.ts'
+import { toPrintable } from './printable.ts'
+
+/** The reversible replacement of one property. */
+export interface Trap {
+  install(): void
+  remove(): void
+}
+
+/** The functions of guard.ts that the traps call. */
+interface Guard {
+  raiseViolation(call: string, hint: string): never
+
+  /** Runs a permitted function, such as `console.log`, that makes forbidden calls internally. */
+  withoutTraps<T>(run: () => T): T
+}
+
+/** The console methods that print values. */
+const consoleMethods = [
+  'log',
+  'info',
+  'warn',
+  'error',
+  'debug',
+  'trace',
+  'dir',
+  'dirxml',
+  'table',
+  'assert',
+  'group',
+  'groupCollapsed',
+  'timeLog',
+]
+
+// Captured at load time. The traps are created when a machine first runs, possibly in a test with a fake
+// `Date`, which must not outlive that test.
+const RealDate = Date
+const realParse = Date.parse
+
+/**
+ * An ISO date without a time, such as `2020-02-03`. It is parsed as UTC, unless a space precedes or follows
+ * it.
+ */
+const isoDateOnly = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/
+
+/** A trailing zone name or UTC offset, optionally followed by a comment in parentheses. */
+const timeZoneSuffix = /(Z|UTC?|GMT|[ECMP][SD]T|:\d\d(\.\d+)?\s*(UTC|GMT)?[+-]\d\d:?(\d\d)?)\s*(\(.*\)\s*)?$/i
+
+export function createGlobalTraps(guard: Guard): Trap[] {
+  return [
+    ...createDateTraps(guard),
+    ...forbiddenGlobals.flatMap((rule) => createFunctionTraps(rule, guard)),
+    ...consoleMethods.map((method) => createExemption(console, method, guard)),
+
+    // Node.js itself emits warnings, for example about deprecated functions, and does so via
+    // `process.nextTick`.
+    createExemption(process, 'emitWarning', guard),
+  ]
+}
+
+function createFunctionTraps([object, label, names, hint]: MemberRule, guard: Guard): Trap[] {
+  const traps: Trap[] = []
+
+  for (const name of resolveNames(object, names)) {
+    const owner = findPropertyOwner(object, name)
+    if (owner === null) continue
+
+    const original = Object.getOwnPropertyDescriptor(owner, name)
+    if (!original?.writable || typeof original.value !== 'function') continue
+
+    // A proxy preserves the function's properties, such as `process.hrtime.bigint`, which has its own trap.
+    const fail = () => guard.raiseViolation(label === '' ? name : `${label}.${name}`, hint)
+    traps.push(createTrap(owner, name, new Proxy(original.value, { apply: fail, construct: fail })))
+  }
+  return traps
+}
+
+/**
+ * Allows only the dates that are the same on every node. `new Date()` depends on the clock, while
+ * `new Date(year, month)` and strings in local time depend on the time zone.
+ */
+function createDateTraps({ raiseViolation }: Guard): Trap[] {
+  const GuardedDate = new Proxy(RealDate, {
+    construct(target, args, newTarget) {
+      if (args.length === 0) raiseViolation('new Date()', hints.time)
+      if (args.length > 1) raiseViolation('new Date(year, month, …)', `${hints.timeZone}, such as Date.UTC`)
+      if (isLocalTimeString(args[0])) raiseViolation(`new Date('${args[0]}')`, hints.missingTimeZone)
+
+      return Reflect.construct(target, args, newTarget)
+    },
+    apply: () => raiseViolation('Date()', hints.time),
+  })
+
+  const parse = (text: string): number => {
+    if (isLocalTimeString(text)) raiseViolation(`Date.parse('${text}')`, hints.missingTimeZone)
+    return realParse(text)
+  }
+
+  return [
+    createTrap(globalThis, 'Date', GuardedDate),
+    createTrap(RealDate.prototype, 'constructor', GuardedDate),
+    createTrap(RealDate, 'parse', parse),
+  ]
+}
+
+function isLocalTimeString(value: unknown): boolean {
+  if (typeof value !== 'string') return false
+  if (isoDateOnly.test(value) || timeZoneSuffix.test(value)) return false
+  return !Number.isNaN(realParse(value))
+}
+
+/**
+ * Lets a printing method run with the traps removed. The console needs this because, for example, it calls
+ * `process.nextTick` when it writes to a pipe.
+ */
+function createExemption(object: object, method: string, { withoutTraps }: Guard): Trap {
+  const print = (...args: readonly unknown[]): unknown =>
+    withoutTraps(() => {
+      // This trap has been removed too, so the lookup finds the original method.
+      const original = Reflect.get(object, method)
+      return Reflect.apply(original, object, toPrintable(method, args))
+    })
+
+  return createTrap(object, method, print)
+}
+
+function createTrap(object: object, name: string, replacement: unknown): Trap {
+  const properties = object as Record<string, unknown>
+  let original: unknown
+  let wasOwnProperty = true
+
+  return {
+    install() {
+      // Read the original every time, because a test may have replaced it with a fake in the meantime.
+      original = properties[name]
+      wasOwnProperty = Object.hasOwn(properties, name)
+      properties[name] = replacement
+    },
+
+    remove() {
+      if (wasOwnProperty) properties[name] = original
+      else delete properties[name]
+    },
+  }
+}
+
+function resolveNames(object: object, names: readonly string[] | RegExp): readonly string[] {
+  if (!(names instanceof RegExp)) return names
+  return Object.getOwnPropertyNames(object).filter((name) => names.test(name))
+}
+
+/** Returns the object in the prototype chain that defines a property. */
+function findPropertyOwner(object: object, name: string): object | null {
+  let owner: object | null = object
+  while (owner !== null && !Object.hasOwn(owner, name)) {
+    owner = Object.getPrototypeOf(owner)
+  }
+  return owner
+}
