@@ -70,6 +70,9 @@ importers:
       '@quorate/testkit':
         specifier: workspace:*
         version: link:packages/testkit
+      '@quorate/util':
+        specifier: workspace:*
+        version: link:packages/util
       '@types/node':
         specifier: 20.19.43
         version: 20.19.43
