@@ -72,9 +72,14 @@ function formatResponses(): string {
   return formatTable(['code', 'status', 'meaning'], rows)
 }
 
+/** Returns the members of a union type in core. It ends at the first line that is not indented. */
+function readUnion(name: string): string {
+  return findPart(readSources('packages/core/src'), new RegExp(`type ${name} =(.*?)\\n\\S`, 's'))
+}
+
 function formatOutages(): string {
   const sources =
-    findPart(readSources('packages/core/src'), /type Obstacle =(.*?)\n\n/s) +
+    readUnion('Obstacle') +
     readFileSync(join(root, 'packages/server/src/admin/status/operator-messages.ts'), 'utf8')
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
   return formatMeanings(explain(codes, outageMeanings))
@@ -100,8 +105,7 @@ function formatClientErrors(): string {
 }
 
 function formatReplicaErrors(): string {
-  const union = findPart(readSources('packages/core/src'), /type QuorateErrorCode =(.*?)\n\n/s)
-  return formatMeanings(readComments(union))
+  return formatMeanings(readComments(readUnion('QuorateErrorCode')))
 }
 
 type Meaning = readonly [code: string, meaning: string]
