@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { userInfo } from 'node:os'
 import type { Writable } from 'node:stream'
-import { startPerl, systemCalls } from '@quorate/lease/internal/process/perl'
+import { startPerl, systemCalls } from '@quorate/lease/process/internal'
 import { CommandLost, Connection, type Exit, type LaunchOptions } from './connection.ts'
 import { launcherProgram } from './program.ts'
 
@@ -12,6 +12,7 @@ import { launcherProgram } from './program.ts'
 export interface Launcher {
   /** Users that commands can run as at present. The first is the default. */
   readonly users: readonly string[]
+
   /**
    * Runs a command. Resolves when all of its processes have ended, including those in the background. If it
    * cannot be executed, its output says why, and its exit code is 126.
@@ -69,6 +70,7 @@ export const ownLauncher: Launcher = new OwnLauncher()
 export interface PrivilegedOptions {
   /** Called when `users` has changed. */
   readonly onChange: () => void
+
   /** Called with the reason when the privileged process cannot be reached, once for each outage. */
   readonly onOutage: (reason: string) => void
 }

@@ -22,7 +22,7 @@
 // PID namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- services/privileged
 
-import { readVariable, type SystemCalls } from '@quorate/lease/internal/process/perl'
+import { readVariable, type SystemCalls } from '@quorate/lease/process/internal'
 
 /** Returns the text of the launcher, for a CPU with these system calls. */
 export const launcherProgram = ({ clockGettime, pipe2, prctl }: SystemCalls): string => String.raw`
