@@ -59,7 +59,7 @@ export async function report(list: readonly Row[], versions: BenchResult['versio
     ]),
     '### Further results',
     formatFurtherResults(rows),
-    `${formatVersions(versions)}. [The raw results](performance/results.json) have each trial.`,
+    `${formatVersions(versions)}. [The raw results](../performance/results.json) have each trial.`,
   )
 }
 

@@ -3,7 +3,7 @@
 
 import { transportContract } from '@quorate/core/contracts'
 import type { CorosyncCluster } from '@quorate/testkit'
-import { clusterTest, isThorough, longTokenMs, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { clusterTest, longTokenMs, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { corosyncSubject } from '../support/corosync-subject.ts'
 
 const test = clusterTest('transport contract on corosync')
@@ -17,8 +17,11 @@ test('the cluster starts', async () => {
 // One test fills the queue. With a small queue, that takes fewer messages and less time.
 const subject = corosyncSubject(() => cluster, { queueBytesMax: 1024 * 1024 })
 const inOneRing = transportContract({ ...subject, abilities: ['kill'] })
-// The longest message has 64 MiB and keeps the daemons busy for seconds, so only `npm run test:all` sends it.
-for (const { name, run } of inOneRing) if (isThorough || !name.startsWith('the longest')) test(name, run)
+
+// test/corosync/longest-message.long.test.ts runs the case that is left out here.
+for (const { name, run } of inOneRing) {
+  if (!name.startsWith('the longest')) test(name, run)
+}
 
 test('the cluster restarts with a short token timeout', async () => {
   await sharedCluster(shortTokenMs)

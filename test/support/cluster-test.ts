@@ -24,11 +24,9 @@ export function clusterTest(name: string, obstacle: string | null = null): Test 
  */
 export const needsRoot: string | null = process.getuid?.() === 0 ? null : 'It needs root.'
 
-/** True in `npm run test:all`. Otherwise, the suites of test/smoke leave out their slow tests. */
-export const isThorough: boolean = process.env['QUORATE_TEST_ALL'] === '1'
-
 /** Token timeout for tests that break the ring, so that corosync notices soon. */
 export const shortTokenMs = 500
+
 /** Token timeout for tests whose ring must not break, even if the host is busy. */
 export const longTokenMs = 5000
 

@@ -31,7 +31,7 @@ export async function createProject(
   others: readonly string[] = [],
 ): Promise<string> {
   const project = temporaryFolder('bundle')
-  const needed = tarballs.filter((path) => /quorate-(client|lease)-[^/]*$/.test(path))
+  const needed = tarballs.filter((path) => /quorate-(client|lease|util)-[^/]*$/.test(path))
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(project, 'call.js'), call)
   await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...needed, ...others], project)
