@@ -139,10 +139,12 @@ function findFieldProblem(parts: readonly string[], timeZone: string): Problem {
     return `is ambiguous. Write ${asQuartz} if 1 is Sunday, as in Quartz and AWS, or ${asUnix} if 1 is Monday`
   }
 
+  // Use `match`, because `test` keeps state between calls on a global pattern.
   if (parts.some((part) => part.match(stepStart))) {
     return `has a step after a single number, as in Quartz. Write ${suggest(fields)}`
   }
 
+  // Only UTC allows seconds and years (see `parseCron` in expression.ts).
   if (timeZone !== 'UTC' && parts.length > partCounts.standard && fitsFiveParts(fields)) {
     return `must have 5 fields outside of UTC (got ${parts.length}). Write ${suggest(fields)}`
   }

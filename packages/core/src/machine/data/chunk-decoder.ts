@@ -4,6 +4,9 @@
 // which is a generator that is resumed with the container's next item. The decoder itself only reads tokens:
 // a scalar, a packed value, or the head of a container. If a chunk ends within a token, the decoder keeps
 // that token's bytes and tries again when more have arrived.
+//
+// format.ts defines kinds and heads. A packed value is a table's value that stays encoded until it is first
+// read.
 
 import { freeze } from 'immer'
 import { EntryHash } from '../tables/entry-hash.ts'

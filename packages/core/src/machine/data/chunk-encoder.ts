@@ -2,7 +2,7 @@
 // the bytes that `encode` would return.
 //
 // A recursive encoder could not pause between chunks. Instead, each open container is a generator that writes
-// its own head and property names, and yields its items for the encoder to write.
+// its own head (see format.ts) and property names, and yields its items for the encoder to write.
 
 import { TableTree } from '../tables/table-tree.ts'
 import { snapshotDepthMax, tag } from './format.ts'

@@ -29,6 +29,8 @@ export function encode(value: unknown): Uint8Array {
  */
 export function encodeAll(values: readonly unknown[], prefixBytes = 0): Uint8Array {
   writer.reset(prefixBytes)
+
+  // An earlier call that threw may have left its path behind.
   writer.path.length = 0
 
   try {

@@ -186,6 +186,7 @@ function estimateMapGrowth(
       growth += estimateMapEntryBytes(key, value)
     }
   }
+  // If every old key was kept, there are no deletions to look for.
   if (keptCount === before.size) return growth
 
   for (const [key, value] of before) {

@@ -79,14 +79,14 @@ export class Walk {
     else if (value === undefined) this.#hashWord(tag.undefined)
     else if (typeof value === 'boolean') this.#hashWord(value ? tag.true : tag.false)
     else if (typeof value === 'bigint') this.#hashCharacters(tag.bigint, value.toString(16))
-    else this.#reject()
+    else this.#throwUnserializable()
 
     this.bytes += estimateBytes(value)
     return value
   }
 
   #visitObject(value: object, depth: number): unknown {
-    if (depth > depthMax) this.#reject()
+    if (depth > depthMax) this.#throwUnserializable()
 
     if (Array.isArray(value)) return this.#visitArray(value, depth)
     if (Object.getPrototypeOf(value) === Object.prototype)
@@ -100,13 +100,13 @@ export class Walk {
     const prototype = localPrototype(value)
     if (prototype === Object.prototype) return this.#visitProperties(tag.object, value, depth)
     if (prototype === null) return this.#visitProperties(tag.bare, value, depth)
-    return this.#reject()
+    return this.#throwUnserializable()
   }
 
   #visitProperties(kind: number, object: object, depth: number): unknown {
     let copy: Record<string, unknown> | null = null
     if (this.#isCopying) {
-      if (Object.getOwnPropertySymbols(object).length > 0) this.#reject()
+      if (Object.getOwnPropertySymbols(object).length > 0) this.#throwUnserializable()
       copy = kind === tag.bare ? Object.create(null) : {}
     }
 
@@ -130,7 +130,7 @@ export class Walk {
     for (let index = 0; index < array.length; index++) {
       const item = array[index]
       const isHole = item === undefined && !(index in array)
-      if (isHole) this.#reject()
+      if (isHole) this.#throwUnserializable()
 
       const itemCopy = this.#visitValue(item, depth)
       copy?.push(itemCopy)
@@ -244,7 +244,7 @@ export class Walk {
     this.#high = high ^ (high >>> 13)
   }
 
-  #reject(): never {
+  #throwUnserializable(): never {
     // Let the encoder throw, because its error says what is wrong and where. Tracking the path here would
     // slow down every walk.
     encode(this.#root)

@@ -89,7 +89,7 @@ export function combine<const All extends Parts, Previous extends Machine | unde
   // all depend on the order.
   const sortedParts = Object.keys(parts)
     .toSorted()
-    .map((partName) => new Part(partName, parts[partName] as Machine))
+    .map((partName) => new PartAdapter(partName, parts[partName] as Machine))
 
   const machine: Machine & { readonly parts: All } = {
     name,
@@ -114,7 +114,7 @@ export function partsOf(machine: Machine | undefined): Parts {
 }
 
 /** Adapts one machine's names and functions to the combined machine. */
-class Part {
+class PartAdapter {
   readonly name: string
   readonly machine: Machine
   readonly functions: MachineFunctions
@@ -167,7 +167,7 @@ class Part {
 }
 
 /** Parses an input with the schema of the part to which the command belongs. */
-function parsePartInput(parts: readonly Part[], command: string, input: unknown): unknown {
+function parsePartInput(parts: readonly PartAdapter[], command: string, input: unknown): unknown {
   const [partName = ''] = command.split('/', 1)
   const part = parts.find(({ name }) => name === partName)
   if (part === undefined) return input
@@ -176,7 +176,7 @@ function parsePartInput(parts: readonly Part[], command: string, input: unknown)
 }
 
 /** Returns the rejection codes of all parts, or `null` if one of them allows any code. */
-function combineRejections(parts: readonly Part[]): Machine['rejections'] {
+function combineRejections(parts: readonly PartAdapter[]): Machine['rejections'] {
   const codeLists = parts.map((part) => part.machine.rejections)
   if (!codeLists.every((codes) => codes !== null)) return null
 
@@ -203,7 +203,7 @@ function combineLimits(partLimits: readonly MachineLimits[]): MachineLimits {
   return { ...combined, timersPerEntryMax: Math.min(...perEntryLimits) }
 }
 
-function combineFunctions(parts: readonly Part[], previousParts: Parts): MachineFunctions {
+function combineFunctions(parts: readonly PartAdapter[], previousParts: Parts): MachineFunctions {
   return {
     hasParts: true,
     reducers: new Map(parts.flatMap((part) => part.wrapAll(part.functions.reducers))),
@@ -226,7 +226,7 @@ function combineFunctions(parts: readonly Part[], previousParts: Parts): Machine
   }
 }
 
-function combineStates(parts: readonly Part[], createState: (part: Part) => unknown): object {
+function combineStates(parts: readonly PartAdapter[], createState: (part: PartAdapter) => unknown): object {
   const entries = parts.map((part) => {
     const state = createState(part)
     checkIsState(state)

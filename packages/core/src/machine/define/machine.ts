@@ -99,7 +99,9 @@ export type ReducerCommands<All, Inputs = unknown> = {
  * ```
  */
 export type DraftState<State> =
-  TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
+  TableNames<State> extends never
+    ? Draft<State>
+    : { -readonly [Name in keyof State]: DraftField<State[Name]> }
 
 /**
  * The state as readers see it: like `Immutable`, but with a `ReadonlyTable` for each table. A `DraftState` is
@@ -108,12 +110,12 @@ export type DraftState<State> =
 export type ReadonlyState<State> =
   TableNames<State> extends never
     ? Immutable<State>
-    : { readonly [Name in keyof State]: ReadonlyPart<State[Name]> }
+    : { readonly [Name in keyof State]: ReadonlyField<State[Name]> }
 
-type DraftPart<Part> = Part extends AnyTable ? Part : Draft<Part>
+type DraftField<Field> = Field extends AnyTable ? Field : Draft<Field>
 
-type ReadonlyPart<Part> =
-  Part extends Table<infer Value, infer Keys> ? ReadonlyTable<Value, Keys> : Immutable<Part>
+type ReadonlyField<Field> =
+  Field extends Table<infer Value, infer Keys> ? ReadonlyTable<Value, Keys> : Immutable<Field>
 
 /** The names of the state's fields that can hold a table. */
 type TableNames<State> = {

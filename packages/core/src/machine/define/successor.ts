@@ -15,10 +15,10 @@ import type { AnyEffects, AnyTimers, Context, InputOf } from './reducer-context.
 /** What `migrate` may return. Its tables need not have indexes, and may come straight from the old state. */
 export type MigratedState<State> =
   | ReadonlyState<State>
-  | (State extends object ? { readonly [Name in keyof State]: MigratedPart<State[Name]> } : never)
+  | (State extends object ? { readonly [Name in keyof State]: MigratedField<State[Name]> } : never)
 
-type MigratedPart<Part> =
-  Part extends Table<infer Value, infer _Keys> ? Table<Value> | ReadonlyTable<Value> : Immutable<Part>
+type MigratedField<Field> =
+  Field extends Table<infer Value, infer _Keys> ? Table<Value> | ReadonlyTable<Value> : Immutable<Field>
 
 /**
  * Loosens the `Context` of each function so that it accepts any timers and effects. This is necessary because

@@ -151,6 +151,8 @@ export function buildEffectFunctions(definitions: object): {
 /** Wraps an effect's `done` as a reducer whose input is `[input, outcome]`. */
 function createDoneReducer(name: string, definition: AnyDefinition) {
   const done = definition?.done
+
+  // Async functions and generators have different constructors.
   if (typeof done !== 'function' || done.constructor.name !== 'Function') {
     badOption(
       `effects.${name} needs done(state, input, outcome), a synchronous function (got ${inspect(done)})`,

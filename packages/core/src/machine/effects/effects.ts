@@ -6,6 +6,11 @@
 // 2. Assigned. The worker makes an attempt and reports how it went (`$settle`). If the worker does not renew
 //    its lease in time, the attempt counts as lost. An effect that is to be retried goes back to waiting.
 // 3. Ended. The effect's `done` function runs at the end of the entry, and the effect is removed.
+//
+// The stage is not stored, but follows from two fields (see `isWaiting`, `isAssigned` and `hasEnded`).
+//
+// `Effect` objects are immutable, so every change stores a new one. Once an effect has ended, its object is
+// never replaced, which lets us tell it by identity from a later effect that reuses the key.
 
 import type { Incarnation, Process } from '../../model/identity.ts'
 import { decode } from '../data/decode.ts'
@@ -74,8 +79,13 @@ export class Effects {
   readonly #byKey = new HashedMap<Effect>()
   readonly #waiting = new WaitingEffects()
   readonly #workers: Workers
-  #ended: EndedEffect[] = []
   #startedCount: number
+
+  /**
+   * The effects that ended during the current entry. `doneCalls` shares this array with its result, so it
+   * must be modified in place until all of those calls have run.
+   */
+  #ended: EndedEffect[] = []
 
   constructor({ started, effects, workers, nodes }: SavedEffects = noEffects) {
     const onWorkersChange = () => this.#waiting.invalidateCache()
@@ -177,13 +187,12 @@ export class Effects {
     const effect = this.#byKey.get(key)
     if (effect === undefined || effect.isStopped || isReserved(effect.name)) return
 
-    // An effect that has already ended must remain the same object, because `remove` compares by identity.
-    const hasEnded = effect.waitsUntilMs === null && effect.worker === null
-    if (hasEnded) return
+    // It is too late to change the outcome, and `remove` would not recognize a modified copy.
+    if (hasEnded(effect)) return
 
     const stopped = { ...effect, isStopped: true }
     this.#set(key, stopped)
-    if (effect.waitsUntilMs !== null) this.#end(stopped, { status: 'stopped' }, effect.waitsUntilMs)
+    if (isWaiting(effect)) this.#end(stopped, { status: 'stopped' })
   }
 
   /** Records a worker's offer, and starts any reserved effect that is offered for the first time. */
@@ -191,6 +200,7 @@ export class Effects {
     this.#workers.register(process, offer, nowMs)
 
     for (const name of Object.keys(offer.effects).filter(isReserved)) {
+      // Copy the bytes, because they are a view into a larger buffer that the effect would keep alive.
       const input = encode(undefined).slice()
       this.start({ key: reservedKey(name), name, input, isByUser: false, labels: [], avoid: [] }, nowMs)
     }
@@ -211,7 +221,7 @@ export class Effects {
       // The worker handed the effect back, so the attempt does not count.
       this.#retry({ ...effect, attempt: effect.attempt - 1 }, { status: 'lost' }, nowMs)
     } else if (retryAfterMs === null) {
-      this.#end(effect, outcome, nowMs)
+      this.#finishLastAttempt(effect, outcome, nowMs)
     } else {
       this.#retry({ ...effect, lastError: describeFailure(outcome) }, outcome, nowMs + retryAfterMs)
     }
@@ -231,11 +241,15 @@ export class Effects {
     }
   }
 
-  /** Returns the pending calls to `done`. The list is live, and grows if a `done` stops a waiting effect. */
+  /**
+   * Returns a live view of the pending calls to `done`. If one of them stops a waiting effect, the view
+   * grows, so that the stopped effect's `done` runs in the same entry.
+   */
   doneCalls(): CommandSource {
     return new DoneCalls(this, this.#ended)
   }
 
+  /** Cleans up after `doneCalls`, removing any effect that a rollback put back because its `done` threw. */
   removeEnded(): void {
     if (this.#ended.length === 0) return
 
@@ -243,14 +257,14 @@ export class Effects {
     this.#setEnded([])
   }
 
-  /** Removes an effect, unless a new one has taken over its key. */
+  /** Removes an ended effect, unless a new one has taken over its key. */
   remove(effect: Effect): void {
     if (this.#byKey.get(effect.key) === effect) this.#set(effect.key, undefined)
   }
 
   /** Removes an effect without calling its `done`. If it is assigned, its worker will abort the attempt. */
   drop(effect: Effect): void {
-    if (effect.worker !== null) this.#workers.release(effect)
+    if (isAssigned(effect)) this.#workers.release(effect)
 
     this.#set(effect.key, undefined)
     this.#setEnded(this.#ended.filter((ended) => ended.effect !== effect))
@@ -283,6 +297,8 @@ export class Effects {
 
   #startAttempt(effect: Effect, worker: RegisteredWorker, nowMs: number, token: number): void {
     const { attemptsIfLost } = worker.effects[effect.name] as OfferedEffect
+
+    // Move this node to the end of `avoid`, which makes it the last choice for a retry (R14.11).
     const otherAvoidedNodes = effect.avoid.filter((nodeid) => nodeid !== worker.nodeid)
 
     this.#set(effect.key, {
@@ -305,26 +321,36 @@ export class Effects {
     if (effect.attempt < effect.attemptsIfLost) {
       this.#retry({ ...effect, lastError: describeFailure(outcome) }, outcome, nowMs)
     } else {
-      this.#end(effect, outcome, nowMs)
+      this.#finishLastAttempt(effect, outcome, nowMs)
     }
   }
 
-  /** Puts an effect back into its queue, unless a reducer has stopped it in the meantime. */
+  /** Schedules another attempt, or ends the effect if a reducer has stopped it in the meantime. */
   #retry(effect: Effect, outcome: EffectOutcome, waitsUntilMs: number): void {
     if (effect.isStopped) {
-      this.#end(effect, outcome, waitsUntilMs)
+      this.#end(effect, outcome)
     } else {
-      this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
+      this.#requeue(effect, waitsUntilMs)
     }
   }
 
-  /** Ends an effect, whose key stays in use until `done` starts. A reserved effect is retried instead. */
-  #end(effect: Effect, outcome: EffectOutcome, nowMs: number): void {
+  /**
+   * Ends an effect that gets no retry. A reserved effect never ends, and waits for its next worker instead.
+   */
+  #finishLastAttempt(effect: Effect, outcome: EffectOutcome, nowMs: number): void {
     if (isReserved(effect.name)) {
-      this.#retry(effect, outcome, nowMs)
-      return
+      this.#requeue(effect, nowMs)
+    } else {
+      this.#end(effect, outcome)
     }
+  }
 
+  #requeue(effect: Effect, waitsUntilMs: number): void {
+    this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
+  }
+
+  /** Ends an effect and queues the call to its `done`. The key stays in use until that call starts. */
+  #end(effect: Effect, outcome: EffectOutcome): void {
     const ended = { ...effect, worker: null, waitsUntilMs: null }
     this.#set(effect.key, ended)
 
@@ -358,13 +384,13 @@ export class Effects {
   }
 
   #addToIndexes(effect: Effect): void {
-    if (effect.waitsUntilMs !== null) this.#waiting.add(effect)
-    if (effect.worker !== null) this.#workers.adjustLoad(effect.worker, effect, 1)
+    if (isWaiting(effect)) this.#waiting.add(effect)
+    if (isAssigned(effect)) this.#workers.adjustLoad(effect.worker, effect, 1)
   }
 
   #removeFromIndexes(effect: Effect): void {
-    if (effect.waitsUntilMs !== null) this.#waiting.delete(effect)
-    if (effect.worker !== null) this.#workers.adjustLoad(effect.worker, effect, -1)
+    if (isWaiting(effect)) this.#waiting.delete(effect)
+    if (isAssigned(effect)) this.#workers.adjustLoad(effect.worker, effect, -1)
   }
 
   #saveWith<T>(effects: T): Omit<SavedEffects, 'effects'> & { readonly effects: T } {
@@ -391,7 +417,7 @@ class DoneCalls implements CommandSource {
   }
 
   /** Loads a call and removes its effect, so that `done` can start another one with the same key. */
-  read(index: number): void {
+  prepare(index: number): void {
     const ended = this.#ended[index] as EndedEffect
     this.#effects.remove(ended.effect)
 
@@ -403,6 +429,18 @@ class DoneCalls implements CommandSource {
   encoded(): Uint8Array {
     return Buffer.concat(this.#ended.map((ended) => encodeCommand(ended.effect.name, decodeDoneInput(ended))))
   }
+}
+
+function isWaiting(effect: Effect): boolean {
+  return effect.waitsUntilMs !== null
+}
+
+function isAssigned(effect: Effect): effect is Effect & { readonly worker: Incarnation } {
+  return effect.worker !== null
+}
+
+function hasEnded(effect: Effect): boolean {
+  return !isWaiting(effect) && !isAssigned(effect)
 }
 
 function decodeDoneInput({ effect, outcome }: EndedEffect): readonly unknown[] {

@@ -190,7 +190,7 @@ export class Workers {
       this.#byIncarnation.set(incarnation, worker)
     }
 
-    // An offer replaces `effects` and `labels` together, so comparing `effects` is enough.
+    // Every offer brings a new `effects` object, so comparing it by identity also detects new `labels`.
     const isSameOffer = worker?.effects === previous?.effects && worker?.isMember === previous?.isMember
     if (!isSameOffer) this.#onOfferChange()
   }

@@ -1,9 +1,10 @@
 // The storage behind `replica.history`: a bounded list of the most recently applied entries, each with the
-// calls that it made and the resulting state. States are immutable and share their unchanged parts, so an old
-// state only costs memory for what has changed since.
+// calls that it made and the resulting state. States are immutable and share their unchanged objects, so an
+// old state only costs memory for what has changed since.
 //
-// The replicated state writes to the log, and `History` reads from it. A follower, which is a listener of
-// `History.follow`, tracks its progress by the number of entries that it has seen (see `totalCount`).
+// This list is local to a replica, and is not the replicated log. `ReplicatedState` writes to it, and
+// `History` reads from it. A follower, which is a listener of `History.follow`, tracks its progress by the
+// number of entries that it has seen (see `totalCount`).
 
 import { getHeapStatistics } from 'node:v8'
 import type { Index } from '../../model/entry.ts'

@@ -129,6 +129,7 @@ export class History<State> {
 
   /** Iterates over the entries before the index `before`, newest first. Default: all entries. */
   *entries(before: Index = Number.POSITIVE_INFINITY): IterableIterator<HistoryEntry<State>> {
+    // Iterate over a copy, because the log may drop entries while the iterator is suspended.
     for (const entry of this.#log.entries.toReversed()) {
       if (entry.index < before) yield this.#toPublicEntry(entry)
     }
@@ -160,6 +161,8 @@ export class History<State> {
     let newer: { readonly entry: HistoryEntry<State>; readonly value: Value } | undefined
     let comparisons = 0
 
+    // Going backwards, we only learn what an entry changed on reaching its predecessor, so it waits in
+    // `newer`.
     for (const logged of this.#log.entries.toReversed()) {
       if (logged.index >= before || !this.#view.canShow(logged.version)) continue
 
@@ -233,7 +236,8 @@ export class History<State> {
     }
     if (canShowState) return entry
 
-    // The rest of the entry is still readable, so fail only when the state itself is accessed.
+    // The rest of the entry is still readable, so fail only when the state itself is accessed. The getter is
+    // not enumerable, so that copying or serializing the entry does not throw.
     return Object.defineProperty(entry, 'state', {
       get() {
         throw stateShapeError(view, index, version)

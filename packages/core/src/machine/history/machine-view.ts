@@ -240,6 +240,7 @@ export class MachineView {
     const name = this.prefix + command
     const parse = (machine: Machine): unknown => (isParsed ? rawInput : machine.parseInput(name, rawInput))
 
+    // With a single version, no switch can happen while the command is in flight, so one variant is enough.
     const isOnlyVersion = this.#latest.previous === undefined && this.machine === this.#findRunning(noVersion)
     if (isOnlyVersion) {
       return { name, rawInput, variants: [{ input: parse(this.#latest) }], versionError: null }

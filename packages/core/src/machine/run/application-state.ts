@@ -1,4 +1,4 @@
-// Holds the application's part of the replicated state, and calls the reducers and other machine functions
+// Holds the application's half of the replicated state, and calls the reducers and other machine functions
 // that change it. For each entry, the `EntryRunner` (../state/entry-runner.ts) passes the commands to
 // `apply`, which runs their reducers on an immer draft, checks the result and makes it the new state. A
 // function that throws has its changes undone, so a rejected or failed command leaves the state as it was.
@@ -14,8 +14,8 @@
 // - Once a command has put an object into the draft, the next command gets a new draft. Otherwise immer would
 //   let that command modify the object itself rather than a copy, and the change would show up wherever else
 //   the state or the application refers to the object.
-// - A draft stays open when the replica pauses at the end of its time slice, so that the timing of these
-//   pauses has no effect on which commands share a draft.
+// - A draft stays open when the replica pauses to let the event loop run (see pacer.ts), so that the timing
+//   of these pauses has no effect on which commands share a draft.
 
 import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../../errors.ts'
@@ -155,7 +155,7 @@ export class ApplicationState {
         context.endCall()
         this.#commitDraft(draft)
       } catch (thrown) {
-        const error = requireDeterministic(thrown)
+        const error = rethrowUnlessDeterministic(thrown)
         undo()
         context.recordFailure(error)
       }
@@ -232,6 +232,8 @@ export class ApplicationState {
     if (this.#bytesSinceFingerprint < fingerprintIntervalBytes) return
 
     this.#bytesSinceFingerprint = 0
+
+    // The result is not needed. Computing it fills the cache that the next call will use.
     this.fingerprint()
   }
 
@@ -259,7 +261,7 @@ export class ApplicationState {
       haveAllReturned = true
       this.#commitDraft(draft)
     } catch (thrown) {
-      const error = requireDeterministic(thrown)
+      const error = rethrowUnlessDeterministic(thrown)
       undo()
       if (!haveAllReturned) return yield* this.#recoverFromError(batch, start, index, error)
 
@@ -309,7 +311,7 @@ export class ApplicationState {
   }
 
   #runCommand(draft: object, index: number, { commands, context, pacer }: Batch): CommandResponse {
-    commands.read(index)
+    commands.prepare(index)
     const { name } = commands
     if (name === null) return notCalled
 
@@ -422,7 +424,7 @@ function isExpectedRejection(error: unknown, { phase, callLimits }: EntryContext
 }
 
 /** Returns a caught error in a readable form, or rethrows it if other replicas might not get it. */
-function requireDeterministic(thrown: unknown): unknown {
+function rethrowUnlessDeterministic(thrown: unknown): unknown {
   const error = toReadableError(thrown)
   if (!isDeterministic(error)) throw error
   return error

@@ -58,13 +58,13 @@ const reducers = {
   },
 
   /** Drains or resumes a node. */
-  $drain(_state: unknown, order: DrainOrder, { effects }: EntryContext) {
-    const { nodeid, isDraining } = order
+  $drain(_state: unknown, request: DrainOrder, { effects }: EntryContext) {
+    const { nodeid, isDraining } = request
     check(nodeidsProblem([nodeid]) === null)
     check(typeof isDraining === 'boolean')
     if (isDraining) check(effects.nodes.nodeids.length < nodesMax)
 
-    effects.nodes.drain(order)
+    effects.nodes.drain(request)
   },
 
   /** Changes a metadata record by compare-and-set. */

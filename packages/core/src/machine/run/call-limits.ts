@@ -6,7 +6,8 @@
 // - All other functions, such as lease expiries and an effect's `done`, run only once. They are exempt,
 //   because rejecting them would lose their work.
 //
-// A call that was caused by one of a service's users may fill only the users' share of each limit.
+// A call that was caused by one of a service's users may fill only a fraction of each limit, called the
+// users' share, so that room remains for operators and workers (see caller.ts).
 
 import { Rejection } from '../../errors.ts'
 import type { MachineLimits } from '../define/limits.ts'

@@ -11,21 +11,21 @@ const bytes = Buffer.concat(three)
 
 test('commands can be read in any order, each time with a new copy of the input', () => {
   const batch = new CommandBatch(bytes, 3)
-  batch.read(1)
+  batch.prepare(1)
   const first = batch.input
   assert.equal([batch.name, first], ['put', { key: 'k' }])
-  batch.read(0)
+  batch.prepare(0)
   assert.equal([batch.name, batch.input], ['add', 5])
-  batch.read(2)
+  batch.prepare(2)
   assert.equal([batch.name, batch.input], ['reset', undefined])
-  batch.read(1)
+  batch.prepare(1)
   assert.equal(batch.input, first)
   assert.is.not(batch.input, first)
 })
 
 test('a batch can be a range of the commands that were sent', () => {
   const batch = new CommandBatch(bytes, 3, 1, 2)
-  batch.read(0)
+  batch.prepare(0)
   assert.equal([batch.count, batch.name], [1, 'put'])
 })
 
@@ -42,7 +42,7 @@ test('a batch is refused if its bytes do not hold the given number of commands',
 test('a command without a name is refused', () => {
   const batch = new CommandBatch(new Uint8Array(4), 1)
   assert.throws(
-    () => batch.read(0),
+    () => batch.prepare(0),
     (error: QuorateError) => error.code === 'Malformed',
   )
 })

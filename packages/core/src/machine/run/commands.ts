@@ -45,7 +45,7 @@ export interface CallCause {
   /** For commands, the client that sent the command, if it is known. */
   readonly caller?: Caller | null
 
-  /** For timers and `done`, whether a user has caused the timer or effect. */
+  /** For timers and `done`, whether a service's user caused the timer or effect (see caller.ts). */
   readonly isByUser?: boolean
 
   /** For timers, the time for which the timer was scheduled. */
@@ -63,7 +63,7 @@ export interface CallCause {
 
 /**
  * A cursor over calls that the machine must make in order: clients' commands, due timers, or the `done`
- * functions of effects that have ended. A command may be read several times, and gets a fresh copy of its
+ * functions of effects that have ended. A command may be prepared several times, and gets a fresh copy of its
  * input each time.
  */
 export interface CommandSource extends CallCause {
@@ -73,13 +73,16 @@ export interface CommandSource extends CallCause {
    */
   readonly count: number
 
-  /** Name of the command that was read last; `null` if nothing must run, as for a cancelled timer. */
+  /** Name of the command that was prepared last; `null` if nothing must run, as for a cancelled timer. */
   readonly name: string | null
 
   readonly input: unknown
 
-  /** Loads the command at `index` into `name`, `input` and the fields of `CallCause`. */
-  read(index: number): void
+  /**
+   * Gets the command at `index` ready to run, and loads it into `name`, `input` and the fields of
+   * `CallCause`. For a timer or effect, this also consumes it, which is undone if the call is rolled back.
+   */
+  prepare(index: number): void
 
   /** Called after the command at `index` was rejected. The source may then drop all later commands. */
   onRejected?(index: number): void
@@ -151,7 +154,7 @@ export class CommandBatch implements CommandSource {
     this.#version = version
   }
 
-  read(index: number): void {
+  prepare(index: number): void {
     const reader = this.#reader
     reader.seek(this.#offsetOf(index) + lengthBytes, this.#offsetOf(index + 1))
 
@@ -206,7 +209,7 @@ export function* callsOf(
   const batch = new CommandBatch(body.commands, body.count, 0, body.count, version)
 
   for (let index = 0; index < batch.count; index++) {
-    batch.read(index)
+    batch.prepare(index)
 
     const unwrapped = readCaller(batch.name, batch.input)
     const { name, input } = unwrapped ?? batch

@@ -41,6 +41,8 @@ const uncheckedGrowthMax = 10_000
 /** Returns false once an object has been put into the draft, after which the next command needs a new one. */
 export function canServeAnotherCommand(draft: object): boolean {
   const { callbacks_, scope_ } = (draft as Draft)[recordKey]
+
+  // Each drafted object accounts for one callback, so any further callback belongs to an added object.
   return callbacks_.length === scope_.drafts_.length
 }
 
@@ -88,7 +90,7 @@ function checkChanges({ base_: base, copy_: copy, assigned_: assigned }: DraftRe
 function checkNewValue(value: unknown, depth: number): void {
   if (typeof value !== 'object' || value === null || isDraft(value)) return
 
-  // The object may have been created in another realm, such as a `vm` context.
+  // The object may have been created in another realm, such as a `vm` context. If so, give it our prototype.
   adopt(value)
   if (!isDraftable(value) || Object.isFrozen(value)) return
 

@@ -4,6 +4,10 @@
 //
 // A pause between two log entries is cheap. A pause within an entry needs a checkpoint of the state for
 // readers to use in the meantime (see ../state/replicated-state.ts), so it is reserved for long entries.
+//
+// Each entry is bracketed by `startEntry` and `endEntry`. In between, every call to the machine is preceded
+// by `endPreviousCall` and then `startCall`. As on a stopwatch, a lap is the time between two readings of the
+// clock.
 
 import type { Phase } from './machine-failure.ts'
 

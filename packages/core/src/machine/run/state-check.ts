@@ -48,6 +48,7 @@ function checkObject(value: object, before: unknown): void {
   // wrapped the old value in a new object.
   if (path.length >= depthMax) fail(`it nests deeper than ${depthMax} levels, perhaps in a circle`)
 
+  // `adopt` gives an object from another realm this realm's prototype, which fails if the object is frozen.
   const prototype = localPrototype(value)
   const isLocal = adopt(value)
   if (!isLocal && prototype !== Array.prototype && prototype !== Object.prototype) {

@@ -45,7 +45,7 @@ export class DueTimers implements CommandSource {
   }
 
   /** Loads a timer's call. It first removes the timer or, for a cron timer, advances it to its next time. */
-  read(index: number): void {
+  prepare(index: number): void {
     const timer = this.#due[index] as Timer
     const { dueMs, next } = this.#planFiring(timer)
 

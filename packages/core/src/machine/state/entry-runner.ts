@@ -4,6 +4,8 @@
 // Everything that the runner changes directly can be rolled back. Sessions, idempotency keys and the
 // membership cannot, so it defers those updates to a `Completion`, which `ReplicatedState` calls once the
 // entry can no longer fail.
+//
+// A VIEW entry starts an epoch, and records the group's members, voters and versions for it.
 
 import type { CommandsBody, EntryBody, ViewBody } from '../../model/entry.ts'
 import { allVoters } from '../../model/group.ts'
@@ -65,7 +67,8 @@ export class EntryRunner {
     const startsEpoch = body.type === 'view'
     timers.compensateForStall(timeMs, this.#context.now, startsEpoch)
 
-    // Only one version of the machine runs in an entry, so timers that are due at a switch wait for the next.
+    // Only one version of the machine runs in an entry, so timers that are due at a switch wait for the next
+    // entry.
     const switchesVersion = startsEpoch && body.versions.machine !== versions.machine
     if (!switchesVersion) yield* this.#fireTimers()
 
@@ -104,7 +107,7 @@ export class EntryRunner {
       return (self) => (body.origin === self ? listOutcomes(undefined, body, new Map()) : none)
     }
 
-    const commands = this.#selectDueCommands(session, body)
+    const commands = this.#selectRunnableCommands(session, body)
     let responses: readonly CommandResponse[] = none
     if (commands !== null) {
       this.#context.beginPhase('commands', session.process)
@@ -124,7 +127,7 @@ export class EntryRunner {
   /**
    * Returns the commands that are neither duplicates nor out of order (R10.5), or `null` if there are none.
    */
-  #selectDueCommands(session: Session, body: CommandsBody): KeyedCommands | null {
+  #selectRunnableCommands(session: Session, body: CommandsBody): KeyedCommands | null {
     const { keys, limits, versions } = this.#group
     const { from, to } = session.dueRange(body, limits.openCommandsMax)
     if (from === to) return null

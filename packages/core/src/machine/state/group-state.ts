@@ -155,6 +155,7 @@ function createEncoder(
   collections: Collections,
   application: unknown,
 ): ChunkEncoder {
+  // `keys` stays among the other fields and is overwritten below, so it keeps its position in the encoding.
   const { sessions, timers, effects, metadata, ...otherFields } = state
   const group: Record<keyof SavedGroup, unknown> = {
     ...otherFields,

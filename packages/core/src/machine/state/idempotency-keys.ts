@@ -162,6 +162,7 @@ export class IdempotencyKeys {
 
   /** Drops up to `limit` expired keys. */
   sweep(nowMs: number, limit: number = sweptPerEntryMax): void {
+    // Only the tree is indexed by expiry, and the write buffer may hold a newer record for one of its keys.
     if (this.#firstExpiryMs < nowMs) this.#flush()
 
     for (let dropped = 0; dropped < limit && this.#firstExpiryMs < nowMs; dropped++) {

@@ -61,7 +61,9 @@ export class KeyedCommands implements CommandSource {
   readonly #nowMs: number
   readonly #stateBytesMax: number
 
-  /** The verdicts by position. A command can be read several times, and must get the same one each time. */
+  /**
+   * The verdicts by position. A command can be prepared several times, and must get the same one each time.
+   */
   readonly #verdicts = new Map<number, Verdict>()
 
   /** The keyed commands that run in this entry, in order. */
@@ -85,8 +87,9 @@ export class KeyedCommands implements CommandSource {
     this.#stateBytesMax = stateBytesMax
   }
 
-  read(index: number): void {
-    this.#commands.read(index)
+  /** Unwraps a command and, the first time, decides whether it runs. If it must not, `name` is `null`. */
+  prepare(index: number): void {
+    this.#commands.prepare(index)
 
     const unwrapped = readCaller(this.#commands.name, this.#commands.input)
     const { name, input } = unwrapped ?? this.#commands

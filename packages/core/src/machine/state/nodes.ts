@@ -3,7 +3,8 @@
 //
 // - How long a node's transport takes to detect a failure determines the default TTL of leases (R14.7).
 // - A node that is draining, on request or because it is shutting down, gets no new effects (R14.12).
-// - The voter with the lowest capacity determines how large the state may grow (R10.11).
+// - A node's capacity is its `limits.stateBytesMax`. The lowest among the voters determines how large the
+//   state may grow (R10.11).
 
 import type { Process } from '../../model/identity.ts'
 import type { Journal } from '../data/journal.ts'

@@ -10,6 +10,8 @@
 // so they are served from a checkpoint of the state before the entry. Checkpoints are too expensive to take
 // every time, so an entry normally starts without one. If it turns out to be long, it is undone and restarted
 // with a checkpoint.
+//
+// A VIEW entry records the group's members, voters and versions. Every log starts with one.
 
 import { digestOf } from '../../digest.ts'
 import { QuorateError } from '../../errors.ts'
@@ -158,8 +160,8 @@ export class ReplicatedState<State = unknown> {
   }
 
   /**
-   * Next cluster time at which a timer or a pulse (R11.12) is due, an effect's lease expires, an effect can
-   * be assigned, or idempotency keys must be dropped; `null` if there is none.
+   * Next cluster time at which a timer or a pulse (see timers.ts, R11.12) is due, an effect's lease expires,
+   * an effect can be assigned, or idempotency keys must be dropped; `null` if there is none.
    */
   get nextTimerMs(): number | null {
     const { timers, effects, keys, timeMs } = this.#readableGroup

@@ -68,7 +68,7 @@ export function diffMembership(before: readonly GroupMember[], view: ViewBody): 
   return freeze({ joined, left, members }, true)
 }
 
-/** Returns the member with its role under the view's voters, which may have changed. */
+/** Returns the member with its current role, which changes when its node joins or leaves the voters. */
 function withRole(member: GroupMember, { voters }: ViewBody): GroupMember {
   const role = roleUnder(voters, member.nodeid, member.role !== 'learner')
   return role === member.role ? member : { ...member, role }

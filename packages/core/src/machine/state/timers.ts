@@ -246,6 +246,8 @@ export class Timers {
    * longer scheduled.
    */
   replace(timer: Timer, next: Timer | undefined): boolean {
+    // Timers are immutable, so a different object means that the timer was rescheduled or has already
+    // advanced.
     if (this.#byKey.get(timer.key) !== timer) return false
 
     this.#set(timer.key, next)
@@ -257,7 +259,8 @@ export class Timers {
     const expectedMs = this.nextPulseMs(lastEntryMs)
     if (nowMs < expectedMs + stallThresholdMs) return
 
-    // Nothing counts if a new epoch ends the stall, or a series of failed epochs would use up the leases.
+    // If the stall ends with a new epoch, none of it counts against the leases. Otherwise a series of failed
+    // epochs would use them up.
     const countedMs = startsEpoch ? 0 : countedStallMs
     const stallStartMs = expectedMs - pulseIntervalMs
 
@@ -291,6 +294,7 @@ export class Timers {
   restartCrons(oldTimeOfDayMs: number, newTimeOfDayMs: number): void {
     const { timeOfDay, postponed } = this.#queues
 
+    // Iterate over a copy, because `#set` modifies the queues.
     for (const timer of [...timeOfDay.keys(), ...postponed.keys()]) {
       if (timer.cron === null) continue
 
@@ -329,6 +333,8 @@ export class Timers {
   /** Stores or deletes a timer, and journals the change so that it can be undone. */
   #set(key: string, timer: Timer | undefined): void {
     const previous = this.#byKey.get(key)
+
+    // `schedule` increments this counter right after calling us, and relies on the same undo to restore it.
     const { scheduled } = this
     this.journal.record(() => {
       this.#setUnjournaled(key, previous)
@@ -368,7 +374,7 @@ export class Timers {
 /** Returns the name and the input of the timer's function. */
 export function decodeTimer({ command }: Timer): Pick<CommandSource, 'name' | 'input'> {
   const batch = new CommandBatch(command, 1)
-  batch.read(0)
+  batch.prepare(0)
   return batch
 }
 

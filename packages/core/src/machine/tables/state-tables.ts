@@ -2,8 +2,8 @@
 //
 // A table is a top-level property of the state or, in a combined machine, of a part's state. Its location is
 // the name of that property, such as `jobs` or `cron.jobs`. Reducers write to tables in place, and must not
-// add, move or remove them. Readers and snapshots therefore get a copy of the state whose tables never
-// change.
+// add, move or remove them. Because of these writes, readers and snapshots get a copy of the state whose
+// tables never change.
 
 import { badOption } from '../../errors.ts'
 import { localPrototype } from '../../realms.ts'

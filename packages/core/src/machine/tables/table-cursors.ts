@@ -83,7 +83,7 @@ function boundsAfterItem(bounds: IndexBounds, lastItem: IndexItem): IndexBounds 
     return meetsUpperBound(lastItem, below) ? { from, below: lastItem, reverse } : bounds
   }
 
-  const nextItem = { by: lastItem.by, key: keyAfter(lastItem.key) }
+  const nextItem = { indexKey: lastItem.indexKey, key: keyAfter(lastItem.key) }
   return meetsLowerBound(lastItem, from) ? { from: nextItem, below, reverse } : bounds
 }
 
@@ -101,8 +101,8 @@ function* iterateByIndex(tree: TableTree, index: string, bounds: IndexBounds): I
  * Both keys may contain any character, so a length tells them apart. For example, the entry `job` with the
  * index key 42 has the cursor `number:3:job42`.
  */
-function formatIndexCursor({ by, key }: IndexItem): string {
-  return `${typeof by}:${key.length}:${key}${by}`
+function formatIndexCursor({ indexKey, key }: IndexItem): string {
+  return `${typeof indexKey}:${key.length}:${key}${indexKey}`
 }
 
 function parseIndexCursor(cursor: string): IndexItem {
@@ -111,10 +111,10 @@ function parseIndexCursor(cursor: string): IndexItem {
 
   const [, type, keyLength, bothKeys = ''] = match
   const key = bothKeys.slice(0, Number(keyLength))
-  const by = parseIndexKey(type, bothKeys.slice(key.length))
-  if (by === undefined) throw invalidCursorError()
+  const indexKey = parseIndexKey(type, bothKeys.slice(key.length))
+  if (indexKey === undefined) throw invalidCursorError()
 
-  return { by, key }
+  return { indexKey, key }
 }
 
 function parseIndexKey(type: string | undefined, text: string): IndexKey | undefined {

@@ -20,8 +20,8 @@ type IndexFunction = (value: unknown) => unknown
 export type IndexFunctions = Readonly<Record<string, IndexFunction>>
 
 export interface IndexItem {
-  /** The index key, by which items are sorted first. */
-  readonly by: IndexKey
+  /** Items are sorted by this key first. */
+  readonly indexKey: IndexKey
 
   /** The key of the table entry, which breaks ties. */
   readonly key: string
@@ -43,8 +43,8 @@ type KeysPerIndex = readonly (readonly IndexKey[])[]
 /** The index keys of an entry before and after a write. `null` means that the entry does not exist. */
 export interface IndexMove {
   readonly key: string
-  readonly from: KeysPerIndex | null
-  readonly to: KeysPerIndex | null
+  readonly before: KeysPerIndex | null
+  readonly after: KeysPerIndex | null
 }
 
 interface TableIndex {
@@ -79,24 +79,30 @@ export class TableIndexes {
    * @throws whatever an index function throws, or `BadOption` if it returns something other than index keys
    */
   computeAllKeys(value: unknown): KeysPerIndex {
+    // Index functions are application code, so the determinism guard must notice if one of them modifies a
+    // Date or Uint8Array in the value during a reducer's write.
     backUpMutables(value)
+
     return this.#indexes.map(({ name, keyOf }) => toIndexKeys(name, keyOf(value)))
   }
 
-  /** Like `computeAllKeys`, but for a single index. */
+  /**
+   * Calls one index function, to find out whether a change affects a reader. This happens outside reducers,
+   * where `backUpMutables` has no effect.
+   */
   computeKeys(indexName: string, value: unknown): readonly IndexKey[] {
     return toIndexKeys(indexName, this.#find(indexName).keyOf(value))
   }
 
   /** Replaces an entry's old items with its new ones, in every index. */
-  move({ key, from, to }: IndexMove): void {
+  move({ key, before, after }: IndexMove): void {
     for (const [position, index] of this.#indexes.entries()) {
-      const oldKeys = from?.[position] ?? noKeys
-      const newKeys = to?.[position] ?? noKeys
+      const oldKeys = before?.[position] ?? noKeys
+      const newKeys = after?.[position] ?? noKeys
       if (areKeysEqual(oldKeys, newKeys)) continue
 
-      for (const by of oldKeys) this.#deleteItem(index, { by, key })
-      for (const by of newKeys) this.#addItem(index, { by, key })
+      for (const indexKey of oldKeys) this.#deleteItem(index, { indexKey, key })
+      for (const indexKey of newKeys) this.#addItem(index, { indexKey, key })
     }
   }
 
@@ -145,13 +151,13 @@ export function emptyIndexes(functions: IndexFunctions): TableIndexes {
 }
 
 export function compareItems(a: IndexItem, b: IndexItem): number {
-  if (a.by === b.by) return compareKeys(a.key, b.key)
+  if (a.indexKey === b.indexKey) return compareKeys(a.key, b.key)
 
-  const typeA = typeof a.by
-  const typeB = typeof b.by
+  const typeA = typeof a.indexKey
+  const typeB = typeof b.indexKey
   if (typeA !== typeB) return compareKeys(typeA, typeB)
 
-  return a.by < b.by ? -1 : 1
+  return a.indexKey < b.indexKey ? -1 : 1
 }
 
 export function isInRange(item: IndexItem, { from, below }: ItemRange): boolean {
@@ -192,6 +198,6 @@ function areKeysEqual(a: readonly IndexKey[], b: readonly IndexKey[]): boolean {
   return a.length === b.length && a.every((key, position) => key === b[position])
 }
 
-function estimateItemBytes({ by, key }: IndexItem): number {
-  return itemBytes + estimateBytes(by) + estimateBytes(key)
+function estimateItemBytes({ indexKey, key }: IndexItem): number {
+  return itemBytes + estimateBytes(indexKey) + estimateBytes(key)
 }

@@ -106,7 +106,7 @@ export function endOfPrefix(prefix: string): string | undefined {
 /** Returns the range of all items with one index key, for `where`. */
 export function indexKeyRange(indexKey: IndexKey): ItemRange {
   checkIndexKey('where: the key', indexKey)
-  return { from: { by: indexKey, key: '' }, below: { by: indexKey, key: aboveAllKeys } }
+  return { from: { indexKey, key: '' }, below: { indexKey, key: aboveAllKeys } }
 }
 
 /** Converts a bound of `whereRange` to the position at which the items with that index key start. */
@@ -117,7 +117,7 @@ export function toIndexBound(
   if (indexKey === undefined) return undefined
 
   checkIndexKey(`whereRange: ${option}`, indexKey)
-  return { by: indexKey, key: '' }
+  return { indexKey, key: '' }
 }
 
 function checkIndexKey(subject: string, key: unknown): void {

@@ -20,8 +20,8 @@ import {
 } from './table-indexes.ts'
 
 /**
- * A value as the tree holds it: the value itself, `storedUndefined`, or a `PackedValue` from a restored
- * snapshot. `undefined` means that the key is missing.
+ * A value as the tree holds it: the value itself, `storedUndefined`, or a `PackedValue` from a table that was
+ * saved and restored. `undefined` means that the key is missing.
  */
 type StoredValue = unknown
 
@@ -175,7 +175,7 @@ export class TableTree {
   /** Returns the items under which an index lists one entry. */
   indexItemsForKey(index: string, key: string): IndexItem[] {
     if (this.#indexes === null || !this.has(key)) return []
-    return this.#indexes.computeKeys(index, this.get(key)).map((by) => ({ by, key }))
+    return this.#indexes.computeKeys(index, this.get(key)).map((indexKey) => ({ indexKey, key }))
   }
 
   /**
@@ -263,13 +263,13 @@ export class TableTree {
    * Computes how a write affects the indexes, if there are any. Index functions can throw, so this must
    * precede every change.
    */
-  #planIndexMove(key: string, before: StoredValue, after: StoredValue): IndexMove | null {
+  #planIndexMove(key: string, oldValue: StoredValue, newValue: StoredValue): IndexMove | null {
     const indexes = this.#indexes
     if (indexes === null) return null
 
-    const from = before === undefined ? null : indexes.computeAllKeys(fromStored(before))
-    const to = after === undefined ? null : indexes.computeAllKeys(fromStored(after))
-    return { key, from, to }
+    const before = oldValue === undefined ? null : indexes.computeAllKeys(fromStored(oldValue))
+    const after = newValue === undefined ? null : indexes.computeAllKeys(fromStored(newValue))
+    return { key, before, after }
   }
 
   #recordUndo(log: UndoLog, key: string, previous: StoredValue, move: IndexMove | null): void {
@@ -279,7 +279,7 @@ export class TableTree {
       if (previous === undefined) this.#tree.delete(key)
       else this.#tree.set(key, previous)
 
-      if (move !== null) this.#indexes?.move({ key, from: move.to, to: move.from })
+      if (move !== null) this.#indexes?.move({ key, before: move.after, after: move.before })
       restoreBookkeeping()
     })
   }
@@ -323,8 +323,9 @@ export class TableTree {
 
     const indexes = emptyIndexes(functions)
     for (const [key, stored] of this.#tree.entries(undefined, [])) {
+      // Only peek, or building an index would leave every value of a restored table unpacked.
       const value = stored instanceof PackedValue ? stored.peek() : fromStored(stored)
-      indexes.move({ key, from: null, to: indexes.computeAllKeys(value) })
+      indexes.move({ key, before: null, after: indexes.computeAllKeys(value) })
     }
     return this.#copyWithIndexes(indexes)
   }
@@ -400,7 +401,7 @@ function toEncodable(stored: StoredValue): unknown {
   return isPacked ? stored : fromStored(stored)
 }
 
-/** Compares encodings, because a restored snapshot holds different objects for the same values. */
+/** Compares encodings, because a restored table holds different objects for the same values. */
 function isEqual(a: StoredValue, b: StoredValue): boolean {
   return Buffer.compare(encodeStored(a), encodeStored(b)) === 0
 }

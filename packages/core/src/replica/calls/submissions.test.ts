@@ -262,7 +262,7 @@ function alone(openCommandsMax: number, openBytesMax: number) {
     input(input) {
       if (input.type !== 'submit') return
       const command = new CommandBatch(input.command, 1)
-      command.read(0)
+      command.prepare(0)
       sent.push(String(command.name))
     },
   })

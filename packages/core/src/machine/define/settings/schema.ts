@@ -39,7 +39,7 @@ export interface MergedSettings {
   readonly rejected: ReadonlyMap<string, string>
 }
 
-type Fields = Readonly<Record<string, unknown>>
+type UncheckedValues = Readonly<Record<string, unknown>>
 
 interface Issue {
   /** The setting at fault, or `null` if the issue concerns the object as a whole. */
@@ -117,7 +117,7 @@ export class SettingsSchema {
    *
    * @param changes the new values, where `undefined` restores the default
    */
-  merge(before: SettingValues, changes: Fields): MergedSettings {
+  merge(before: SettingValues, changes: UncheckedValues): MergedSettings {
     const rejected = new Map<string, string>()
     for (const name of Object.keys(changes)) {
       if (!this.fields.has(name)) rejected.set(name, 'there is no such setting')
@@ -125,7 +125,7 @@ export class SettingsSchema {
 
     const validateChanges = (names: readonly string[]): Validation => {
       const values = this.#buildValues((name) => (names.includes(name) ? changes[name] : before[name]))
-      return this.#validate(values)
+      return this.#validateForStorage(values)
     }
 
     // Each pass either succeeds or rejects at least one more change.
@@ -150,7 +150,7 @@ export class SettingsSchema {
   }
 
   /** Keeps as many values of another version as this one accepts. All other settings get their defaults. */
-  carryOver(old: Fields): MergedSettings {
+  carryOver(old: UncheckedValues): MergedSettings {
     const knownEntries = Object.entries(old).filter(([name]) => this.fields.has(name))
     const merged = this.merge(this.defaults, Object.fromEntries(knownEntries))
     const rejected = new Map(merged.rejected)
@@ -174,7 +174,7 @@ export class SettingsSchema {
    * Converts another version's values to this version's shape without validating them. A setting gets its
    * default if the old value is missing or has a different type.
    */
-  fitShape(old: Fields): SettingValues {
+  fitShape(old: UncheckedValues): SettingValues {
     return this.#buildValues((name) => {
       const hasSameType = typeof old[name] === typeof this.defaults[name]
       return hasSameType ? old[name] : undefined
@@ -182,7 +182,7 @@ export class SettingsSchema {
   }
 
   /** Runs the schema, and checks that its output is safe to store. */
-  #validate(values: SettingValues): Validation {
+  #validateForStorage(values: SettingValues): Validation {
     const result = validate(this.standard, values)
     if (result.issues !== undefined) return result
 
@@ -205,7 +205,7 @@ export class SettingsSchema {
   }
 
   /** Returns the name of the first setting whose values differ. */
-  #findDifference(a: Fields, b: Fields): string | undefined {
+  #findDifference(a: UncheckedValues, b: UncheckedValues): string | undefined {
     return [...this.fields.keys()].find((name) => !isDeepStrictEqual(a[name], b[name]))
   }
 
@@ -235,7 +235,7 @@ function describeIssues(issues: readonly Issue[]): string {
 }
 
 /** Runs a schema. An exception becomes an issue, unless other replicas might not get the same exception. */
-function validate(schema: Schema, values: Fields): Validation {
+function validate(schema: Schema, values: UncheckedValues): Validation {
   let result: ReturnType<StandardSchemaV1.Props['validate']>
   try {
     result = schema['~standard'].validate({ ...values })

@@ -39,7 +39,7 @@ export interface ReadSet {
 
 /** Represents a table's own key as an index item, so that all key spaces can be handled alike. */
 export function keyToItem(key: string): IndexItem {
-  return { by: key, key: '' }
+  return { indexKey: key, key: '' }
 }
 
 /** Whether a state is a plain object, which is the only kind of state that has fields and tables. */
