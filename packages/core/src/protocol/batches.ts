@@ -105,6 +105,7 @@ function windowEnd(state: State): number {
 }
 
 function lowestOpenNumber({ open, nextNumber }: State): number {
+  // Commands are inserted in ascending order, so the map's first key is the lowest.
   return open.keys().next().value ?? nextNumber
 }
 

@@ -137,8 +137,8 @@ function listCountedVoters({ installed, epoch }: State): readonly Participant[] 
  * Whether a majority of the voters reports this digest (R5.37). States that came from the same store count
  * only once, or a wrong state and its copy could outvote the right one (R13.5).
  */
-function hasMajority(voters: VoterSet, reports: readonly VoterReport[], digest: number): boolean {
-  return electorates(voters).every((electorate) => {
+function hasMajority(voterSet: VoterSet, reports: readonly VoterReport[], digest: number): boolean {
+  return electorates(voterSet).every((electorate) => {
     const agreeing = reports.filter(
       (report) => report.digest === digest && electorate.includes(report.nodeid),
     )

@@ -150,6 +150,7 @@ function releaseMessages(state: State, stored: WriteCoverage): void {
   const pending = state.promise?.pending
   if (pending && compareBallots(stored.promised, pending.ballot) === 0) sendPromise(state)
 
+  // A write from before the latest adoption of an epoch says nothing about that epoch's log.
   if (stored.adoption === state.adoptions) sendAck(state, stored.last)
 }
 
@@ -164,7 +165,8 @@ export function promiseIfReserved(state: State): void {
   if (!isReserved) return
 
   // If every commit needs this disk, it must first prove that it still works. An epoch that never commits
-  // would have no witness, so not even fencing this node would let the others continue (R5.21).
+  // would have no witness (round/votequorum.ts), so not even fencing this node would let the others continue
+  // (R5.21).
   if (isNeededForCommits(state) && !state.hasStoredSinceEpoch) return
 
   const isHung = oldestWriteMs(state, state.nowMs) >= hungDiskMs

@@ -146,6 +146,8 @@ function sendChunk(state: State, { joiner, isDirect }: ChunkRequest, chunk: Chun
 /** Handles the delivery of a chunk that this donor multicast itself, which is thus no longer in flight. */
 export function onOwnChunk(state: State, { ballot }: Chunk): void {
   const { installed, donor } = state
+
+  // The ring delivers our chunks in the order in which we sent them, so this is the oldest one.
   if (installed !== null && sameBallot(installed.install.ballot, ballot)) installed.chunksFor.shift()
   if (donor !== null) donor.dropAtMs = snapshotExpiryMs(state)
 }
@@ -174,8 +176,8 @@ function sendEntries(state: State, request: ChunkRequest, { index, upTo }: Fetch
     }
 
     const entries = collectEntries(state, sentUpTo, end)
-    const from = { index: sentUpTo, chain: log.chainAt(sentUpTo) as Chain }
-    sendChunk(state, request, { type: 'entries', ballot: epoch.ballot, from, commit, entries })
+    const start = { index: sentUpTo, chain: log.chainAt(sentUpTo) as Chain }
+    sendChunk(state, request, { type: 'entries', ballot: epoch.ballot, from: start, commit, entries })
 
     sentUpTo += entries.length
     credit -= 1

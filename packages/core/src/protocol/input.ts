@@ -73,13 +73,13 @@ type ClientInput =
    */
   | { readonly type: 'read'; readonly read: number; readonly viaRing?: boolean }
 
-/** Orders and reports from an operator or a cluster manager. */
+/** Requests and reports from an operator or a cluster manager. */
 type OperatorInput =
   /** Reports that all processes that ran on the node until `agoMs` ago have stopped (R5.22). */
   | { readonly type: 'fenced'; readonly nodeid: number; readonly agoMs: number }
   /** Forces a round that the usual rules would reject (R5.30). */
   | { readonly type: 'force'; readonly force: Force }
-  /** Changes the voters. This replaces any earlier order, and `null` just withdraws it (R5.39). */
+  /** Changes the voters. This replaces any earlier request, and `null` just withdraws it (R5.39). */
   | { readonly type: 'change'; readonly change: VoterChange | null }
   /** Replaces the limits and timeouts. `chunkBytesMax` and `chunksInFlightMax` must stay the same. */
   | ({ readonly type: 'tune' } & ReplicaBounds)
@@ -109,16 +109,17 @@ export interface AppliedInput {
   readonly completed: readonly number[]
 
   /**
-   * The number of the first command from this process that the machine passed over since the last `applied`,
+   * The number of the first command from this process that the machine skipped since the last `applied`,
    * or 0 if there is none. Such a command has no effect and must be resent (R10.5).
    */
   readonly firstPassedOver: number
 
-  /** While command `n` is open, the machine passes over command `n + openCommandsMax` and all later ones. */
+  /** While command `n` is open, the machine skips command `n + openCommandsMax` and all later ones. */
   readonly openCommandsMax: number
 
   /** The machine's two clocks: cluster time and the time of day. */
   readonly timeMs: number
+
   readonly timeOfDay: TimeOfDay
 
   /** When the next timer is due, in cluster time. */
@@ -129,7 +130,7 @@ export interface AppliedInput {
 }
 
 /**
- * An order to change the voters, which has no effect unless `from` matches the current ones (R5.39). Both
+ * A request to change the voters, which has no effect unless `from` matches the current ones (R5.39). Both
  * lists of node ids are non-empty and in ascending order.
  */
 export interface VoterChange {
@@ -137,7 +138,7 @@ export interface VoterChange {
   readonly to: readonly number[]
 }
 
-/** An operator's order to force a round (R5.30). */
+/** An operator's request to force a round (R5.30). */
 export interface Force {
   /** Node ids of the lost voters, which the round does not wait for. */
   readonly missing: readonly number[]

@@ -101,6 +101,7 @@ function buildFetch({ partial, machineVersions }: State, joiner: JoinerState, do
     ballot: joiner.install.ballot,
     donor: donor.incarnation,
     ...joiner.at,
+    // A joiner whose queue overflowed cannot adopt this epoch, and wants all committed entries (R8.9).
     upTo: joiner.overflowed ? Number.MAX_SAFE_INTEGER : joiner.install.base,
     credit: joiner.credit,
     partial: partial === null ? null : { ...partial.at, bytes: partial.bytes },

@@ -165,12 +165,13 @@ function isFromDonor({ installed }: State, from: Process, ballot: Ballot): boole
  */
 function findNewEntries(
   { install, at, overflowed }: JoinerState,
-  { from, entries, commit }: EntriesMessage,
+  { from: chunkStart, entries, commit }: EntriesMessage,
 ): readonly Unchained[] | null {
-  const overlap = at.index - from.index
+  const overlap = at.index - chunkStart.index
   if (overlap < 0 || overlap > entries.length) return null
 
-  let { chain } = from
+  // The chain is a running hash of the log, so it shows whether the chunk agrees with what we already have.
+  let { chain } = chunkStart
   for (const { payload } of entries.slice(0, overlap)) {
     chain = chainAfter(chain, payload)
   }
@@ -179,7 +180,7 @@ function findNewEntries(
   // Stop at the base, because later entries come from the queue. After an overflow there is no queue, so take
   // everything that the donor has committed.
   const end = overflowed ? commit : install.base
-  return entries.slice(overlap, Math.max(overlap, end - from.index))
+  return entries.slice(overlap, Math.max(overlap, end - chunkStart.index))
 }
 
 // Committed data

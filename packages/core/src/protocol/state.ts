@@ -131,6 +131,7 @@ export class State {
 
   /** The writes that are not on disk yet, oldest first, and their total size. */
   readonly writes: PendingWrite[] = []
+
   readonly backlog = { entries: 0, bytes: 0 }
 
   /** True from when the backlog exceeds its limit until it has drained or another round starts (R9.6). */
@@ -141,6 +142,7 @@ export class State {
 
   /** The highest reserved ballot, and the highest one whose reservation is on disk (R5.46). */
   reserved: Ballot = noBallot
+
   reservedOnDisk: Ballot = noBallot
 
   // The state machine
@@ -169,6 +171,7 @@ export class State {
 
   /** Cluster time and the time of day as of the last applied entry. */
   appliedTimeMs = 0
+
   timeOfDay: TimeOfDay = noTimeOfDay
 
   /** Number of consecutive wall clock readings that were far from the group's time of day (R11.10). */
@@ -176,6 +179,7 @@ export class State {
 
   // The view and the epoch
 
+  /** `null` before the first view, and while the local Corosync daemon is down. */
   view: ViewState | null = null
 
   /** The members that the direct channel is connected to. */
@@ -185,7 +189,11 @@ export class State {
   readonly departed: Map<Incarnation, Departed<Process>> = new Map()
 
   quorum: QuorumNotification | null = null
+
+  /** The round whose ballot this replica last promised, or `null` if it has promised none in this view. */
   promise: PromiseState | null = null
+
+  /** Set when an INSTALL is accepted. The replica may still have to catch up before it becomes `active`. */
   installed: InstalledState | null = null
 
   /** True from the adoption of an epoch until this replica leaves it. */
@@ -193,9 +201,13 @@ export class State {
 
   /** The number of epochs that this process has adopted since it started, and the last one's ballot. */
   readonly adoptions: number = 0
+
   readonly adoptedHere: Ballot = noBallot
 
-  /** Sibling generations seen in earlier views, which keep a restarted replica from resuming (R5.52). */
+  /**
+   * Rival histories seen in earlier views (round/siblings.ts), which keep a restarted replica from resuming
+   * (R5.52).
+   */
   metSiblings: readonly NodeGeneration[] = []
 
   /** A time by which all participants of `epoch` had started, or `null` before the first step (R5.22). */
@@ -222,15 +234,17 @@ export class State {
   // Rounds (round/)
 
   highestBallotNumber: number
+
+  /** The round that this replica coordinates, if any. It stays set after its INSTALL is sent. */
   round: RoundState | null = null
 
   /** True if this replica will start a round at the next flush, provided that it ranks first (R5.3). */
   roundWanted = false
 
-  /** The operator's pending order to force a round (R5.30). */
+  /** The operator's pending request to force a round (R5.30). */
   force: Force | null = null
 
-  /** The order to change the voters. It is kept until this replica's epoch has different voters (R5.39). */
+  /** A request to change the voters. It is kept until this replica's epoch has different voters (R5.39). */
   change: ChangeState | null = null
 
   /** Whether an operator has put upgrades on hold, as of the last applied entry (R5.49). */
@@ -274,7 +288,7 @@ export class State {
 
   /**
    * Why this replica does not count in this view, or `null` if it does. While this is set, the replica sends
-   * no REFUSE, and starts a round only on an operator's order (R5.6).
+   * no REFUSE, and starts a round only if an operator forces one (R5.6).
    *
    * - `left-out`: it cannot run the agreed versions, or another process claims its node's vote.
    * - `beside-strangers`: it has no group, and a stranger that does have one rejected its PREPARE.
@@ -283,12 +297,16 @@ export class State {
 
   // Catching up (joiner.ts, donor.ts)
 
+  /** Set while this replica fetches the log for `installed`. */
   joiner: JoinerState | null = null
+
+  /** The snapshot that this replica has partly received, if any. */
   partial: PartialState | null = null
 
   /** For status reports: the bytes received from donors, and the node id of the most recent donor. */
   readonly fetched: { bytes: number; donor: number | null } = { bytes: 0, donor: null }
 
+  /** The snapshot that this replica is serving to others, if any. */
   donor: DonorState | null = null
 
   /** The request that is waiting for the machine to take a snapshot or encode a chunk. */
@@ -301,6 +319,7 @@ export class State {
 
   /** Commands that were sent but have no outcome yet, by number, in ascending order. */
   readonly open: Map<number, OpenCommand> = new Map()
+
   nextNumber = 1
 
   /** Numbers of the open commands that must be resent in this epoch, in ascending order. */
@@ -345,6 +364,7 @@ export class State {
 
   /** The number of the last PROBE sent, and the cluster time in it. */
   lastProbe = 0
+
   lastProbeTimeMs = 0
 
   /** The number of the last ASK sent. */

@@ -2,7 +2,7 @@
 //
 // Cluster time measures durations such as leases, and never runs backward. Each member keeps an estimate of
 // it, which advances with the local monotonic clock, and stamps its proposals with that estimate. So that one
-// faulty clock cannot expire all leases, an entry is dropped if its time leaps too far ahead. Members compare
+// faulty clock cannot expire all leases, an entry is dropped if its time jumps too far ahead. Members compare
 // their estimates through the PROBE and SEEN messages that also confirm reads (reads.ts).
 //
 // The time of day is cluster time plus an offset, which follows the voters' wall clocks. A voter proposes a
@@ -110,7 +110,7 @@ export function timesAtEndOfLog(state: State): Pick<PromiseMessage, 'logTimeMs' 
   }
 }
 
-// Leaps and drift
+// Clock jumps and drift
 
 /**
  * Returns the latest time that the next entry may have (R11.9). The limit depends only on the epoch's

@@ -159,7 +159,7 @@ export class ReplicaAdmin {
    * - the group was forced in several places (`replica.status.conflict`), in which case `logOf` chooses the
    *   side that continues.
    *
-   * Call it once, on one replica. When the order takes effect, `replica.status.generation` changes and a
+   * Call it once, on one replica. When the call takes effect, `replica.status.generation` changes and a
    * `quorum` event follows. Otherwise, a `no-quorum` event says what is still missing. If the membership
    * changes before either event, call `force` again.
    *
@@ -169,7 +169,7 @@ export class ReplicaAdmin {
    * storage before it reconnects to them.
    *
    * With the `majority` policy, use `changeVoters` instead to change the voters of a working group. The
-   * `votequorum` policy accepts an order even if the group is working. With that policy, omit `voters`, so
+   * `votequorum` policy allows forcing even if the group is working. With that policy, omit `voters`, so
    * that a missing voter can vote again when it returns. Never call `force` on a node that was removed from
    * the group. See docs/protocol/recovery.md.
    *
@@ -180,7 +180,7 @@ export class ReplicaAdmin {
    *
    * @throws {QuorateError} `NoQuorum` if the local daemon is down
    * @throws {QuorateError} `Rejected` if the policy is `majority` and
-   * the group has a majority even without the nodes in `missing`, unless the order chooses a side
+   * the group has a majority even without the nodes in `missing`, unless `logOf` chooses a side
    */
   force(order: ForceOrder): void {
     this.#runtime.force(order)
@@ -226,7 +226,7 @@ export class ReplicaAdmin {
   /**
    * Like `replica.barrier`, but always takes a round trip through the ring. Use it for health checks, because
    * other reads use the direct channel and can succeed even while Corosync is hung. It also corrects
-   * `replica.status.nowMs` after a leap of this node's clock (R12.9).
+   * `replica.status.nowMs` after this node's clock has jumped (R12.9).
    *
    * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */

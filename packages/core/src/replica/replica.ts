@@ -123,14 +123,18 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * else await replica.submit.add({ amount: 5 })
    * ```
    *
-   * - Before the switch, the new version's `submit`, `read` and `state` fail with `VersionTooOld`. If the new
-   *   version has no `migrate`, they work immediately, but run the old reducers. In that case, they fail only
-   *   for a command that the old version lacks, or an input that needs the new schema.
-   * - After the switch, the old version's `submit`, `read` and `state` fail with `VersionTooNew`.
-   * - While a version's `state` fails, its subscriptions and events are silent, and its `whileLeading` does
-   *   not run.
+   * Only the version that the group currently runs can use `submit`, `read` and `state`:
+   *
+   * - Before the switch, they fail on `replica` with `VersionTooOld`.
+   * - After the switch, they fail on `replica.previous` with `VersionTooNew`.
    *
    * Both errors have the outcome `unapplied`, and can also hit a command that is in flight during the switch.
+   * While a version's `state` is unavailable, its subscriptions and events are silent, and its `whileLeading`
+   * does not run.
+   *
+   * The exception is a new version without `migrate`, which you can use even before the switch. Its commands
+   * then run the old reducers, and fail only if the old version lacks the command or the input needs the new
+   * schema.
    */
   get previous(): PreviousReplica<M> {
     if (this.#previous === undefined) {
@@ -400,9 +404,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `lead` whenever this replica becomes the leader of its group. A group has only one leader at a time
-   * unless clocks leap (R14.4), and even then other services can reject the leader with the lower `token`.
-   * Returns a function that stops `lead` and resolves once it has returned.
+   * Calls `lead` whenever this replica becomes the leader of its group. Returns a function that stops `lead`
+   * and resolves once it has returned.
+   *
+   * A group has only one leader at a time, unless clock jumps add up to more than the lease's
+   * safety margin (R14.4). Even then, other services can reject the leader with the lower `token`.
    *
    * ```ts
    * replica.whileLeading(async ({ token, signal }) => {

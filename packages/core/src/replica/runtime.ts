@@ -217,9 +217,9 @@ export class ReplicaRuntime {
     if (this.ended !== null) throw copyError(this.ended)
   }
 
-  submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
+  submit(machineView: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     forbidInMachine('replica.submit', 'each replica would submit its own command. Use ctx.schedule')
-    return this.#traceCaller(this.#submit(view, name, input, call))
+    return this.#traceCaller(this.#submit(machineView, name, input, call))
   }
 
   read<T>(select: () => T, call: CallOptions, route: ReadRoute = 'any'): Promise<T> {
@@ -287,11 +287,11 @@ export class ReplicaRuntime {
     return this.options.guard ? withCallerStack(result) : result
   }
 
-  #submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
+  #submit(machineView: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     if (this.ended !== null) return Promise.reject(copyError(this.ended, 'unapplied'))
 
     return this.submissions.submit(
-      () => view.parse(name, input, this.version, this.participation.isPrimary, call.isParsed),
+      () => machineView.parse(name, input, this.version, this.participation.isPrimary, call.isParsed),
       call,
     )
   }
@@ -348,9 +348,13 @@ export class ReplicaRuntime {
     this.worker.update()
     this.drains.update()
 
+    // Every change produces a new map, so comparing identities is enough.
     const { metadata } = this.loop.replicated
     if (metadata !== this.#reportedMetadata) {
       this.#reportedMetadata = metadata
+
+      // Store the commit index now, or a crash could make an idle replica forget the change, and for example
+      // accept a revoked token again (R10.10).
       this.loop.enqueue({ type: 'save' })
       this.events.publish('metadata', {})
     }
@@ -364,6 +368,7 @@ export class ReplicaRuntime {
     if (!this.participation.isPrimary) this.worker.handleCutOff()
 
     if (notice.notice === 'archived') {
+      // The log is being replaced, so its indexes start over.
       this.machineEvents.startAfter(0)
       this.#syncWithGroupState()
     } else if (notice.notice === 'adopted') {

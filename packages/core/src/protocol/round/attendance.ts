@@ -3,6 +3,9 @@
 //
 // A member may have missed a change of the voters, so the role in its PROMISE can be out of date. The round
 // therefore first establishes the current voter set, and derives everybody's role from that.
+//
+// A stranger belongs to another group with the same name (strangers.ts). A member is blank if it has not
+// adopted an epoch since its data was created or archived.
 
 import { allVoters, type GroupId, roleUnder, sameGroup, unite, type VoterSet } from '../../model/group.ts'
 import type { RingId, Role } from '../../model/identity.ts'
@@ -31,6 +34,7 @@ export interface Attendance {
 
   /** Corosync's current ring, and all nodes in it. */
   readonly ring: RingId
+
   readonly nodeids: readonly number[]
 }
 
@@ -55,7 +59,7 @@ export function findRoundVoters(
 export function buildAttendance(
   round: RoundResponses,
   view: ViewState,
-  voters: VoterSet,
+  voterSet: VoterSet,
   responses: readonly PrepareResponse[],
 ): Attendance {
   const silent = view.members.filter((member) => {
@@ -64,12 +68,12 @@ export function buildAttendance(
   })
 
   const groupKnown =
-    [...round.promises.values()].some(({ promise }) => rulesOutBootstrap(promise, voters)) ||
+    [...round.promises.values()].some(({ promise }) => rulesOutBootstrap(promise, voterSet)) ||
     [...round.refusals.values()].some((refusal) => refusal.showsGroup)
 
   return {
-    set: voters,
-    voters: filterVoters(voters, responses).map(toNodePromise),
+    set: voterSet,
+    voters: filterVoters(voterSet, responses).map(toNodePromise),
     all: responses.map(toNodePromise),
     silent: silent.map(({ nodeid }) => nodeid),
     groupKnown,
@@ -82,29 +86,29 @@ function toNodePromise({ from, promise }: PrepareResponse): NodePromise {
   return { nodeid: from.nodeid, promise }
 }
 
-/** Whether a PROMISE shows an existing group, so that `voters` must not start a new one (R5.23). */
-function rulesOutBootstrap(promise: PromiseMessage, voters: VoterSet): boolean {
+/** Whether a PROMISE shows an existing group, so that `voterSet` must not start a new one (R5.23). */
+function rulesOutBootstrap(promise: PromiseMessage, voterSet: VoterSet): boolean {
   if (promise.group === null) return promise.commit > 0
   if (!mayNeverHaveStarted(promise)) return true
 
   // A group that may never have started can be ignored if all of its voters have to respond anyway, because
   // they would name it if it had (R5.26).
-  return allVoters(promise.voters).some((nodeid) => !voters.nodeids.includes(nodeid))
+  return allVoters(promise.voters).some((nodeid) => !voterSet.nodeids.includes(nodeid))
 }
 
 /** Returns a member's role under the given voter set. */
-export function roleIn(voters: VoterSet, { from, promise, isStandby }: PrepareResponse): Role {
+export function roleIn(voterSet: VoterSet, { from, promise, isStandby }: PrepareResponse): Role {
   const mayVote = promise.role !== 'learner'
-  const role = roleUnder(voters, from.nodeid, mayVote)
+  const role = roleUnder(voterSet, from.nodeid, mayVote)
   return role === 'voter' && isStandby ? 'standby' : role
 }
 
-export function filterVoters(voters: VoterSet, responses: readonly PrepareResponse[]): PrepareResponse[] {
-  return responses.filter((response) => roleIn(voters, response) === 'voter')
+export function filterVoters(voterSet: VoterSet, responses: readonly PrepareResponse[]): PrepareResponse[] {
+  return responses.filter((response) => roleIn(voterSet, response) === 'voter')
 }
 
-export function listAbsentVoters(set: VoterSet, present: readonly NodePromise[]): number[] {
-  return allVoters(set).filter((nodeid) => !present.some((voter) => voter.nodeid === nodeid))
+export function listAbsentVoters(voterSet: VoterSet, present: readonly NodePromise[]): number[] {
+  return allVoters(voterSet).filter((nodeid) => !present.some((voter) => voter.nodeid === nodeid))
 }
 
 /**

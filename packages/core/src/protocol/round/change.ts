@@ -1,6 +1,6 @@
 // Changes the voters of a running group. This is Raft's joint consensus, with epochs in place of log entries.
 //
-// An operator gives the order to one member, which waits for the new voters to catch up and then runs two
+// An operator sends the request to one member, which waits for the new voters to catch up and then runs two
 // ordinary rounds. The first installs a joint epoch, in which a quorum needs a majority of both the old
 // voters (`nodeids`) and the new ones (`next`). Once that epoch has committed an entry, the second round
 // installs the new voters alone. See docs/protocol/voters.md.
@@ -17,7 +17,7 @@ export function onChange(state: State, { change }: InputOf<'change'>): void {
   state.change = change === null ? null : { ...change, isInstalled: false }
 }
 
-/** Drops an order that does not apply to the voters of the current epoch (R5.39). */
+/** Drops a requested change that does not apply to the voters of the current epoch (R5.39). */
 export function dropOutdatedChange(state: State): void {
   const { change, active, voters } = state
   if (change !== null && active && !canStartFrom(voters, change)) state.change = null
@@ -60,7 +60,7 @@ export function chooseFirstVoters(configured: VoterSet, votersMax: number | unde
 /**
  * Returns the voter set that an ordinary round installs (R5.39, R5.40).
  *
- * @param change the coordinator's pending order, if any
+ * @param change the change that the coordinator was asked to make, if any
  */
 export function chooseNextVoters({ set, all }: Attendance, change: VoterChange | null): VoterSet {
   const candidates = findCandidates(all)

@@ -33,8 +33,8 @@ export type FailedChoice =
    */
   | { readonly choice: 'ambiguous'; readonly index: Index }
   /**
-   * Members have committed conflicting entries at this index, or are `certain` of them. This can only happen
-   * if the transport broke its ordering guarantees.
+   * Members have committed conflicting entries at this index, or counted their own acks for them. This can
+   * only happen if the transport broke its ordering guarantees.
    */
   | { readonly choice: 'broken-order'; readonly index: Index }
 
@@ -84,7 +84,9 @@ export function findCandidates<T extends Pick<NodePromise, 'promise'>>(members: 
   return eligible.filter(({ promise }) => sameBallot(promise.epoch.ballot, epoch.ballot))
 }
 
-/** Returns the highest epoch that any of these members has adopted, or `undefined` if all are blank. */
+/**
+ * Returns the highest epoch that any of these members has adopted, or `undefined` if none has adopted any.
+ */
 export function highestEpoch(members: readonly Pick<NodePromise, 'promise'>[]): EpochRecord | undefined {
   let highest: EpochRecord | undefined
 
@@ -126,6 +128,7 @@ function followLogs(logs: readonly NodePromise[], start: Position, mayBeCommitte
     const branches = findBranches(remaining, index)
     if (branches.length === 0) return { choice: 'base', base }
 
+    // Only a `FailedChoice` has the field `choice`.
     const winner = chooseBranch(branches, index, mayBeCommitted)
     if ('choice' in winner) return winner
 

@@ -29,7 +29,7 @@ type LogTimes = Pick<PromiseMessage, 'logTimeMs' | 'timeOfDayOffsetMs'>
 /** Returns the start time for an INSTALL, and how far each voter's wall clock is ahead of that time. */
 export function chooseTime(
   { nowMs }: State,
-  { voters, participants, donors }: Pick<Install, 'voters' | 'participants' | 'donors'>,
+  { voters: voterSet, participants, donors }: Pick<Install, 'voters' | 'participants' | 'donors'>,
   responses: readonly PrepareResponse[],
 ): Pick<Install, 'timeMs' | 'clocks'> {
   const { logTimeMs, timeOfDayOffsetMs } = findLogTimes(donors, responses)
@@ -47,8 +47,8 @@ export function chooseTime(
   })
 
   // The epoch must not start before the last entry of the log that it continues.
-  const timeMs = toMessageTime(Math.max(logTimeMs, combineEstimates(voters, readings)))
-  const clocks = toClocks(filterByVoterSet(voters, readings), ({ wallMs }) => wallMs - timeMs)
+  const timeMs = toMessageTime(Math.max(logTimeMs, combineEstimates(voterSet, readings)))
+  const clocks = toClocks(filterByVoterSet(voterSet, readings), ({ wallMs }) => wallMs - timeMs)
   return { timeMs, clocks }
 }
 
@@ -65,9 +65,11 @@ function findLogTimes(donors: Install['donors'], responses: readonly PrepareResp
   return earliestFirst[0] ?? { logTimeMs: 0, timeOfDayOffsetMs: 0 }
 }
 
-function combineEstimates(voters: VoterSet, readings: readonly Reading[]): number {
-  const voterReadings = filterByVoterSet(voters, readings)
-  const estimates = { voters, clocks: toClocks(voterReadings, estimateOf) }
+function combineEstimates(voterSet: VoterSet, readings: readonly Reading[]): number {
+  const voterReadings = filterByVoterSet(voterSet, readings)
+
+  // Present the estimates as clocks, so that `agreedMin` and `agreedMax` can find what a quorum agrees on.
+  const estimates = { voters: voterSet, clocks: toClocks(voterReadings, estimateOf) }
 
   const informed = readings.filter(({ promise }) => hasEstimate(promise))
   const latestBallot = highestEpoch(preferVoters(informed))?.ballot ?? noBallot
@@ -102,10 +104,10 @@ function preferVoters(readings: readonly Reading[]): readonly Reading[] {
 }
 
 /** Returns the readings from the voter set, including voters that are standbys for now (R5.44, R5.45). */
-function filterByVoterSet(voters: VoterSet, readings: readonly Reading[]): Reading[] {
+function filterByVoterSet(voterSet: VoterSet, readings: readonly Reading[]): Reading[] {
   return readings.filter(({ from, promise }) => {
     const mayVote = promise.role !== 'learner'
-    return roleUnder(voters, from.nodeid, mayVote) === 'voter'
+    return roleUnder(voterSet, from.nodeid, mayVote) === 'voter'
   })
 }
 

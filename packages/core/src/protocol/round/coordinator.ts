@@ -28,7 +28,7 @@ import { canRun } from './versions.ts'
 /** Minimum number of collection timeouts between an INSTALL and a postponed round (R5.7). */
 const postponedRoundCollections = 10
 
-/** Starts a round with this replica as coordinator. It carries out any pending `force` order (R5.30). */
+/** Starts a round with this replica as coordinator. It is forced if an operator asked for that (R5.30). */
 export function startRound(state: State): void {
   const { view, force, self } = state
   state.roundWanted = false
@@ -36,13 +36,14 @@ export function startRound(state: State): void {
   if (view === null) return
 
   // A member that knows it is being left out of this view's rounds would only disturb the others (R5.6), so
-  // it starts a round only on an operator's order.
+  // it starts a round only if an operator forces one.
   if (state.uncounted !== null && force === null) return
 
   state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1
   const ballot = { number: state.highestBallotNumber, nodeid: self.nodeid, incarnation: self.incarnation }
 
-  // When the operator chooses between sibling generations, even a slow side should take part (R5.53).
+  // When the operator chooses between histories that were forced separately (siblings.ts), wait as long as
+  // possible, so that even slow members take part (R5.53).
   const isChoice = choosesLog(force)
   if (isChoice && isSplit(state)) raiseCollectionTimeout(state, state.timeouts.collectionMsMax)
 
@@ -110,6 +111,7 @@ function collectPromise(state: State, round: RoundState, response: PrepareRespon
   round.promises.set(memberKey(response.from), response)
 
   if (hasOrderLapsed(state, round)) {
+    // The operator's request is no longer pending, so an ordinary round replaces the forced one.
     startRound(state)
   } else if (round.install === null) {
     decideRound(state)

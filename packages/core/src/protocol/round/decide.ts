@@ -7,6 +7,9 @@
 // 4. Settle the voters and versions of the new epoch, and multicast INSTALL (send-install.ts).
 //
 // If a step fails, the coordinator reports the obstacle, and tries again when another response arrives.
+//
+// Each forced round starts a new generation of the group. Generations that were forced separately are called
+// siblings, and a view that contains siblings is split (siblings.ts).
 
 import { beginning } from '../../model/entry.ts'
 import type { Member } from '../../model/identity.ts'
@@ -45,7 +48,7 @@ export function decideRound(state: State): void {
   const { responses, group } = tally
   if (responses.length === 0) return
 
-  // From here on, the round either carries out the operator's order or rejects it (R5.30).
+  // From here on, the round either carries out the operator's `force` request or rejects it (R5.30).
   state.force = null
   if (tally.groupConflict !== null) return
 
@@ -99,8 +102,8 @@ function decideOrdinaryRound(
   responses: readonly PrepareResponse[],
   versionObstacle?: Obstacle,
 ): void {
-  const { state, round, view, voters } = context
-  const attendance = buildAttendance(round, view, voters, responses)
+  const { state, round, view, voters: voterSet } = context
+  const attendance = buildAttendance(round, view, voterSet, responses)
 
   const verdict = evaluateView(attendance)
   if (verdict.primary === 'no') {
@@ -108,20 +111,20 @@ function decideOrdinaryRound(
     // missing, or mistake its group for a new one.
     if (round.promises.has(memberKey(state.self))) {
       const rootCause = versionObstacle ?? explainSplit(state)
-      reportObstacle(state, rootCause ?? explainMissing(state, voters, verdict.obstacle))
+      reportObstacle(state, rootCause ?? explainMissing(state, voterSet, verdict.obstacle))
     }
     return
   }
 
   const isBootstrap = verdict.basis === 'bootstrap'
-  const choice = isBootstrap ? emptyLog : chooseLog(voters, attendance.voters, attendance.all)
-  if (choice.choice !== 'base') {
-    reportObstacle(state, explainFailedChoice(attendance, choice))
+  const chosenLog = isBootstrap ? emptyLog : chooseLog(voterSet, attendance.voters, attendance.all)
+  if (chosenLog.choice !== 'base') {
+    reportObstacle(state, explainFailedChoice(attendance, chosenLog))
     return
   }
 
   // Members that cannot run the chosen log's versions do not count, so start over without them (R5.33).
-  const agreed = agreedAt(choice.base, responses)
+  const agreed = agreedAt(chosenLog.base, responses)
   const compatible = filterCompatible(agreed, responses)
   if (compatible.length < responses.length) {
     reportLeftOut(state, agreed, responses)
@@ -135,20 +138,20 @@ function decideOrdinaryRound(
   }
 
   const nextVoters = isBootstrap
-    ? chooseFirstVoters(voters, state.votersMax)
+    ? chooseFirstVoters(voterSet, state.votersMax)
     : chooseNextVoters(attendance, state.change)
   installEpoch(context, {
     responses: markStandbys(attendance, responses),
-    base: choice.base,
+    base: chosenLog.base,
     voters: nextVoters,
   })
 }
 
-/** Sends the INSTALL of a forced round, or reports why the order cannot be carried out (R5.30). */
+/** Sends the INSTALL of a forced round, or reports why the round cannot be forced (R5.30). */
 function decideForcedRound(context: RoundContext, responses: readonly PrepareResponse[], force: Force): void {
-  const { state, round, view, voters } = context
+  const { state, round, view, voters: voterSet } = context
 
-  const base = chooseForcedBase(buildAttendance(round, view, voters, responses), force)
+  const base = chooseForcedBase(buildAttendance(round, view, voterSet, responses), force)
   if ('reason' in base) {
     reportObstacle(state, base)
     return
@@ -164,7 +167,7 @@ function decideForcedRound(context: RoundContext, responses: readonly PrepareRes
 
   // At least one participant must be a voter. Otherwise the new epoch could never commit anything, yet the
   // absent voters would archive their own state when they joined it later (R5.30).
-  const nextVoters = force.voters ?? finalVoters(voters)
+  const nextVoters = force.voters ?? finalVoters(voterSet)
   if (filterVoters(nextVoters, compatible).length === 0) {
     reportObstacle(state, { reason: 'no-voter', voters: nextVoters.nodeids })
     return

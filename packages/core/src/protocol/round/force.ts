@@ -2,9 +2,9 @@
 // because continuing could lose confirmed commands. An operator can accept that loss by ordering one member
 // to force a round.
 //
-// The order either names the node whose log to continue, or lists the missing voters and leaves the choice of
-// the log to the protocol. In both cases, the round starts a new generation of the group (generations.ts).
-// See R5.30 in docs/protocol/recovery.md.
+// This instruction, called the order, either names the node whose log to continue, or lists the missing
+// voters and leaves the choice of the log to the protocol. In both cases, the round starts a new generation
+// of the group (generations.ts). See R5.30 in docs/protocol/recovery.md.
 
 import { compareBallots } from '../../model/ballot.ts'
 import type { Position } from '../../model/entry.ts'
@@ -58,11 +58,11 @@ export function hasOrderLapsed(state: State, round: RoundState): boolean {
 
 /** Returns the end of the log that a forced round continues, or the reason why the order fails. */
 export function chooseForcedBase(attendance: Attendance, force: Force): Position | Obstacle {
-  const { set, voters, all } = attendance
+  const { set: voterSet, voters: voterPromises, all } = attendance
   if (force.logOf !== null) return chooseNodeLog(all, force.logOf)
 
   // The operator must explicitly give up every absent node that may be a voter.
-  const absent = unite(listAbsentVoters(set, voters), listForgottenVoters(all))
+  const absent = unite(listAbsentVoters(voterSet, voterPromises), listForgottenVoters(all))
   const unaccounted = absent.filter((nodeid) => !force.missing.includes(nodeid))
   if (unaccounted.length > 0) return { reason: 'no-quorum', missing: unaccounted }
 
@@ -78,10 +78,10 @@ function chooseNodeLog(members: readonly NodePromise[], nodeid: number): Positio
 }
 
 /** Chooses a log by the usual rules, and falls back to the newest one if they cannot decide. */
-function chooseBestLog({ set, voters, all }: Attendance): Position {
+function chooseBestLog({ set: voterSet, voters: voterPromises, all }: Attendance): Position {
   if (findCandidates(all).length > 0) {
-    const choice = chooseLog(set, voters, all)
-    if (choice.choice === 'base') return choice.base
+    const result = chooseLog(voterSet, voterPromises, all)
+    if (result.choice === 'base') return result.base
   }
 
   return chooseNewestLog(all)

@@ -40,8 +40,8 @@ export function onInstall(state: State, _from: Process, install: Install): void 
     return
   }
 
-  // Tell the coordinator that a sibling generation is present. It may not know yet, because messages can be
-  // missed when rings merge (F2).
+  // Tell the coordinator that its generation and ours were forced separately (siblings.ts). It may not know
+  // yet, because messages can be missed when rings merge (fact F2 in docs/protocol).
   if (areSiblings(state.group, install.group)) {
     refuse(state, install.ballot, 'stranger')
     return
@@ -93,7 +93,7 @@ function acceptOrRefuse(state: State, install: Install): void {
 function accept(state: State, install: Install): void {
   state.installed = createInstalledState(install)
 
-  // The round succeeded, so any order to force one lapses (R5.30), and its coordinator regains its rank
+  // The round succeeded, so any request to force one is dropped (R5.30), and its coordinator regains its rank
   // (R5.4).
   state.force = null
   state.obstacle = null
@@ -148,7 +148,7 @@ function isListed({ self }: State, { participants }: Install): boolean {
 /**
  * Whether this replica has received every participant's PROMISE. This matters because a member can miss a
  * sender's first messages when rings merge, but misses none after the first one that it receives, until the
- * ring breaks (F2).
+ * ring breaks (fact F2 in docs/protocol).
  */
 function hasAllPromises({ delivered }: PromiseState, { participants }: Install): boolean {
   return participants.every((participant) => delivered.has(memberKey(participant)))
@@ -210,6 +210,8 @@ function shouldAbandonGroup(state: State, install: Install): boolean {
 function onStrangerInstall(state: State, { group, participants }: Install): void {
   if (state.group === null) return
 
+  // A genuine INSTALL lists only members of the view that promised its ballot, and this replica never
+  // promises a stranger's.
   const isForged = participants.some(
     (participant) => sameMember(participant, state.self) || !isInView(state.view, participant),
   )

@@ -75,7 +75,7 @@ function evaluateBootstrap(attendance: Attendance, missing: readonly number[]): 
 }
 
 /**
- * Evaluates a view in which every voter is present, but too few are intact for the ordinary rule. If the
+ * Evaluates a view in which every voter is present, but too few are intact to form a quorum. If the
  * voters without data could have committed an entry on their own, the group waits. Their volumes may merely
  * be unmounted, and continuing would silently undo confirmed commands, for example by granting a lock for a
  * second time.

@@ -4,7 +4,7 @@
 // Some members would be left out of that round too, because they cannot run the agreed versions or because
 // another process claims their node's vote. Their requests would only keep interrupting the others, so such a
 // member stands down: it sends neither REFUSE nor PREPARE until the view changes or it accepts an INSTALL
-// after all (R5.6).
+// after all (R5.6). `state.uncounted` is set for as long as this lasts.
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import type { AgreedVersions } from '../../model/versions.ts'
@@ -25,7 +25,7 @@ export function refuse(state: State, ballot: Ballot, reason: RefuseReason): void
 }
 
 /** Stands down if another member's PROMISE shows that rounds will ignore this replica (R5.29, R5.33). */
-export function standDownIfLeftOut(state: State, promised: PromiseState, response: PrepareResponse): void {
+export function standDownIfLeftOut(state: State, round: PromiseState, response: PrepareResponse): void {
   if (state.active || !isRelevant(state, response)) return
 
   const { from, promise } = response
@@ -36,10 +36,10 @@ export function standDownIfLeftOut(state: State, promised: PromiseState, respons
 
   // The group's current versions are those of the highest epoch.
   const { blank, epoch, agreed } = promise
-  const isHighestSoFar = promised.shownEpoch === null || compareBallots(epoch.ballot, promised.shownEpoch) > 0
+  const isHighestSoFar = round.shownEpoch === null || compareBallots(epoch.ballot, round.shownEpoch) > 0
   if (blank || !isHighestSoFar) return
 
-  promised.shownEpoch = epoch.ballot
+  round.shownEpoch = epoch.ballot
   if (!canRun(state, agreed)) standDownAsIncompatible(state, agreed)
 }
 
@@ -54,6 +54,7 @@ function isRelevant(state: State, { from, promise }: PrepareResponse): boolean {
 
 /** Stands down because this replica's build cannot run the versions that the group uses (R5.33). */
 export function standDownAsIncompatible(state: State, needed: AgreedVersions): void {
+  // `State` has the same version fields as a PROMISE, so it can stand in for this replica's own.
   const thisMember = { from: state.self, promise: state }
   standDown(state, explainIncompatible(needed, [thisMember]))
 }

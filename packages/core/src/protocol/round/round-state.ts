@@ -26,7 +26,10 @@ export interface ViewState {
   /** All nodes in the ring, whether or not a member runs on them. */
   readonly nodeids: readonly number[]
 
-  /** Each member's latest claim, by member key. The claims reveal strangers and sibling generations. */
+  /**
+   * Each member's latest claim, by member key. The claims reveal members with another history (strangers.ts,
+   * siblings.ts).
+   */
   readonly claims: Map<string, NodeClaim>
 }
 
@@ -113,16 +116,18 @@ export interface RoundState {
 
   /** The responses so far, by member key. */
   readonly promises: Map<string, PrepareResponse>
+
   readonly refusals: Map<string, Refusal>
 
   /** When the collection timeout expires, and whether it has. */
   readonly deadlineMs: number
+
   expired: boolean
 
   /** The INSTALL that concluded the round, or `null` while the round is still open. */
   install: Install | null
 
-  /** The operator's order that this round carries out, if any (R5.30). */
+  /** The operator's request if this round is forced, and otherwise `null` (R5.30). */
   readonly force: Force | null
 }
 
@@ -143,7 +148,7 @@ export interface WaitBudget {
   wasPrompt: boolean
 }
 
-/** A pending order to change the voters (R5.39). */
+/** An operator's pending request to change the voters (R5.39). */
 export interface ChangeState extends VoterChange {
   /** True once this replica has sent the joint INSTALL, after which a withdrawal may come too late. */
   isInstalled: boolean

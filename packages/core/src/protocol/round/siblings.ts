@@ -41,7 +41,7 @@ export function isAcrossSplit(state: State, group: GroupId | null): boolean {
   return !isOwnGeneration(state, group) && isSplit(state)
 }
 
-/** Whether an operator's order names the log to continue, which is what resolves a split (R5.53). */
+/** Whether a request to force a round names the log to continue, which is what resolves a split (R5.53). */
 export function choosesLog(force: Force | null): boolean {
   return force !== null && force.logOf !== null
 }

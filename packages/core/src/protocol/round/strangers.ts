@@ -4,6 +4,9 @@
 // or an old data directory. Their members are strangers to each other, and must neither disturb each other's
 // rounds nor mix their data. To detect this, every message of a round carries a claim, which consists of the
 // sender's group id and voter set. See docs/protocol/strangers.md.
+//
+// One group can also have rival histories, or generations, if it was forced in several places. A view that
+// contains such rivals is split (siblings.ts).
 
 import { allVoters, sameVoters, unite } from '../../model/group.ts'
 import { type Process, sameMember } from '../../model/identity.ts'

@@ -31,17 +31,17 @@ export function rankOf(state: State): number {
 }
 
 /** Failed coordinators rank last. Apart from that, voter nodes come first, and then the lower ids. */
-function ranksBefore(state: State, a: Member, b: Member): boolean {
-  const hasAFailed = state.failedCoordinators.has(memberKey(a))
-  const hasBFailed = state.failedCoordinators.has(memberKey(b))
-  if (hasAFailed !== hasBFailed) return hasBFailed
+function ranksBefore(state: State, member: Member, rival: Member): boolean {
+  const memberHasFailed = state.failedCoordinators.has(memberKey(member))
+  const rivalHasFailed = state.failedCoordinators.has(memberKey(rival))
+  if (memberHasFailed !== rivalHasFailed) return rivalHasFailed
 
   const voterNodes = allVoters(state.voters)
-  const isAVoter = voterNodes.includes(a.nodeid)
-  const isBVoter = voterNodes.includes(b.nodeid)
-  if (isAVoter !== isBVoter) return isAVoter
+  const memberVotes = voterNodes.includes(member.nodeid)
+  const rivalVotes = voterNodes.includes(rival.nodeid)
+  if (memberVotes !== rivalVotes) return memberVotes
 
-  return compareMembers(a, b) < 0
+  return compareMembers(member, rival) < 0
 }
 
 /** Restarts the takeover timer (R5.5). */
@@ -61,7 +61,8 @@ export function raiseCollectionTimeout(state: State, timeoutMs: number): void {
 
 /** Whether the takeover timer applies, because this member needs a round and could take part in it. */
 export function mayTakeOver(state: State): boolean {
-  // A member that cannot take part would only keep the others from continuing (R5.6).
+  // A member that is left out of rounds (`uncounted`) or is waiting for its disk, would only keep the others
+  // from continuing (R5.6).
   if (state.view === null || state.uncounted !== null || isWaitingForDisk(state)) return false
 
   // Within an epoch, a round is needed for the next step of a voter change or an upgrade (R5.40, R5.43).

@@ -67,7 +67,7 @@ export function planUpgrade(
   // An absent voter may have an older build, and would be shut out (R5.33).
   if (!includesEveryVoter(plan)) return { versions: agreed, upgrade: null }
 
-  // A trial blocks the donors, so it must wait until no voter needs to fetch from them.
+  // A trial blocks the members that have the log, so it must wait until no voter needs to fetch it.
   const areCaughtUp = filterVoters(voters, responses).every(({ promise }) => showsEntry(promise, base))
   const isTrial = isOrdinary && areCaughtUp && !state.isUpgradeHeld
   return { versions: agreed, upgrade: { version: target.machine, isTrial } }

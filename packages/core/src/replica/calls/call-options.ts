@@ -196,6 +196,7 @@ export function checkSubmitOptions(call: SubmitOptions): void {
   if (call.idempotency !== undefined) checkIdempotency(Object(call.idempotency))
 }
 
+/** Callers wrap the value in `Object()`, so that even `null` fails with `BadOption`, not a `TypeError`. */
 function checkIdempotency(idempotency: Idempotency): void {
   const {
     client,

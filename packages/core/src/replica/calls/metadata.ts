@@ -75,6 +75,8 @@ export class Metadata {
     for (;;) {
       const before = encodedRecords().get(key) ?? null
       const value = change(this.records.get(key))
+
+      // `JSON.stringify(undefined)` returns `undefined`, which the command represents as `null`: no record.
       const after = JSON.stringify(value) ?? null
 
       // An idempotency key must reach the group even if nothing changes. Otherwise, a retry could find a

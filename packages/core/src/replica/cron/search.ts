@@ -106,6 +106,8 @@ export class CronSearch {
       return searchCron(timer)
     } catch (error) {
       const { key, sequence, cron } = timer
+
+      // This expression is always valid, so only the time zone can make the check fail.
       const knowsTimeZone = isCron('* * * * *', cron.timeZone)
       if (!knowsTimeZone && !this.#options.isLast()) return null
 

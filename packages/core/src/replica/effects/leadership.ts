@@ -3,7 +3,7 @@
 //
 // A term is one attempt at that effect, and a task is a function passed to `whileLeading`. A task is enabled
 // while the group runs a version of the machine that it was written for. The replica offers to lead only
-// while it has an enabled task, which otherwise leaves the leadership to a replica with a different build.
+// while it has an enabled task. Otherwise it leaves the leadership to a replica with a different build.
 
 import { Lease } from '@quorate/lease'
 import { reasonOf } from '@quorate/util'
@@ -132,6 +132,7 @@ export class Leadership {
 
     this.#enabledTasks.delete(task)
     if (this.#enabledTasks.size === 0) {
+      // Withdrawing the offer aborts the term, which also stops this last task.
       task.stopped = this.#withdrawOffer()
     } else {
       task.stopped = stopTask(task)

@@ -56,7 +56,8 @@ export class WorkerLease {
 
 /**
  * Returns how far a cut-off process's estimate of cluster time can fall behind (R14.4). Another member's
- * clock can leap (R11.9), and a tenth of the TTL covers clock speeds that differ by up to 8% (R11.7).
+ * clock can jump forward by `leapMsMax` (R11.9), and a tenth of the TTL covers clock speeds that differ by up
+ * to 8% (R11.7).
  */
 function clockMarginMs(worker: RegisteredWorker): number {
   return leapMsMax + leaseTtlMs(worker) / 10

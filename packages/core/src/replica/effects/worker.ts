@@ -129,6 +129,8 @@ export class EffectWorker {
   update(): void {
     const effects = this.#options.effects()
     const last = this.#reconciled
+
+    // Change counts are comparable only within one `Effects` object, which is replaced along with the state.
     const hasChanged = effects !== last?.effects || effects.journal.changeCount !== last.changeCount
 
     if (hasChanged && this.isActive) this.#reconcile()
@@ -308,6 +310,7 @@ export class EffectWorker {
         })
         break
       } catch (error) {
+        // An outcome that cannot be encoded would fail on every retry, so a failure is reported in its place.
         if (!isEncodingError(error)) {
           await this.#waitBeforeRetry()
         } else if (originalOutcome.status === 'done') {
@@ -359,6 +362,7 @@ export class EffectWorker {
 
   #sendOffer(offer: Offer): void {
     const finish = (): void => {
+      // A newer offer has replaced this one, and will reconcile when it completes.
       if (this.#offerInFlight !== offer) return
 
       this.#offerInFlight = null

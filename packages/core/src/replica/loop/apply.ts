@@ -30,7 +30,7 @@ export class Applier {
   #completedNumbers: number[] = []
 
   /**
-   * The lowest number of a command that was passed over because an earlier one is missing, and that must
+   * The lowest number of a command that was skipped because an earlier one is missing, and that must
    * therefore be resent (R10.5); 0 if there is none.
    */
   #firstPassedOver = 0

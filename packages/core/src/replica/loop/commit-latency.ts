@@ -1,5 +1,5 @@
 // Measures how long an entry takes from its arrival in this replica's log until it is applied. Only one entry
-// is timed at once, so the result is a recent sample rather than an average.
+// is measured at a time, so the result is a recent sample rather than an average.
 
 import type { Index } from '../../model/entry.ts'
 import type { State } from '../../protocol/state.ts'

@@ -94,7 +94,7 @@ export class Inbox {
     this.#heldBytes += task.bytes
 
     // The only way to stop the transport from delivering more is to block, so a full inbox cuts the pause
-    // short and works off its backlog synchronously (invariant I8).
+    // short and processes its backlog synchronously (invariant I8).
     while (this.#heldBytes > this.#options.bytesMax()) this.#resume()
   }
 

@@ -461,6 +461,8 @@ export class Loop {
 
     this.#pausedTask = task
     task.applier.clear()
+
+    // A slow call that has not been reported yet belongs to the entry that is still being applied.
     this.#reportSlowCall(index + 1)
     this.#ports.paused?.()
   }
@@ -560,6 +562,8 @@ export class Loop {
     if (this.#storage === null) return null
 
     const { index, bytes } = this.#storage.stored?.snapshot ?? { index: 0, bytes: 0 }
+
+    // Without a snapshot, a replay starts at entry 1, the VIEW entry that records the first versions.
     const versions = this.engine.state.log.versionsAt(Math.max(index, 1))
     return new Compaction(index, bytes, versions.machine, this.#ports.clock.monotonicMs())
   }
@@ -587,6 +591,7 @@ export class Loop {
 
     const { position, chunk, isLast } = next
     this.#write(this.#storage as LoopStorage, { chunk }, () => {
+      // The snapshot may have been cancelled while this chunk was being written.
       if (!compaction.isWriting(position)) return
 
       if (isLast) {

@@ -13,7 +13,7 @@ import type { Entry, Index } from '../../model/entry.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import { digestFormat, type StoredDigest } from '../../model/storage-record.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { checkProtocolVersion, restoreStored } from '../stored/stored-state.ts'
+import { checkProtocolVersion, restoreSnapshot } from '../stored/stored-state.ts'
 import { Applier } from './apply.ts'
 import type { LoadedState, Replayed } from './loop-storage.ts'
 
@@ -49,7 +49,9 @@ export async function replay(
 ): Promise<Replayed> {
   const { start, entries, record } = stored
 
-  restoreStored(replicated, stored)
+  restoreSnapshot(replicated, stored)
+
+  // Save the snapshot's versions for the engine, because the entries below may raise them.
   const { versions } = replicated
   checkProtocolVersion(versions, 'snapshot')
 
@@ -69,6 +71,8 @@ export async function replay(
 
   while (replicated.index < record.commit) {
     const { body, payload } = entries[replicated.index - start.index] as Entry
+
+    // Iterating is what applies the entry. The generator yields whenever its time slice is used up.
     const steps = applier.apply(replicated.index + 1, body, pacer)
     for (const _step of steps) await pause()
 
@@ -82,9 +86,9 @@ export async function replay(
 }
 
 /** A stored digest can be compared only at its own index, and only if it has our format (R13.7). */
-function contradictsDigest(replicated: ReplicatedState, stored: StoredDigest | null): boolean {
-  const isComparable = stored?.format === digestFormat && stored.index === replicated.index
-  return isComparable && replicated.digest() !== stored.digest
+function contradictsDigest(replicated: ReplicatedState, expected: StoredDigest | null): boolean {
+  const isComparable = expected?.format === digestFormat && expected.index === replicated.index
+  return isComparable && replicated.digest() !== expected.digest
 }
 
 /** Returns a function that publishes progress at most once per `progressIntervalMs`. */

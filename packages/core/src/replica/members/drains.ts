@@ -79,6 +79,8 @@ type DrainProgress = 'draining' | 'drained' | 'resumed'
 interface Waiter {
   readonly nodeid: number
   progress(): DrainProgress
+
+  /** Removes the waiter and resolves its promise, or rejects it if an error is given. */
   settle(error?: QuorateError): void
 }
 
@@ -215,6 +217,7 @@ export class Drains {
     const when = `before node ${nodeid} was drained. The drain continues`
 
     return new Promise((resolve, reject) => {
+      // `onCancel` would miss a signal that has already fired.
       if (call.signal?.aborted) throw callCancelled('Aborted', call.signal.reason, when)
 
       const waiter: Waiter = {

@@ -1,6 +1,6 @@
 // Validates the argument of `replica.admin.force`, with which an operator overrides the quorum rules for a
 // group that cannot recover automatically (docs/protocol/recovery.md). Because forcing can lose confirmed
-// commands, an order is rejected if the group clearly does not need it.
+// commands, this argument, called the order, is rejected if the group clearly does not need it.
 
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, nodeidsProblem, nodeListProblem, unknownName } from '../../check-options.ts'

@@ -26,6 +26,7 @@ export async function handOver(replica: ClosingReplica, clock: Clock): Promise<b
   const deadlineMs = clock.monotonicMs() + timeoutMs
 
   while (replica.ended === null) {
+    // Check on every pass, because a replica that starts over gets a new engine, which must be told again.
     const { loop } = replica
     if (!loop.engine.state.isLeaving) loop.input({ type: 'leave' })
 

@@ -70,6 +70,7 @@ export class Reporter {
     this.#cancelRetry()
     this.#inFlight = report
 
+    // Both callbacks do nothing if a newer report has replaced this one in the meantime.
     const finish = (): void => {
       if (this.#inFlight !== report) return
 

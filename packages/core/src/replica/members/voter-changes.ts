@@ -1,9 +1,10 @@
 // Implements `replica.admin.changeVoters`.
 //
-// A call names the nodes to add and remove, whereas the engine needs an order to go from one exact set of
-// voters to another. Because other replicas may be changing the voters too, a call is planned afresh in every
-// epoch until the voters are as requested. The engine does the rest: it waits for new voters to catch up, and
-// passes through a joint epoch in which both sets vote (protocol/round/change.ts).
+// A call names the nodes to add and remove, whereas the engine needs the exact sets of voters before and
+// after. That instruction to the engine is called an order. Because other replicas may be changing the voters
+// too, a call is planned afresh in every epoch until the voters are as requested. The engine does the rest:
+// it waits for new voters to catch up, and passes through a joint epoch in which both sets vote
+// (protocol/round/change.ts).
 
 import { inspect } from 'node:util'
 import { failOnProblem, namesOf, nodeidsProblem } from '../../check-options.ts'
@@ -51,7 +52,9 @@ export interface VoterPlan {
 interface VoterChangesOptions {
   readonly clock: Clock
   state(): State
-  barrier(call: CallOptions): Promise<unknown>
+
+  /** Waits until this replica has applied everything that was committed before the call. */
+  barrier(callOptions: CallOptions): Promise<unknown>
 
   /** Returns true if this replica has applied the VIEW entry of its epoch. */
   isPrimary(): boolean
@@ -68,11 +71,13 @@ interface ChangeRequest {
   readonly remove: readonly number[]
 }
 
+/** A call to `changeVoters` that is waiting in the queue. */
 interface PendingCall extends ChangeRequest {
   /** The last order that the engine received for this call, if any. */
   order: VoterChange | null
 
-  settle(result: VoterPlan | QuorateError): void
+  /** Dequeues the call, withdraws its order, settles its promise, and schedules the next call. */
+  finish(result: VoterPlan | QuorateError): void
 }
 
 const optionNames = namesOf<ChangeVotersOptions>({
@@ -96,21 +101,21 @@ export class VoterChanges {
 
   async change(options: ChangeVotersOptions): Promise<VoterPlan> {
     checkCallOptions(options, optionNames)
-    const { add = [], remove = [], dryRun = false, ...call } = options
+    const { add = [], remove = [], dryRun = false, ...callOptions } = options
     checkRequest({ add, remove, dryRun })
 
     const { clock, barrier } = this.#options
     const startMs = clock.monotonicMs()
 
     // Without the barrier, a replica that was just cut off could report outdated voters.
-    await barrier(call)
+    await barrier(callOptions)
     if (this.#closeReason !== null) throw copyError(this.#closeReason, 'unapplied')
 
     if (dryRun) return this.#plan({ add, remove }, 'unapplied')
 
     const request = { add: [...add], remove: [...remove] }
-    const deadlineMs = remainingDeadlineMs(clock, call, startMs)
-    return this.#enqueue(request, { ...call, deadlineMs })
+    const deadlineMs = remainingDeadlineMs(clock, callOptions, startMs)
+    return this.#enqueue(request, { ...callOptions, deadlineMs })
   }
 
   /** Advances the first call in the queue. Call this whenever the replica becomes primary. */
@@ -123,10 +128,10 @@ export class VoterChanges {
     if (!this.#options.isPrimary() || !state.active || isJointEpoch) return
 
     try {
-      this.#completeOrOrder(call, state)
+      this.#finishOrSendOrder(call, state)
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error
-      call.settle(error)
+      call.finish(error)
     }
   }
 
@@ -134,8 +139,10 @@ export class VoterChanges {
   close(reason: QuorateError): void {
     this.#closeReason = reason
 
+    // Iterate over a copy, because `finish` removes each call from the queue. Going backward leaves the only
+    // call that can have an order until last.
     for (const call of this.#queue.toReversed()) {
-      call.settle(copyError(reason, this.#outcomeIfAbandoned(call)))
+      call.finish(copyError(reason, this.#outcomeIfAbandoned(call)))
     }
   }
 
@@ -146,9 +153,9 @@ export class VoterChanges {
       const call: PendingCall = {
         ...request,
         order: null,
-        settle: (result) => {
+        finish: (result) => {
           disarm()
-          this.#dequeue(call)
+          this.#dequeueAndWithdraw(call)
 
           if (result instanceof QuorateError) reject(result)
           else resolve(result)
@@ -159,7 +166,7 @@ export class VoterChanges {
 
       const disarm = onCancel(this.#options.clock, options, (reason, cause) => {
         const outcome = this.#outcomeIfAbandoned(call)
-        call.settle(callCancelled(reason, cause, this.#describeInterruption(outcome), outcome))
+        call.finish(callCancelled(reason, cause, this.#describeInterruption(outcome), outcome))
       })
 
       this.#queue.push(call)
@@ -167,15 +174,16 @@ export class VoterChanges {
     })
   }
 
-  #dequeue(call: PendingCall): void {
+  #dequeueAndWithdraw(call: PendingCall): void {
     this.#queue.splice(this.#queue.indexOf(call), 1)
     if (call.order !== null) this.#options.setOrder(null)
   }
 
-  #completeOrOrder(call: PendingCall, state: State): void {
+  #finishOrSendOrder(call: PendingCall, state: State): void {
     const { from, to } = this.#plan(call, this.#outcomeIfAbandoned(call))
     if (sameNodes(from, to)) {
-      call.settle({ from: call.order?.from ?? from, to, waitingFor: [] })
+      // If this call changed the voters, `from` is already the new set, and only its order has the old one.
+      call.finish({ from: call.order?.from ?? from, to, waitingFor: [] })
       return
     }
 

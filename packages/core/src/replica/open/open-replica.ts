@@ -134,6 +134,8 @@ async function joinGroup<M extends Machine>(options: JoinOptions, nodeid: number
     // The transport delivers its first event only after `join` has resolved, by which time the runtime
     // exists.
     const listener = (event: TransportEvent | DirectEvent): void => runtime?.receive(event)
+
+    // The same listener receives the events of both the ring and the direct channel.
     const joining = transport.join(group, listener, listener)
     channel = await openUnlessAborted(signal, 'while joining the group', joining)
 

@@ -64,6 +64,7 @@ export class StateSubscriptions {
     }
 
     const reportChanges = (table: ReadonlyTable<Value>, before: ReadonlyTable<Value>): void => {
+      // `add` passes the same value twice only for the first state, all of whose entries count as added.
       const isFirstState = table === before
       const baseline = isFirstState ? emptyTable : before
 

@@ -1,5 +1,11 @@
 // Restores a replica's state from its storage, and checks that the replica may use what it finds there: the
 // data must belong to this replica, be consistent, and have versions that this build supports (R3.4, R5.34).
+//
+// The data passes through three forms on its way from the disk to the protocol engine:
+//
+// 1. `Stored` is what the storage returns. Its snapshot is still a stream of chunks.
+// 2. `LoadedState` has the snapshot in memory. From it, `restoreSnapshot` rebuilds the machine's state.
+// 3. `StoredState` is the part that the engine needs: the record and the log, but no snapshot.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { QuorateError } from '../../errors.ts'
@@ -48,38 +54,45 @@ export function logAfterSnapshot({ snapshot, start, entries }: Stored): Pick<Sto
 }
 
 /**
- * Restores the snapshot into `replicated`, unless `replay` has already done so, and returns the stored data
- * in the form that the protocol engine starts from.
+ * Returns the data that the protocol engine starts from, or `null` if nothing is stored.
+ *
+ * @param replicated the result of `replay` if `loaded.replayed` is set. Otherwise it must be a new state,
+ * and this function restores the snapshot into it.
  */
 export function restoreForEngine(
   replicated: ReplicatedState,
-  stored: LoadedState | null,
+  loaded: LoadedState | null,
 ): StoredState | null {
-  if (stored === null) return null
+  if (loaded === null) return null
 
-  const { record, start, entries, replayed } = stored
-  if (replayed === undefined) restoreStored(replicated, stored)
+  const { record, start, entries, replayed } = loaded
+  if (replayed === undefined) restoreSnapshot(replicated, loaded)
 
-  // The engine needs the versions at the snapshot, which a replay may have moved past.
+  // The engine needs the versions as of the snapshot. A replay saved them before it applied later entries.
+  // Without a replay, `replicated` was restored just above and still has them.
   const { versions } = replayed ?? replicated
   return { record, start: { ...start, versions }, entries, applied: replicated.index }
 }
 
-/** Restores the snapshot, if there is one, into `replicated`, which must be new. */
-export function restoreStored(replicated: ReplicatedState, stored: LoadedState): void {
-  const { snapshot } = stored
+/**
+ * Restores the snapshot, if there is one, into `replicated`, which must be new.
+ *
+ * @throws {QuorateError} `Malformed` if the snapshot, the log and the record contradict each other
+ */
+export function restoreSnapshot(replicated: ReplicatedState, loaded: LoadedState): void {
+  const { snapshot } = loaded
 
   if (snapshot !== null) {
     replicated.restoreFrom(snapshot.decoder)
     if (replicated.index !== snapshot.index) {
-      throw storageDamaged(
+      throw damagedStorageError(
         `The storage names ${snapshot.index} as the index of its snapshot, ` +
           `but the snapshot contains the state at index ${replicated.index}`,
       )
     }
   }
 
-  checkLogCoversState(stored, replicated.index)
+  checkLogCoversState(loaded, replicated.index)
 }
 
 /** Checks that the restored state is committed, and that the log has all committed entries after it. */
@@ -88,13 +101,13 @@ function checkLogCoversState({ record, start, entries }: LoadedState, stateIndex
   const isConsistent = start.index <= stateIndex && stateIndex <= record.commit && record.commit <= lastIndex
   if (isConsistent) return
 
-  throw storageDamaged(
+  throw damagedStorageError(
     `The storage has the state at index ${stateIndex}, the entries from ${start.index + 1} to ${lastIndex}, ` +
       `and a commit index of ${record.commit}. These do not fit together`,
   )
 }
 
-function storageDamaged(symptom: string): QuorateError {
+function damagedStorageError(symptom: string): QuorateError {
   return new QuorateError(
     'Malformed',
     `${symptom}: the storage is damaged. Keep it for investigation. ` +
@@ -102,6 +115,7 @@ function storageDamaged(symptom: string): QuorateError {
   )
 }
 
+/** Throws `BadOption` if the data was written for another group, node or machine. */
 export function checkOwner({ owner }: Stored, expected: StorageOwner): void {
   const isSameOwner =
     owner.group === expected.group && owner.nodeid === expected.nodeid && owner.machine === expected.machine
@@ -130,10 +144,13 @@ export function checkStoredLog({ entries, start, record }: LoadedState, machine:
     checkNames(machine, versions)
   }
 
-  // An entry is decoded when its `body` is first read. `replay` does that for the committed entries, and we
-  // do it here for the rest, so that any damage is found before the replica runs.
+  // `replay` decodes the committed entries. Decode the rest here, so that any damage is found before the
+  // replica runs.
   const committedCount = Math.max(0, record.commit - start.index)
-  for (const entry of entries.slice(committedCount)) void entry.body
+  for (const entry of entries.slice(committedCount)) {
+    // `body` is a getter that decodes the entry on first use, and throws if it is damaged.
+    void entry.body
+  }
 }
 
 export function checkProtocolVersion({ protocol }: Versions, source: 'log' | 'snapshot'): void {
