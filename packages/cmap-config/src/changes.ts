@@ -17,13 +17,14 @@ import type {
 } from './config-map.ts'
 
 /**
- * Keys with their last reported values, and the changes since. Several changes of a key become one
- * difference, or none if the key is back at its reported value.
+ * Remembers the last reported value of each key, and the changes since. Several changes to a key become one
+ * difference, or none if the key is back at its reported value. A new or interrupted instance only queues
+ * changes, until `setEntries` gives it the values to apply them to.
  */
 export class KnownEntries {
   readonly #reported = new Map<string, CmapValue>()
 
-  /** New values of the keys that have changed since the last report. */
+  /** New values of the keys that changed since the last report; `undefined` for a deleted key. */
   readonly #unreported = new Map<string, CmapValue | undefined>()
 
   /** Changes that arrived before the entries were read; `undefined` afterwards. */
@@ -47,6 +48,7 @@ export class KnownEntries {
 
   /** Sets the current entries. They must be read after tracking has started. */
   setEntries(entries: readonly CmapEntry[]): void {
+    // Treat every known key as deleted, unless it is among the entries.
     for (const key of this.#reported.keys()) this.#unreported.set(key, undefined)
     for (const { key, ...value } of entries) this.#unreported.set(key, value)
 

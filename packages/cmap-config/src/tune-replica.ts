@@ -1,4 +1,4 @@
-import { isKey, keyRule } from './cmap/values.ts'
+import { isKey, keyRule } from './cmap/keys.ts'
 import type { ConfigMap } from './config-map.ts'
 import { liveConfig } from './live-config/live-config.ts'
 import { nest } from './live-config/nest.ts'
@@ -58,6 +58,7 @@ export async function tuneReplica(
   // The default includes the final dot. `liveConfig` would not add it if the group's name ended with a dot.
   { prefix = `quorate.${replica.status.group}.`, warning = emitProcessWarning }: TuneReplicaOptions = {},
 ): Promise<ReplicaTuning> {
+  // A prefix is not a complete key, so validate a sample key below it.
   if (!isKey(`${prefix}.limits.x`)) {
     const problem = `"${prefix}" cannot be part of a key (the group is "${replica.status.group}")`
     const hint = "Choose another prefix: { prefix: 'quorate.NAME' }."

@@ -160,7 +160,7 @@ export class Cmap implements ConfigMap, WritableMap {
   }
 
   async #resume({ reloads }: CmapSession): Promise<void> {
-    // The copy excludes trackings that start meanwhile. They already use this connection.
+    // Iterate over a copy, because trackings that start in the meantime already use the new session.
     for (const tracker of [...this.#trackers]) await tracker.resume(reloads)
   }
 

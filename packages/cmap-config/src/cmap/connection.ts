@@ -12,20 +12,17 @@ import {
   openHandle,
   ValueMemory,
 } from './handle.ts'
+import { addKeyHint, decodeKey, encodeKey, keyMemoryBytes } from './keys.ts'
 import {
-  addKeyHint,
   bareValue,
   type CmapInput,
   type CmapType,
   type CmapValue,
   type CmapValues,
-  decodeKey,
   decodeType,
-  encodeKey,
   encodeType,
   encodeValue,
   ensureNonEmpty,
-  keyMemoryBytes,
 } from './values.ts'
 
 export interface CmapConnectionHandlers {
@@ -164,15 +161,15 @@ export class CmapConnection extends CmapHandle {
     checkType('cmap_track_add', 'handler', handler, 'function')
     const trackType = this.encodeTracking(key, flags)
 
-    const handleOut = new BigUint64Array(1)
-    this.#callWithKey('cmap_track_add', key, trackType, notifyCallback(), null, handleOut)
-    const handle = handleOut[0] as bigint
-    this.receiver.set(handle, handler)
+    const trackingOut = new BigUint64Array(1)
+    this.#callWithKey('cmap_track_add', key, trackType, notifyCallback(), null, trackingOut)
+    const tracking = trackingOut[0] as bigint
+    this.receiver.set(tracking, handler)
 
     return {
       delete: () => {
-        const wasTracked = this.receiver.delete(handle)
-        if (wasTracked && this.open) this.call('cmap_track_delete', handle)
+        const wasTracked = this.receiver.delete(tracking)
+        if (wasTracked && this.open) this.call('cmap_track_delete', tracking)
       },
     }
   }

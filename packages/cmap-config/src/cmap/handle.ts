@@ -22,17 +22,9 @@ import {
   rejectArgument,
   trampoline,
 } from '@quorate/corosync-ffi'
+import { addKeyHint, decodeKey, encodeKey, keyMemoryBytes } from './keys.ts'
 import { checkPrefix } from './unsafe-prefixes.ts'
-import {
-  addKeyHint,
-  type CmapValue,
-  decodeKey,
-  decodeType,
-  decodeValue,
-  encodeKey,
-  keyMemoryBytes,
-  valueBytesMax,
-} from './values.ts'
+import { type CmapValue, decodeType, decodeValue, valueMemoryBytes } from './values.ts'
 
 /** `'icmap'` holds the daemon's configuration, and `'stats'` holds its read-only counters. */
 export type CmapMap = 'icmap' | 'stats'
@@ -74,8 +66,8 @@ export function isEndOfIteration(error: unknown): boolean {
 
 /** Buffers for the output parameters of cmap_get(3). */
 export class ValueMemory {
-  readonly bytes: Buffer = Buffer.alloc(valueBytesMax)
-  readonly length: BigUint64Array = BigUint64Array.of(BigInt(valueBytesMax))
+  readonly bytes: Buffer = Buffer.alloc(valueMemoryBytes)
+  readonly length: BigUint64Array = BigUint64Array.of(BigInt(valueMemoryBytes))
   readonly type: Int32Array = new Int32Array(1)
 
   decode(): CmapValue {

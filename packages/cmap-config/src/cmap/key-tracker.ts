@@ -82,9 +82,12 @@ export class KeyTracker {
       if (!reloads.inProgress) this.report('set')
     }
 
+    // Any earlier trackings ended with their session, so there is no need to stop them.
     this.#untrackers = []
     for (const keys of this.#selections) {
       const untrack = await reloads.track(keys, onChange)
+
+      // `stop` may have been called while we were waiting.
       if (this.#isStopped) untrack()
       else this.#untrackers.push(untrack)
     }

@@ -1,17 +1,8 @@
 import { CorosyncError } from '@quorate/corosync-ffi'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import {
-  addKeyHint,
-  type CmapType,
-  decodeKey,
-  decodeType,
-  decodeValue,
-  encodeKey,
-  encodeType,
-  encodeValue,
-  keyMemoryBytes,
-} from './values.ts'
+import { addKeyHint, decodeKey, encodeKey, keyMemoryBytes } from './keys.ts'
+import { type CmapType, decodeType, decodeValue, encodeType, encodeValue } from './values.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: callers without types can pass anything.
 const encode = (type: CmapType, value: any): Uint8Array => encodeValue(type, value)

@@ -1,8 +1,9 @@
-// Keys and values in CMAP, encoded in the byte order of this host (cmap_value_types_t in corosync/cmap.h).
+// Converts between JavaScript values and the typed values of CMAP, Corosync's configuration map. Each type of
+// cmap_value_types_t (corosync/cmap.h) has a codec. Numbers use the byte order of this host.
 
 import { inspect } from 'node:util'
 import { isUint8Array } from 'node:util/types'
-import { CorosyncError, checkType, lookUp } from '@quorate/corosync-ffi'
+import { CorosyncError, lookUp } from '@quorate/corosync-ffi'
 
 /** Values by type. Strings have no final NUL. A `binary` is a copy, which later calls do not change. */
 export interface CmapValues {
@@ -46,11 +47,17 @@ export type CmapValue = {
   }
 }[CmapType]
 
-/** Size of the longest value in bytes, including the final NUL of a string. */
-export const valueBytesMax: number = 16_384 + 1
+/** Size of the longest value that CMAP accepts, not counting the NUL that it appends to a string. */
+const valueBytesMax = 16_384
+
+/** Size of a buffer that can receive any value, including the final NUL of a string. */
+export const valueMemoryBytes: number = valueBytesMax + 1
 
 interface Codec {
-  /** Returns `undefined` if the type cannot hold the value. */
+  /**
+   * Returns `undefined` if the type cannot hold the value. The parameter is `never` so that each codec can
+   * declare its own input type.
+   */
   encode(value: never): Uint8Array | undefined
 
   decode(bytes: Uint8Array): unknown
@@ -90,7 +97,9 @@ function floatCodec(TypedArray: typeof Float32Array | typeof Float64Array): Code
   }
 }
 
-/** Strings are encoded without the final NUL, as by cmap_set_string(3). The daemon adds it. */
+/**
+ * Like cmap_set_string(3), we send a string without a final NUL. The daemon adds one, which `decode` strips.
+ */
 const stringCodec: Codec = {
   encode(value: string) {
     if (typeof value !== 'string') return undefined
@@ -149,8 +158,8 @@ export function encodeValue<Type extends CmapType>(type: Type, value: CmapInput<
 }
 
 /**
- * Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap
- * rejects.
+ * Substitutes a dummy byte for an empty buffer. koffi, our FFI library, would pass an empty buffer as a null
+ * pointer, which libcmap rejects. The caller still passes a length of 0, so the byte is never stored.
  */
 export function ensureNonEmpty(bytes: Uint8Array): Uint8Array {
   return bytes.length > 0 ? bytes : new Uint8Array(1)
@@ -163,8 +172,8 @@ export function ensureNonEmpty(bytes: Uint8Array): Uint8Array {
  */
 export function makeValue<Type extends CmapType>(type: Type, value: CmapInput<Type>): CmapValue {
   const bytes = encodeValue(type, value)
-  if (bytes.length >= valueBytesMax) {
-    throw new RangeError(`The value has ${bytes.length} bytes. CMAP accepts at most ${valueBytesMax - 1}.`)
+  if (bytes.length > valueBytesMax) {
+    throw new RangeError(`The value has ${bytes.length} bytes. CMAP accepts at most ${valueBytesMax}.`)
   }
 
   const storedBytes = type === 'string' ? Buffer.concat([bytes, Buffer.of(0)]) : bytes
@@ -193,53 +202,4 @@ export function bareValue<Type extends CmapType>(
 
   const hint = `"${key}" has the type ${typedValue.type}, not ${type}.`
   throw new CorosyncError('CS_ERR_INVALID_PARAM', 'cmap_get', hint)
-}
-
-/** Size of the longest key (CMAP_KEYNAME_MAXLEN) with its NUL. */
-export const keyMemoryBytes: number = 255 + 1
-
-/**
- * Encodes a key or a prefix with a final NUL. The daemon checks which characters are allowed.
- *
- * libcmap must not get a key that is too long: if it rejects one in cmap_iter_init(3) or cmap_track_add(3),
- * the connection can never be freed.
- */
-export function encodeKey(key: string, call: string): Uint8Array {
-  checkType(call, 'A key or prefix', key, 'string')
-  if (key.includes('\0')) throw new RangeError(`${call}: the key ${JSON.stringify(key)} contains a NUL.`)
-
-  const bytes = Buffer.from(`${key}\0`)
-  if (bytes.length > keyMemoryBytes) throw addKeyHint(new CorosyncError('CS_ERR_NAME_TOO_LONG', call), key)
-  return bytes
-}
-
-export const keyRule = '3 to 255 characters of A-Z, a-z, 0-9 and ._-/:'
-
-export function isKey(key: string): boolean {
-  return /^[A-Za-z0-9._/:-]{3,255}$/.test(key)
-}
-
-/** Decodes the key in `memory` up to its NUL. */
-export function decodeKey(memory: Buffer): string {
-  return memory.toString('latin1', 0, memory.indexOf(0))
-}
-
-const keyHints: Readonly<Record<string, (key: string, call: string) => string>> = {
-  CS_ERR_NOT_EXIST: (key) => `The map has no key "${key}". corosync-cmapctl lists the existing keys.`,
-  CS_ERR_ACCESS: (key) =>
-    `"${key}" is read-only. If it is set in corosync.conf, change it there on every node, then run corosync-cfgtool -R.`,
-  CS_ERR_NAME_TOO_LONG: (key) => `"${key}" is not a valid key. A key has ${keyRule}.`,
-  CS_ERR_INVALID_PARAM: (key, call) =>
-    call === 'cmap_set'
-      ? `The value for "${key}" is longer than 16,384 bytes.`
-      : `${call} needs an integer, and "${key}" has another type.`,
-  CS_ERR_NOT_SUPPORTED: (key, call) => `The map does not support ${call} with "${key}".`,
-}
-
-/** Returns a libcmap error with a hint that names the key. Other errors are returned unchanged. */
-export function addKeyHint(error: unknown, key: string): unknown {
-  if (!(error instanceof CorosyncError)) return error
-
-  const explain = keyHints[error.code]
-  return explain === undefined ? error : new CorosyncError(error.code, error.call, explain(key, error.call))
 }

@@ -63,6 +63,7 @@ function guessesDigits(raw: unknown, reading: unknown, depth: number): boolean {
  * Whether valid JSON contains a number that `toNumber` rejects. `JSON.parse` silently rounds such a number.
  */
 function hasOversizedNumber(json: string): boolean {
+  // Digits inside strings do not count. Escapes are removed first, so that `\"` cannot end a string.
   const withoutStrings = json.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '')
   const numbers = withoutStrings.match(/\d[\d.e+-]*/gi) ?? []
   return numbers.some((text) => toNumber(text) === undefined)

@@ -37,6 +37,7 @@ export function expand(schema: JsonSchema, root: JsonSchema): Variant[] {
   // A value must match one choice from each of these lists, so the variants are their cross product.
   const choiceLists = [anyOf, oneOf, ...requiredParts.map((part) => [part])]
 
+  // A schema can also be `true` or `false`, which `Object` turns into a schema without keywords.
   let variants: Variant[] = [[Object(schema)]]
   for (const choices of choiceLists) {
     if (choices === undefined) continue
@@ -80,6 +81,7 @@ export function schemaAt(name: string, schema: JsonSchema): JsonSchema | undefin
 
 /** Returns the required properties of an object, or the required positions of a tuple. */
 export function listRequired({ required = [], prefixItems = [], minItems }: JsonSchema): string[] {
+  // An array's keys are its positions. Without `minItems`, we treat all of them as required.
   return [...required, ...Object.keys(prefixItems).slice(0, minItems)]
 }
 

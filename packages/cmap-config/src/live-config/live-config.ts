@@ -122,7 +122,9 @@ export interface ConfigChange<T> {
   readonly differences: readonly ConfigDifference[]
 }
 
-type Settings<T> = Required<LiveConfigOptions<StandardSchemaV1<unknown, T>>> & { readonly separator: string }
+type Settings<T> = Required<LiveConfigOptions<StandardSchemaV1<unknown, T>>> & {
+  readonly separator: string
+}
 
 /** See {@link liveConfig}. Closing it does not close the map. */
 export class LiveConfig<T> implements AsyncDisposable {
@@ -134,7 +136,7 @@ export class LiveConfig<T> implements AsyncDisposable {
   readonly #onInvalid: (problems: readonly ConfigProblem[]) => void
 
   /** Emits `change`, with `undefined` when the configuration is closed. */
-  readonly #changes = new EventEmitter().setMaxListeners(0)
+  readonly #emitter = new EventEmitter().setMaxListeners(0)
 
   /** Values in the map by their path below the prefix. */
   readonly #rawValues = new Map<string, unknown>()
@@ -152,7 +154,7 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   #problems: readonly ConfigProblem[] = []
 
-  /** Has one problem if the map can report no further changes. */
+  /** Empty until the map stops reporting changes, and then holds the reason. */
   #trackingProblems: readonly ConfigProblem[] = []
 
   /** Starts as true, so that changes wait for the first evaluation. */
@@ -184,7 +186,7 @@ export class LiveConfig<T> implements AsyncDisposable {
       if (accepted === null) throw new ConfigError(prefix, problems)
 
       config.#current = accepted
-      config.#setProblems(problems)
+      config.#recordAndReportProblems(problems)
     } catch (error) {
       tracking.stop()
       throw error
@@ -212,11 +214,11 @@ export class LiveConfig<T> implements AsyncDisposable {
     const notify = (change: ConfigChange<T> | undefined): void =>
       queueMicrotask(() => {
         // The listener may have been removed meanwhile.
-        if (change !== undefined && this.#changes.listeners('change').includes(notify)) listener(change)
+        if (change !== undefined && this.#emitter.listeners('change').includes(notify)) listener(change)
       })
 
-    this.#changes.on('change', notify)
-    return () => this.#changes.off('change', notify)
+    this.#emitter.on('change', notify)
+    return () => this.#emitter.off('change', notify)
   }
 
   /**
@@ -234,7 +236,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     }
 
     if (!this.#isClosed) {
-      const [change] = await once(this.#changes, 'change', { signal }).catch(throwAbortReason)
+      const [change] = await once(this.#emitter, 'change', { signal }).catch(throwAbortReason)
       if (change !== undefined) return change
     }
 
@@ -245,8 +247,8 @@ export class LiveConfig<T> implements AsyncDisposable {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#tracking?.stop()
-    this.#changes.emit('change', undefined)
-    this.#changes.removeAllListeners()
+    this.#emitter.emit('change', undefined)
+    this.#emitter.removeAllListeners()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -278,7 +280,7 @@ export class LiveConfig<T> implements AsyncDisposable {
       const { accepted, problems } = await this.#evaluate()
       if (this.#isClosed) return
 
-      this.#setProblems(problems)
+      this.#recordAndReportProblems(problems)
       if (accepted !== null) this.#adopt(changes.cause, accepted)
     }
 
@@ -294,6 +296,8 @@ export class LiveConfig<T> implements AsyncDisposable {
   }
 
   async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
+    // A key that equals the prefix is reported separately, because its path, '', means the whole
+    // configuration.
     const rawValues = new Map(this.#rawValues)
     const hasNamelessKey = rawValues.has('')
     rawValues.delete('')
@@ -325,10 +329,10 @@ export class LiveConfig<T> implements AsyncDisposable {
 
     this.#current = accepted
     const differences = listDifferences(this.prefix, before.readings, accepted.readings)
-    this.#changes.emit('change', { cause, value: accepted.value, oldValue: before.value, differences })
+    this.#emitter.emit('change', { cause, value: accepted.value, oldValue: before.value, differences })
   }
 
-  #setProblems(problems: readonly ConfigProblem[]): void {
+  #recordAndReportProblems(problems: readonly ConfigProblem[]): void {
     reportNew(this.#problems, problems, this.#onInvalid)
     this.#problems = problems
   }

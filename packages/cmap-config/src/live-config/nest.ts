@@ -41,11 +41,11 @@ export interface NestOptions {
 
 /** No path may lie below another one: `a` and `a.b` cannot both be present. */
 export function nest(
-  readings: ReadonlyMap<string, unknown>,
+  rawValues: ReadonlyMap<string, unknown>,
   { shape = Shape.unknown, separator = '.', missing = [] }: NestOptions = {},
 ): Nested {
-  const root = buildTree(readings, separator)
-  const builder = new InputBuilder(readings, separator, missing)
+  const root = buildTree(rawValues, separator)
+  const builder = new InputBuilder(rawValues, separator, missing)
 
   // Without any keys, leave the whole input out, so that the schema's own default applies.
   const usesDefault = root.size === 0 && shape.hasDefault
@@ -59,17 +59,17 @@ export function nest(
   }
 }
 
-function buildTree(readings: ReadonlyMap<string, unknown>, separator: string): Section {
+function buildTree(rawValues: ReadonlyMap<string, unknown>, separator: string): Section {
   const root = new Section()
 
   // Sorted, so that the order of properties does not depend on the order of the changes.
-  for (const path of [...readings.keys()].sort()) {
+  for (const path of [...rawValues.keys()].sort()) {
     const names = path.split(separator)
     const leafName = names.pop() as string
 
     let section = root
     for (const name of names) section = ensureSubsection(section, name)
-    section.set(leafName, readings.get(path))
+    section.set(leafName, rawValues.get(path))
   }
 
   return root
@@ -89,12 +89,12 @@ class InputBuilder {
   readonly converted = new Map<string, unknown>()
   readonly unreadable = new Map<string, string>()
 
-  readonly #readings: ReadonlyMap<string, unknown>
+  readonly #rawValues: ReadonlyMap<string, unknown>
   readonly #separator: string
   readonly #missingPaths: readonly Path[]
 
-  constructor(readings: ReadonlyMap<string, unknown>, separator: string, missing: readonly string[]) {
-    this.#readings = readings
+  constructor(rawValues: ReadonlyMap<string, unknown>, separator: string, missing: readonly string[]) {
+    this.#rawValues = rawValues
     this.#separator = separator
     this.#missingPaths = missing.map((path) => path.split(separator))
   }
@@ -111,7 +111,7 @@ class InputBuilder {
     const buildChild = (name: string): unknown => {
       const child = section.get(name)
       if (child instanceof Section) return this.build(child, shape.at(name), [...path, name], references)
-      return this.#convert(child, shape.at(name), [...path, name])
+      return this.#convertAndRecord(child, shape.at(name), [...path, name])
     }
 
     const names = [...section.keys()]
@@ -150,9 +150,9 @@ class InputBuilder {
     })
   }
 
-  #convert(raw: unknown, shape: Shape, path: Path): unknown {
+  #convertAndRecord(raw: unknown, shape: Shape, path: Path): unknown {
     const key = path.join(this.#separator)
-    const isPlaceholder = !this.#readings.has(key)
+    const isPlaceholder = !this.#rawValues.has(key)
     if (isPlaceholder) return raw
 
     const { value, reason } = convertValue(path.at(-1) as string, shape, raw)

@@ -29,6 +29,7 @@ export function hideValues(message: string, input: unknown): string {
   const text = typeof input === 'string' ? input.trim() : ''
   if (text.length < secretLengthMin) return message
 
+  // The message may quote the string as JSON. The slice removes the surrounding quotes.
   const escapedText = JSON.stringify(text).slice(1, -1)
   return message.replaceAll(text, '…').replaceAll(escapedText, '…')
 }

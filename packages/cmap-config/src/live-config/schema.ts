@@ -1,6 +1,9 @@
 // Validates a map's entries against a schema, so that one bad value does not spoil the others. Each value
 // that the schema rejects is replaced by the last accepted one, and the validation repeats until it succeeds
 // or nothing is left to replace. The documentation of `liveConfig` states the rules from the user's side.
+//
+// A *reading* is the value that we use for a key. It starts as the map's raw value, and is then converted to
+// the type that the schema declares.
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
@@ -107,7 +110,7 @@ async function validate<T>(
   try {
     result = await schema['~standard'].validate(value)
   } catch (error) {
-    // The message may quote any part of a value, as that of `JSON.parse` does.
+    // Report only the error's name, because its message may quote a secret value, as `JSON.parse` does.
     result = { issues: [{ message: `the schema threw ${error instanceof Error ? error.name : 'a value'}` }] }
   }
   if (result.issues === undefined) return { value: result.value }
@@ -160,7 +163,7 @@ const sortByPath = (rejections: Rejections): Rejections =>
 const isWithin = (path: string, section: string, separator: string): boolean =>
   section === '' || path === section || path.startsWith(section + separator)
 
-/** Replaces the values at and below `path` by those that were accepted last. */
+/** Replaces the values at and below `path` with those that were accepted last. */
 function fallBack(
   readings: Map<string, unknown>,
   path: string,

@@ -106,7 +106,7 @@ export class Shape {
   }
 
   /**
-   * The type that keys below this path make up; `null` if the schema accepts both types, or names neither.
+   * Whether the keys below this path form an object or an array; `null` if the schema names both or neither.
    */
   get container(): 'object' | 'array' | null {
     const types = this.#schemas.flatMap(({ type }) => type)
@@ -138,6 +138,7 @@ export class Shape {
 
   /** Returns this shape with only the values of one type. */
   restrictTo(type: string): Shape {
+    // A shape without variants allows everything, so it needs an empty variant to carry the restriction.
     const variants = this.#variants.length === 0 ? [[]] : this.#variants
     return new Shape(
       this.#root,

@@ -52,6 +52,8 @@ export class Mirror {
     for (const [property, field] of group.schema?.fields ?? []) {
       const value = group.values[property]
       const count = changeCountOf(group, property)
+
+      // In the map, a default is represented by a missing key.
       const mapValue = value === field.default ? undefined : value
 
       try {
@@ -63,7 +65,7 @@ export class Mirror {
         if (!this.#host.isPending(property)) this.#mirroredCounts.set(property, count)
         this.#failures.delete(property)
       } catch (error) {
-        // The daemon's return counts as a start, which triggers another update.
+        // There is no need to retry, because reconnecting to the daemon triggers another update.
         if (this.#host.hasStopped() || isDaemonDown(error)) return
 
         this.#recordFailure(property, hideValues((error as Error).message, value))

@@ -59,7 +59,8 @@ export function decideChange(change: PendingChange, group: GroupSettings, ownNod
   // something that the group has already seen, and it may override any earlier change.
   const isFresh = source === 'map' && attempt === 'first' && rejection === null
 
-  // The map cannot have missed a change that came from the map itself.
+  // The map cannot have missed a change that came from the map itself. Such a change names no operator in
+  // `by`.
   const origin = group.records[property]?.origin
   const followsOwnChange = origin?.by === null && origin.node === ownNodeid
 

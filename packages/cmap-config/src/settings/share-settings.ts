@@ -1,5 +1,5 @@
 import type { Machine, Replica } from '@quorate/core'
-import { isKey, keyRule } from '../cmap/values.ts'
+import { isKey, keyRule } from '../cmap/keys.ts'
 import type { WritableMap } from '../config-map.ts'
 import { type ConfigProblem, reportNew } from '../live-config/problems.ts'
 import { GroupSection, type SectionHost } from './group-section.ts'
@@ -92,6 +92,7 @@ function createSpellChecker(host: SectionHost, sections: readonly GroupSection[]
   }
 
   return {
+    // A follower without keys is still notified whenever somebody else changes the map.
     keys: [],
     changed() {
       const alreadyReported = misspelt
