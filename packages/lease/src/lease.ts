@@ -117,6 +117,8 @@ export class Lease implements HeldLease, Disposable {
     this.signal = checkBeforeReads(this.#controller.signal, this.#endIfLost)
 
     const { within = [] } = options
+
+    // `options` joins the list because, like a lease, it may have a `signal`.
     this.#outerSignals = [...within, options].flatMap(({ signal }) => signal ?? [])
     if (options.signal !== undefined) allowManyListeners(options.signal)
     for (const signal of this.#outerSignals) signal.addEventListener('abort', this.#endIfLost)
@@ -215,11 +217,12 @@ export class RenewableLease extends Lease {
    * longer.
    */
   extend(expiresAtMs: number): void {
+    // Reading `aborted` ends a lease that is overdue, so a late renewal cannot revive it.
     if (!this.signal.aborted) this.#term.expiresAtMs = Math.max(this.#term.expiresAtMs, expiresAtMs)
   }
 }
 
-/** Makes a signal call `check` before it says whether it has fired, or why. */
+/** Patches a signal so that `check`, which may abort it, runs before every read of `aborted` or `reason`. */
 function checkBeforeReads(signal: AbortSignal, check: () => void): AbortSignal {
   allowManyListeners(signal)
 

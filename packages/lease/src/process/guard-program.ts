@@ -1,7 +1,7 @@
 // The program of the guard process. It is written in Perl, because a Node.js process takes more than ten
 // times as long to start. Debian always has Perl (package `perl-base`), but few of its modules, so the
-// program uses none. It is a string, and no .pl file, so that a bundler includes it in a user's application
-// without a special loader.
+// program uses none. It is a string rather than a .pl file, so that a bundler includes it in a user's
+// application without a special loader.
 //
 // The parent writes these lines to the guard's stdin:
 //
@@ -21,8 +21,8 @@
 //
 // The guard responds to each input with a dot, which shows that it is alive.
 //
-// CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a
-// PID namespace:
+// CAUTION: if root runs this program, a mistake in it can kill every process on the host. Try out changes in
+// a PID namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- packages/lease/src/process
 
 import { readVariable, type SystemCalls } from './perl.ts'

@@ -1,13 +1,18 @@
-// The guard is a process that kills children before their leases expire, even if the process that started
-// them hangs. This module starts the guard, sends it the leases, and replaces it if it hangs or exits.
-// guard-program.ts describes the lines that we send.
+// The *guard* is a separate process that kills our children before their leases expire, even if this process
+// hangs. `GuardClient` is our side of that arrangement: it starts the guard, keeps it informed of each
+// child's deadline, and replaces it if it hangs or exits. guard-program.ts has the guard's code, and
+// describes the lines that we send to it.
 
 import type { ChildProcess } from 'node:child_process'
 import { guardProgram } from './guard-program.ts'
 import { startPerl, systemCalls } from './perl.ts'
 
-/** A child process and all its descendants. */
-export interface Guarded {
+/**
+ * A live view of a child process and all its descendants. The client only reads it, while its owner
+ * (spawn-leased.ts) changes `target` and `killAtNs`. The guard learns of a change at the next heartbeat, or
+ * immediately if the owner calls `update`.
+ */
+export interface ProcessTree {
   /** Process id of the child, or the negative number of its process group. 0 until the child has started. */
   readonly target: number
 
@@ -18,56 +23,59 @@ export interface Guarded {
   readonly killAtNs: bigint
 }
 
-/**
- * Interval in milliseconds at which the guard receives all leases again, since they may have been extended.
- */
-const intervalMs = 200
+/** How often all deadlines are sent again, since a renewed lease moves its deadline without notifying us. */
+const heartbeatIntervalMs = 200
 
 /** A guard that does not respond for more than this many intervals is replaced. */
 const silentIntervalsMax = 10
 
-class Guard {
-  readonly #guarded = new Set<Guarded>()
-  #process: ChildProcess | undefined
-  #timer: NodeJS.Timeout | undefined
+class GuardClient {
+  readonly #trees = new Set<ProcessTree>()
+
+  /** `undefined` before the first start, and from a guard's `exit` event until its replacement starts. */
+  #guard: ChildProcess | undefined
+
+  /** Runs only while `#trees` is not empty. */
+  #heartbeatTimer: NodeJS.Timeout | undefined
+
   #silentIntervals = 0
 
-  /** Starts the guard process if necessary. Returns whether it runs. */
-  start(): boolean {
-    if (this.#process === undefined) {
-      this.#process = this.#spawn()
+  /** Starts a guard unless there already is one. Returns false if it cannot be started. */
+  ensureStarted(): boolean {
+    if (this.#guard === undefined) {
+      this.#guard = this.#spawn()
       this.#sendAll()
     }
-    return this.#process !== undefined
+    return this.#guard !== undefined
   }
 
-  add(guarded: Guarded): void {
-    this.#guarded.add(guarded)
-    this.#timer ??= setInterval(() => this.#heartbeat(), intervalMs).unref()
-    this.update(guarded)
+  add(tree: ProcessTree): void {
+    this.#trees.add(tree)
+    this.#heartbeatTimer ??= setInterval(() => this.#heartbeat(), heartbeatIntervalMs).unref()
+    this.update(tree)
   }
 
-  delete(guarded: Guarded): void {
-    this.#guarded.delete(guarded)
-    this.#write(`- ${guarded.mark}`)
+  delete(tree: ProcessTree): void {
+    this.#trees.delete(tree)
+    this.#write(`- ${tree.mark}`)
 
-    if (this.#guarded.size === 0) {
-      clearInterval(this.#timer)
-      this.#timer = undefined
+    if (this.#trees.size === 0) {
+      clearInterval(this.#heartbeatTimer)
+      this.#heartbeatTimer = undefined
       this.#silentIntervals = 0
     }
   }
 
-  update(guarded: Guarded): void {
-    this.#write(`+ ${formatLease(guarded)}`)
+  update(tree: ProcessTree): void {
+    this.#write(`+ ${formatTree(tree)}`)
   }
 
-  /** Sends a signal to all processes with this `mark`, except for those of `target`. */
-  signalOthers({ target, mark }: Guarded, signal: number): void {
+  /** Asks the guard to signal the processes that the caller cannot reach through `target`. */
+  signalOthers({ target, mark }: ProcessTree, signal: number): void {
     this.#write(`${signal} ${target} ${mark}`)
   }
 
-  /** Sends all leases again. The guard responds to this, which tells us that it still works. */
+  /** Sends all deadlines again. The guard responds, which tells us that it still works. */
   #heartbeat(): void {
     this.#silentIntervals += 1
 
@@ -77,48 +85,52 @@ class Guard {
         'The guard of leased processes did not respond and is being replaced. If this process hangs before the new guard runs, leased processes outlive their leases.',
         { code: 'QUORATE_LEASED_PROCESS' },
       )
-      this.#process?.kill('SIGKILL')
+      this.#guard?.kill('SIGKILL')
     }
 
-    this.start()
+    // Replace a guard that has exited. If we killed it just now, its `exit` event is still to come, so the
+    // replacement starts at a later heartbeat.
+    this.ensureStarted()
     this.#sendAll()
   }
 
   #sendAll(): void {
-    const leases = [...this.#guarded].map(formatLease)
-    this.#write(['=', ...leases].join(' '))
+    const trees = [...this.#trees].map(formatTree)
+    this.#write(['=', ...trees].join(' '))
   }
 
+  /** Drops the line if there is no guard. A new guard receives all deadlines when it starts. */
   #write(line: string): void {
-    this.#process?.stdin?.write(`${line}\n`)
+    this.#guard?.stdin?.write(`${line}\n`)
   }
 
   /** Returns `undefined` if the process cannot be started. `#heartbeat` tries again. */
   #spawn(): ChildProcess | undefined {
     if (systemCalls === undefined) return undefined
 
-    let child: ChildProcess
+    let guard: ChildProcess
     try {
-      child = startPerl(guardProgram(process.pid, systemCalls))
+      guard = startPerl(guardProgram(process.pid, systemCalls))
     } catch {
       return undefined
     }
 
     // A failed start also shows as a missing process id, so the event needs no handling.
-    child.on('error', () => {})
-    if (child.pid === undefined) return undefined
+    guard.on('error', () => {})
+    if (guard.pid === undefined) return undefined
 
-    child.on('exit', () => {
-      this.#process = undefined
+    guard.on('exit', () => {
+      this.#guard = undefined
     })
-    child.stdout?.on('data', () => {
+    guard.stdout?.on('data', () => {
       this.#silentIntervals = 0
     })
 
-    return child
+    return guard
   }
 }
 
-const formatLease = (guarded: Guarded): string => `${guarded.target} ${guarded.mark} ${guarded.killAtNs}`
+const formatTree = (tree: ProcessTree): string => `${tree.target} ${tree.mark} ${tree.killAtNs}`
 
-export const guard: Guard = new Guard()
+/** All children share one client, and therefore one guard. */
+export const guardClient: GuardClient = new GuardClient()

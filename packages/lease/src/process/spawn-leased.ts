@@ -10,7 +10,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkSignalOption, recognizeCopies } from '@quorate/util'
-import { type Guarded, guard } from './guard.ts'
+import { guardClient, type ProcessTree } from './guard.ts'
 
 /** Permission to do something for a limited time, for example a lock. */
 export interface Lease {
@@ -94,7 +94,7 @@ export function spawnLeased(command: string, args: readonly string[], options: L
   // The guard needs the lease before the child starts. If this process is paused before it can send the
   // child's process id, the guard finds the child by its mark.
   const leased = new LeasedProcess(lease, killAfterMs)
-  guard.add(leased)
+  guardClient.add(leased)
 
   let child: ChildProcess | undefined
   try {
@@ -106,11 +106,12 @@ export function spawnLeased(command: string, args: readonly string[], options: L
     return child
   } finally {
     // Without a process id, the command was not started.
-    if (child?.pid === undefined) guard.delete(leased)
+    if (child?.pid === undefined) guardClient.delete(leased)
   }
 }
 
 function checkMayStart(command: string, lease: Lease, killAfterMs: number): void {
+  // The negated comparison also rejects NaN.
   if (!(killAfterMs >= 0)) throw new RangeError(`killAfterMs must be at least 0 (got ${killAfterMs})`)
 
   lease.signal.throwIfAborted()
@@ -120,7 +121,7 @@ function checkMayStart(command: string, lease: Lease, killAfterMs: number): void
 }
 
 function startGuard(command: string): void {
-  const hasStarted = guard.start()
+  const hasStarted = guardClient.ensureStarted()
   if (!hasStarted) {
     throw new LeasedProcessError(
       'no-guard',
@@ -129,7 +130,8 @@ function startGuard(command: string): void {
   }
 }
 
-class LeasedProcess implements Guarded {
+/** Stops one child when its lease is lost. It is created before the child, which `follow` then attaches. */
+class LeasedProcess implements ProcessTree {
   readonly mark: string = randomUUID()
   target = 0
 
@@ -151,15 +153,16 @@ class LeasedProcess implements Guarded {
    * waits until the descendants have exited, or were sent SIGKILL.
    */
   follow(child: ChildProcess, target: number): Promise<void> {
-    const { signal } = this.#lease
+    const leaseSignal = this.#lease.signal
     const onLeaseLost = (): void => this.#terminate(child)
 
     this.target = target
-    guard.update(this)
+    guardClient.update(this)
 
-    signal.addEventListener('abort', onLeaseLost)
-    if (signal.aborted) onLeaseLost()
+    leaseSignal.addEventListener('abort', onLeaseLost)
+    if (leaseSignal.aborted) onLeaseLost()
 
+    // Node's own `kill` would reach only the child, and not its descendants.
     child.kill = (name = 'SIGTERM') => isRunning(child) && this.#kill(child, name)
 
     return new Promise<void>((resolve) => {
@@ -168,9 +171,9 @@ class LeasedProcess implements Guarded {
         if (hasLeftOrphans) this.#stoppingSinceNs ??= process.hrtime.bigint()
         if (this.#stoppingSinceNs !== undefined) await this.#killDescendants(child)
 
-        signal.removeEventListener('abort', onLeaseLost)
+        leaseSignal.removeEventListener('abort', onLeaseLost)
         clearTimeout(this.#killTimer)
-        guard.delete(this)
+        guardClient.delete(this)
         resolve()
       })
     })
@@ -195,7 +198,7 @@ class LeasedProcess implements Guarded {
 
   #terminate(child: ChildProcess): void {
     this.#stoppingSinceNs = process.hrtime.bigint()
-    guard.update(this)
+    guardClient.update(this)
     this.#kill(child, 'SIGTERM')
 
     const leftMs = Number(this.killAtNs - this.#stoppingSinceNs) / nsPerMs
@@ -226,7 +229,7 @@ class LeasedProcess implements Guarded {
     } finally {
       // The child receives the signal first. Otherwise, if the child is a shell, it could see its commands
       // end, and exit with code 0.
-      guard.signalOthers(this, typeof signal === 'string' ? constants.signals[signal] : signal)
+      guardClient.signalOthers(this, typeof signal === 'string' ? constants.signals[signal] : signal)
     }
   }
 }
