@@ -1,8 +1,15 @@
-// Exports for simulators: the synchronous event loop that runs in production, and models of Corosync and a
-// disk. Any release may change these exports.
+// Exports for simulators. A simulator runs the same synchronous event loop as a production replica, but
+// connects it to models of Corosync and a disk, and inspects its state. Any release may change these exports.
 
-export { createByName } from '@quorate/util'
-export { failOnProblem, unknownName } from './check-options.ts'
+// A replica's event loop, and what is needed to start it
+
+export { Loop, type LoopEngineOptions } from './replica/loop/loop.ts'
+export type { LoopListener } from './replica/loop/loop-ports.ts'
+export type { LoopStorage } from './replica/loop/loop-storage.ts'
+export { machineVersions } from './replica/stored/stored-state.ts'
+
+// Models of Corosync and a disk
+
 export { describeEvent } from './contracts/transport-log.ts'
 export {
   type Client,
@@ -12,23 +19,18 @@ export {
 } from './in-process/daemon.ts'
 export { DiskImage } from './in-process/memory-storage.ts'
 export { formRing, type Packet, Ring } from './in-process/ring.ts'
-export { searchCron } from './machine/cron/cron.ts'
-export { ChunkDecoder } from './machine/data/chunk-decoder.ts'
-export { defineMachine } from './machine/define/define-machine.ts'
-export type { Machine } from './machine/define/machine.ts'
-export { isMachine, listVersions, lowestVersion } from './machine/define/versions.ts'
-export { trapModules } from './machine/determinism/guard.ts'
-export { History } from './machine/history/history.ts'
-export { HistoryLog } from './machine/history/history-log.ts'
-export { MachineView, type ParsedCommand } from './machine/history/machine-view.ts'
-export { withCaller } from './machine/run/caller.ts'
-export { encodeCommand, encodeVariants, type InputVariant } from './machine/run/commands.ts'
-export type { MachineFailure } from './machine/run/machine-failure.ts'
-export type { CommandOutcome } from './machine/run/responses.ts'
-export { emptyGroupState } from './machine/state/group-state.ts'
-export { type KeyedInput, keyedCommand } from './machine/state/idempotency.ts'
-export { upgradeHoldKey } from './machine/state/metadata.ts'
-export { ReplicatedState } from './machine/state/replicated-state.ts'
+
+// The protocol's inputs, outputs, state and decisions
+
+export type { Input } from './protocol/input.ts'
+export type { Log } from './protocol/log.ts'
+export type { Notice, Output } from './protocol/output.ts'
+export { findConflict } from './protocol/round/strangers.ts'
+export { awaitsVote, classifyHandOver } from './protocol/round/votequorum.ts'
+export type { State } from './protocol/state.ts'
+
+// Ballots, log entries, voters and identities
+
 export { type Ballot, compareBallots, describeBallot, noBallot } from './model/ballot.ts'
 export type { Chain, EntryBody, Index } from './model/entry.ts'
 export {
@@ -41,14 +43,35 @@ export {
   type VoterSet,
 } from './model/group.ts'
 export { type Incarnation, type StoreId, sameMember } from './model/identity.ts'
-export type { Input } from './protocol/input.ts'
-export type { Log } from './protocol/log.ts'
-export type { Notice, Output } from './protocol/output.ts'
-export { findConflict } from './protocol/round/strangers.ts'
-export { awaitsVote, classifyHandOver } from './protocol/round/votequorum.ts'
-export type { State } from './protocol/state.ts'
+
+// Defining and running machines
+
+export { searchCron } from './machine/cron/cron.ts'
+export { defineMachine } from './machine/define/define-machine.ts'
+export type { Machine } from './machine/define/machine.ts'
+export { isMachine, listVersions, lowestVersion } from './machine/define/versions.ts'
+export { trapModules } from './machine/determinism/guard.ts'
+
+// Commands and their outcomes
+
+export { withCaller } from './machine/run/caller.ts'
+export { encodeCommand, encodeVariants, type InputVariant } from './machine/run/commands.ts'
+export type { MachineFailure } from './machine/run/machine-failure.ts'
+export type { CommandOutcome } from './machine/run/responses.ts'
+export { type KeyedInput, keyedCommand } from './machine/state/idempotency.ts'
 export { commandFailed } from './replica/calls/call-errors.ts'
-export { Loop, type LoopEngineOptions } from './replica/loop/loop.ts'
-export type { LoopListener } from './replica/loop/loop-ports.ts'
-export type { LoopStorage } from './replica/loop/loop-storage.ts'
-export { machineVersions } from './replica/stored/stored-state.ts'
+
+// The replicated state and its history
+
+export { ChunkDecoder } from './machine/data/chunk-decoder.ts'
+export { History } from './machine/history/history.ts'
+export { HistoryLog } from './machine/history/history-log.ts'
+export { MachineView, type ParsedCommand } from './machine/history/machine-view.ts'
+export { emptyGroupState } from './machine/state/group-state.ts'
+export { upgradeHoldKey } from './machine/state/metadata.ts'
+export { ReplicatedState } from './machine/state/replicated-state.ts'
+
+// Helpers for a simulator's own API and options
+
+export { createByName } from '@quorate/util'
+export { failOnProblem, unknownName } from './check-options.ts'

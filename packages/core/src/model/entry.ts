@@ -3,6 +3,9 @@
 // An entry's *body* is its content, and its *payload* is the body in encoded form. Every entry also carries a
 // *chain*, a running hash of all payloads so far, which lets two replicas compare whole logs by comparing a
 // single number.
+//
+// The log is written in *epochs*, each with a fixed set of participants. A coordinator starts an epoch by
+// sending an INSTALL message. Entries are stamped with *cluster time*, the group's monotonic clock.
 
 import { digestOf, join53, mix } from '../digest.ts'
 import type { Ballot } from './ballot.ts'

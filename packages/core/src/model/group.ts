@@ -2,6 +2,9 @@
 //
 // A quorum is normally a majority of the voters. While the voters are being changed, the voter set is
 // *joint*: it has two *electorates*, the old voters and the new ones, and a quorum needs a majority of both.
+//
+// An operator can *force* a group to continue where the protocol's rules would not, for example without a
+// quorum. This starts a new *generation* of the group, whose log may lack entries of the previous one.
 
 import { inspect } from 'node:util'
 import { badOption } from '../errors.ts'
@@ -39,7 +42,9 @@ export interface GroupId {
   /** Ballot of the last forced INSTALL; `noBallot` if there was none (R5.30). */
   readonly generation: Ballot
 
-  /** The forced generations that this one replaces: at most `replacedMax` (R5.50). */
+  /**
+   * The forced generations that this one replaces. protocol/round/generations.ts limits their number (R5.50).
+   */
   readonly replaced: readonly Ballot[]
 }
 

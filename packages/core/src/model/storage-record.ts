@@ -1,5 +1,8 @@
 // The protocol state that a replica must remember across restarts. It is stored as a single record, alongside
 // the log and the snapshot (docs/protocol, "State of a replica").
+//
+// An *epoch* is a period in which a fixed set of replicas extends one log, starting from an index called its
+// *base*. A replica *adopts* an epoch when it enters it. A *store* is one replica's storage.
 
 import type { Ballot } from './ballot.ts'
 import type { Index, Participant } from './entry.ts'

@@ -1,8 +1,9 @@
 // Computes the time of day that a group agrees on (R11.4).
 //
-// Log entries are stamped with *cluster time*, and the time of day is cluster time plus an offset. Each voter
-// reports through the log how far its wall clock is ahead of cluster time. The offset follows these reports
-// only as far as a quorum of them agrees, so that a minority of wrong clocks cannot move it.
+// Log entries are stamped with *cluster time*, the group's monotonic clock. The time of day is cluster time
+// plus an offset. Each voter reports through the log how far its wall clock is ahead of cluster time. The
+// offset follows these reports only as far as a quorum of them agrees, so that a minority of wrong clocks
+// cannot move it.
 
 import type { EntryBody, VoterClock } from './entry.ts'
 import { electorates, majorityOf, type VoterSet } from './group.ts'
@@ -64,6 +65,7 @@ export function agreedMin(epoch: EpochClocks): number {
 
 /** Returns the lowest offset that a quorum of the clocks does not exceed, or `Infinity` without a quorum. */
 export function agreedMax(epoch: EpochClocks): number {
+  // Negating the offsets turns the search for the highest into a search for the lowest.
   return -findQuorumScore(epoch, (aheadMs) => -aheadMs)
 }
 

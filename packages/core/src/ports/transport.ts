@@ -1,11 +1,14 @@
-// The transport port: the interface to a totally ordered multicast with membership. It promises no more than
-// Corosync's process groups (CPG) provide, so an application that relies only on these guarantees works with
-// every implementation (docs/internals/transport.md).
+// The transport port: the interface to a totally ordered group multicast. It promises no more than Corosync's
+// process groups (CPG) provide, so an application that relies only on these guarantees works with every
+// implementation (docs/internals/transport.md).
 //
 // A process joins a group through its node's *daemon*, and receives a stream of messages and *views*, which
-// list the group's members. Messages are ordered within a *ring*, a set of nodes that can reach each other. A
-// *membership* lasts from the join until the process leaves or loses its daemon. Some transports also offer a
-// *direct channel*, which carries unordered messages between two members and bypasses the ring.
+// list the group's members. It *delivers* a message when that message appears in its stream. Messages are
+// ordered within a *ring*, a set of nodes that can reach each other.
+//
+// A *membership* is one process's stay in the group, from its join until it leaves or loses its daemon. Some
+// transports also offer a *direct channel*, which carries unordered messages between two members and bypasses
+// the ring.
 
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { VoteLock } from './vote-lock.ts'
@@ -15,8 +18,8 @@ export type { Departed, LeaveReason, Member, RingId } from '../model/identity.ts
 /**
  * The members of the group from this point of the stream until the next view.
  *
- * A view is delivered at every change of the membership and at every new ring, **even if the members are the
- * same as before**. Messages may have been missed between two rings.
+ * A view is delivered whenever the list of members changes and at every new ring, **even if the members are
+ * the same as before**. Messages may have been missed between two rings.
  */
 export interface View {
   readonly type: 'view'
@@ -127,11 +130,15 @@ export interface Connections {
 export type DirectEvent = DirectDelivery | Connections
 
 /**
- * Receives the events of the direct channel. It is never called while another listener of the channel runs.
+ * Receives the events of the direct channel. It is never called while another listener of the same `Channel`
+ * runs.
  */
 export type DirectListener = (event: DirectEvent) => void
 
-/** Another process on this node that does not keep up with its messages. It may belong to any group. */
+/**
+ * Another client of this node's daemon, in any group, and its backlog of unread messages. A backlog may be
+ * momentary, so it is up to the caller to decide whether the consumer is slow.
+ */
 export interface Consumer {
   readonly pid: number
 
@@ -201,42 +208,58 @@ export interface FailureDetection {
 }
 
 /**
- * A totally ordered multicast with membership. Replicas reach each other through it.
+ * A totally ordered group multicast, through which replicas reach each other.
  *
- * An implementation guarantees for each membership:
+ * A ring puts its messages and views into one sequence, and normally every member delivers all of it. When
+ * the ring breaks, however, a member may skip the parts that never reached it, which is called a *gap*. For
+ * example, if A, B and C share a ring that orders m1 to m3, and A is then cut off, they might deliver:
+ *
+ * ```text
+ * A:  m1  m2  m3  view of the new ring {A}
+ * B:  m1      m3  view of the new ring {B, C}
+ * C:  m1          view of the new ring {B, C}
+ * ```
+ *
+ * An implementation guarantees the following for each membership:
  *
  * 1. **Order.** If two members deliver the same two messages in one ring, they deliver them in the same
  *    order. Messages of one sender are delivered in the order of sending.
  * 2. **Self-delivery.** A member delivers its own accepted messages exactly once while its membership lasts.
  *    This proves nothing about others: a member that is cut off continues to deliver its own messages.
- * 3. **No duplicates, no damage.** A message is delivered at most once per membership, complete and
- *    unchanged. A gap (4) might splice the fragments of two messages, however, so add a checksum, as replicas
- *    do.
- * 4. **Gaps.** A ring has one sequence of messages and views, and each member delivers all of it up to its
- *    own first gap, except for (5). After a gap, the member may deliver some of the rest. No event marks a
- *    gap, and **two members can have different gaps even if they stay together.** The safety of replicas
- *    depends on three limits:
+ * 3. **No duplicates.** A message is delivered at most once per membership. It arrives complete and
+ *    unchanged unless a gap splices the fragments of two messages together. Add a checksum to detect that, as
+ *    replicas do.
+ * 4. **Gaps.** Apart from what it misses in a merge (5), each member delivers the ring's whole sequence up to
+ *    its own first gap, and may deliver some of the rest. No event marks a gap, and **two members can have
+ *    different gaps even if they stay together,** as B and C do. The safety of replicas depends on three
+ *    limits:
  *    - A gap occurs only when the ring breaks, so a view with the cause `'ring'` follows unless the
  *      membership ends.
- *    - A gap never hides a member's own messages. The member delivers all that the ring ordered, before any
- *      view of the ring change.
+ *    - A gap never hides a member's own messages. The member delivers all of its messages that the ring
+ *      ordered, before any view of the ring change.
  *    - Once a member has received a message or view that follows a gap, whatever it sends is ordered only in
- *      a later ring. No member delivers such a message before that ring's view.
- * 5. **Merge.** A member that was not in a sender's previous ring may miss the sender's first messages in the
- *    new ring, without notice. Once it has delivered one of them, it misses no more, except in a gap. A ring
- *    can break before its members receive a view of it, so the views do not show every merge.
- * 6. **Views.** The first event of a membership is a view that includes this member, which delivers only
- *    messages that are ordered after this view. A member that has left, died or been cut off is missing from
- *    the next view on. A gap can hide the view of a join or leave, so that the list of members is wrong until
- *    the next ring's view, and may lack the sender of a message. The reason `'node-lost'` is reported only
- *    when the ring is over: no message follows until the next ring's view.
+ *      a later ring. If B replies to m3, for example, no member delivers the reply before that ring's view.
+ * 5. **Merge.** A member that was not in a sender's previous ring may silently miss the sender's first
+ *    messages in the new ring, as A may miss B's when it returns. Once it has delivered one of them, only a
+ *    gap can make it miss another. The views do not show every merge, because a ring can break before its
+ *    members receive a view of it.
+ * 6. **Views.**
+ *    - A member's first event is a view that includes it, and it delivers only messages that are ordered
+ *      after this view.
+ *    - A member that has left, died or been cut off is absent from the next view onwards.
+ *    - If a gap hides the view of a join or leave, the list of members is wrong until the next ring's view,
+ *      and may lack the sender of a message.
+ *    - The reason `'node-lost'` is reported only when the ring is over, so no message follows until the next
+ *      ring's view.
  * 7. **Late order.** A message that is accepted in one view can be ordered in a later one. It is then
  *    delivered to the members of that view. A sender that cares about the view must name it in the message.
- * 8. **One view per message.** A message is delivered within one view, even if the layer below splits it. If
- *    a view interrupts a split message, the sender starts over. A member that misses this view in a gap can
- *    deliver the first attempt instead of the second, and so earlier than the others, or as the only one.
- *    This exception to (1) and (4) applies only to long messages, which on Corosync means about a megabyte or
- *    more.
+ * 8. **One view per message.** A message is delivered within one view, even if it is so long that it travels
+ *    in fragments. If a view arrives between its fragments, the sender starts over.
+ *
+ * Such long messages, which on Corosync means about a megabyte or more, are an exception to (1) and (4). If a
+ * gap hides the interrupting view from a member, that member may deliver the sender's first attempt instead
+ * of the second. It then delivers the message earlier than the others do, and may even be the only member
+ * that delivers it.
  */
 export interface Transport {
   /**

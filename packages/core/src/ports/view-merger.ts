@@ -67,7 +67,10 @@ export class ViewMerger {
 
   /** Returns a view of the new members, unless the first view is still waiting for another report. */
   groupChanged({ members, joined, left, ringChanging }: GroupChange): View | undefined {
+    // Copy only the identity, because CPG's entries also have a `reason`, which does not belong in a view.
     this.#members = members.map(({ nodeid, pid }) => ({ nodeid, pid })).sort(compareMembers)
+
+    // A member stops being a ghost once CPG reports that it has joined or left.
     this.#ghosts = this.#ghosts.filter((ghost) => !includes([...joined, ...left], ghost))
     if (ringChanging) this.#ringChanging = true
 

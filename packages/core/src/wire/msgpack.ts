@@ -17,6 +17,7 @@ const noBytes = new Uint8Array(0)
 
 /** Packs `fields` and `raw`, leaving `headerBytes` uninitialized bytes in front for the caller to fill in. */
 export function pack(fields: unknown, raw: Uint8Array = noBytes, headerBytes = 0): Uint8Array {
+  // This mode lets msgpackr reuse its buffer, which is safe because we copy the result below.
   const packed = packr.pack(fields, RESET_BUFFER_MODE)
   const length = headerBytes + packed.length + raw.length
 
@@ -41,7 +42,10 @@ export function unpack(bytes: Uint8Array, headerBytes = 0): Unpacked | undefined
 /** Maximum depth of nested arrays. A PROMISE needs four. */
 const nestingMax = 8
 
+/** Despite its name, `ignoreBOM` keeps a leading U+FEFF, so that such a string is decoded unchanged. */
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
+
+/** Holds the bytes of a 64-bit number while it is decoded. */
 const scratch = new DataView(new ArrayBuffer(8))
 
 /**
