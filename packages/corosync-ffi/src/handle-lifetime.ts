@@ -51,6 +51,7 @@ async function connect(library: Library, name: string, args: readonly Argument[]
   // Bind the function first, so that a missing library is reported in preference to a missing daemon.
   library.native(name)
 
+  // A function's name starts with its service, as in `cpg_model_initialize`.
   const service = name.slice(0, name.indexOf('_')) as CorosyncService
   if (findDaemon(service, name) === null) throw new CorosyncError('CS_ERR_LIBRARY', name)
 

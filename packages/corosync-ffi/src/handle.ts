@@ -176,10 +176,10 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
     this.#watch?.stop()
 
     const { library, handle } = this.#options
-    const call = library.callOnThread(name, handle, ...args).finally(() => this.#returnToIdle())
-    this.#callInFlight = call.catch(() => {})
+    const pendingCall = library.callOnThread(name, handle, ...args).finally(() => this.#returnToIdle())
+    this.#callInFlight = pendingCall.catch(() => {})
 
-    await interruptAtExit(call)
+    await interruptAtExit(pendingCall)
   }
 
   /**
@@ -192,6 +192,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
    * one of this handle's own handlers; `CLOSED`
    */
   dispatch(flag: DispatchFlag): boolean {
+    // This lookup serves only to throw if the flag is unknown.
     lookUp(this.#dispatchName, 'flag', flag, dispatchFlags)
     this.#requireIdle(this.#dispatchName)
     this.#requireNotDispatching()
@@ -305,12 +306,12 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
     return this.#options.library.native(`${this.#options.prefix}_finalize`)
   }
 
-  #requireIdle(call: string): void {
+  #requireIdle(name: string): void {
     if (this.#state === 'closed') {
-      throw new CorosyncError('CLOSED', call, 'The connection was closed, or its daemon has died.')
+      throw new CorosyncError('CLOSED', name, 'The connection was closed, or its daemon has died.')
     }
     if (this.#state === 'busy') {
-      throw new CorosyncError('CS_ERR_TRY_AGAIN', call, 'Another thread is using the handle. Try again.')
+      throw new CorosyncError('CS_ERR_TRY_AGAIN', name, 'Another thread is using the handle. Try again.')
     }
   }
 

@@ -56,6 +56,8 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
   /** Makes the first connection. If `connect` or `resume` fails, this throws instead of retrying. */
   async open(): Promise<void> {
     await this.#connect()
+
+    // The connection may have been lost again while `resume` was running.
     if (this.#current === undefined) this.#scheduleReconnect()
   }
 

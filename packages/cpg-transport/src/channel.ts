@@ -27,6 +27,8 @@ export class CpgChannel implements Channel {
   readonly #listener: TransportListener
   readonly #directListener: DirectListener | undefined
   readonly #reconnector: Reconnector<Membership>
+
+  /** `undefined` only until the first join, which finishes before the caller gets the channel. */
   #self: Member | undefined
 
   /** Events that are held back until the caller of `join` has the channel, and `undefined` from then on. */

@@ -68,7 +68,7 @@ export class Membership {
 
   readonly #cpg: Cpg
   readonly #quorum: Quorum
-  readonly #consumers: ConsumerMonitor
+  readonly #consumerMonitor: ConsumerMonitor
   #direct: DirectChannel | undefined
 
   readonly #views: ViewMerger
@@ -91,7 +91,7 @@ export class Membership {
 
     this.#cpg = cpg
     this.#quorum = quorum
-    this.#consumers = consumers
+    this.#consumerMonitor = consumers
 
     this.#views = new ViewMerger(this.#self)
     this.#reassembly = new Reassembly(options.messageBytesMax)
@@ -147,7 +147,7 @@ export class Membership {
 
   /** See `Channel.consumers`. */
   consumers(): Promise<Consumer[]> {
-    return this.#consumers.scan()
+    return this.#consumerMonitor.scan()
   }
 
   /** Sends any queued messages, leaves the group and disconnects, within 15 s even if the daemon hangs. */
@@ -159,7 +159,7 @@ export class Membership {
 
     this.#stop()
     this.#direct?.close()
-    await Promise.all([this.#cpg.close(), this.#quorum.close(), this.#consumers.close()])
+    await Promise.all([this.#cpg.close(), this.#quorum.close(), this.#consumerMonitor.close()])
   }
 
   async #openDirectChannel({ directPort, messageBytesMax }: MembershipOptions): Promise<void> {
@@ -174,6 +174,9 @@ export class Membership {
     await this.#direct.listen(readLinkAddresses(this.#self.nodeid), directPort)
   }
 
+  /**
+   * Modifies the object that `Cpg` and `Quorum` already hold, in which they look up a handler for each event.
+   */
   #installHandlers(handlers: CpgHandlers & QuorumHandlers): void {
     handlers.totemConfchg = (change) => this.#handleRingChange(change)
     handlers.confchg = (change) => this.#handleGroupChange(change)

@@ -106,6 +106,8 @@ export class SendQueue {
     }
 
     if (this.#wouldOverflow(bytes.length)) return false
+
+    // Copy the message, because the caller may reuse `bytes` as soon as we return.
     this.#messages.push(new Uint8Array(bytes))
     this.#queuedBytes += bytes.length
 

@@ -186,6 +186,8 @@ export class Contents {
 
   #positionAt(index: Index): Position {
     const { start, end } = this.#head
+
+    // `#chains` covers only the entries, and `start` lies before the first of them.
     if (index === start.index) return start
     if (index === end.index) return end
     return { index, chain: this.#chains.at(index) }

@@ -102,6 +102,7 @@ function diagnose(cause: NodeJS.ErrnoException): Diagnosis {
         hint: `${checkDiskHint}, and mount the file system for writing`,
       }
     default:
+      // Drop a final period, because the caller continues the sentence.
       return { problem: message.replace(/\.$/, ''), hint: 'solve this problem' }
   }
 }

@@ -72,7 +72,10 @@ export class FileStorage implements Storage {
   /** The running `#drain` loop, or `null` while there is nothing to write. */
   #draining: Promise<void> | null = null
 
+  /** `null` until `close` is called, after which `write` throws. */
   #closing: Promise<void> | null = null
+
+  /** The first write error. It is never cleared, and all later writes fail with it. */
   #failure: Error | null = null
 
   /** Use `openStorage` instead. */

@@ -95,6 +95,8 @@ export function checkFormat(path: string): void {
   const file = join(storageFolder(path), formatName)
   const text = readFormatFile(path, file)
 
+  // The file is always written from `formatText`, so its exact layout is known. Matching the text lets one
+  // check reject an empty, garbled or unrelated file, whether or not it is valid JSON.
   const version = /"format":(\d+)/.exec(text)?.[1]
   if (version === undefined || !text.startsWith(`{"what":"${formatDescription}"`)) {
     throw damagedStorageError(path, new DamageError(`${file} does not name a format`))

@@ -103,7 +103,7 @@ export class SectorReader {
    */
   readBatch(batchNumber: number): Buffer | undefined {
     const start = this.#position
-    if (!this.#hasSector(start, batchNumber, 0)) return undefined
+    if (!this.#verifySectorMatches(start, batchNumber, 0)) return undefined
 
     const batchLength = this.#bytes.readUInt32BE(start + contentOffset)
     const diskBytes = bytesOnDisk(batchLength)
@@ -111,7 +111,7 @@ export class SectorReader {
 
     const sectorCount = diskBytes / sectorBytes
     for (let index = 1; index < sectorCount; index++) {
-      if (!this.#hasSector(start + index * sectorBytes, batchNumber, index)) return undefined
+      if (!this.#verifySectorMatches(start + index * sectorBytes, batchNumber, index)) return undefined
     }
 
     return this.#unpack(sectorCount, batchLength)
@@ -152,7 +152,8 @@ export class SectorReader {
     return this.#bytes.subarray(batchStart, this.#unpackedEnd)
   }
 
-  #hasSector(start: number, batchNumber: number, sectorIndex: number): boolean {
+  /** Returns whether the sector at `start` is the expected one. Throws a `DamageError` if it is damaged. */
+  #verifySectorMatches(start: number, batchNumber: number, sectorIndex: number): boolean {
     return (
       start < this.#bytes.length &&
       this.#readBatchNumber(start) === batchNumber &&

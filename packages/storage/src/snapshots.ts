@@ -39,6 +39,11 @@ export class SnapshotWriter {
   readonly #folder: string
   readonly #space: DiskSpace
   #lastId: number
+
+  /**
+   * Set from a snapshot's first chunk until `complete` or `close`. The caller's `checkWrite` ensures that a
+   * further chunk or a completion never arrives while this is `null`.
+   */
   #partial: PartialSnapshot | null = null
 
   constructor(folder: string, space: DiskSpace, lastId: number) {

@@ -1,4 +1,4 @@
-// Durations as people write them: in the specs of jobs, in the shell and on the page.
+// Parses human-readable durations, as used in job specs, on the command line and in the web UI.
 
 const unitMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 

@@ -1,4 +1,4 @@
-// Sizes as people write them.
+// Parses human-readable sizes into bytes.
 
 const sizePattern = /^(?<count>\d+(?:\.\d+)?) *(?<unit>(?:(?<prefix>[kmgt])(?<binary>i)?)?b?|bytes)$/
 

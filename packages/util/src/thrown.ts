@@ -1,6 +1,6 @@
-// Describes thrown values for all packages, also in browsers. An error's own message often lacks the reason:
-// `fetch` has it in `cause`, and a connection to a host with several addresses fails with an empty
-// `AggregateError`.
+// Describes thrown values, in Node.js and in browsers. An error's own message often lacks the reason: `fetch`
+// puts it in `cause`, and a connection to a host with several addresses fails with an `AggregateError` whose
+// message is empty.
 
 const unreadableMessage = 'The thrown value cannot be read. Throw an Error'
 
@@ -28,7 +28,9 @@ function ownMessage(thrown: unknown): string {
   return 'message' in thrown ? String(thrown.message) : JSON.stringify(thrown)
 }
 
-/** Returns the message of a thrown value, and those of its causes that it does not quote. Never throws. */
+/**
+ * Returns the message of a thrown value, followed by any causes that it does not already quote. Never throws.
+ */
 export function reasonOf(thrown: unknown): string {
   try {
     const [message = '', ...innerMessages] = unwrap(thrown).map(ownMessage)

@@ -1,7 +1,7 @@
 // The direct channel carries messages from one member of a group to another over TLS, bypassing Corosync's
 // ring but using the same network addresses.
 //
-// Members discover each other through the group. After a view (a membership change), a member that lacks a
+// Members discover each other through the group. After a view (a new list of members), a member that lacks a
 // connection multicasts an announcement with its public key and the endpoints that it listens on. A member
 // whose announcement we have received becomes a peer, and one side of each pair then dials the other.
 
@@ -24,7 +24,7 @@ interface DirectChannelOptions {
   announce(announcement: Announcement): boolean
 }
 
-/** Maintains the direct connections of one membership. */
+/** Maintains this process's direct connections from its join until it leaves the group. */
 export class DirectChannel {
   readonly #options: DirectChannelOptions
   readonly #localName: string

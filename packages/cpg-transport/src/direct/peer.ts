@@ -45,7 +45,10 @@ export class Peer implements Client {
   readonly psk: Buffer
 
   readonly #options: PeerOptions
+
+  /** Set as soon as we dial or accept, so it may not be authenticated yet. `#isConnected` says if it is. */
   #connection: Connection | undefined
+
   #redialTimer: NodeJS.Timeout | undefined
   #isConnected = false
   #isClosed = false
@@ -130,6 +133,7 @@ export class Peer implements Client {
 
     this.#connection = new Connection(socket, this.#options.messageBytesMax, this.#options.onMessage)
     socket.on('close', () => {
+      // A socket that was already replaced must not take its successor down with it.
       if (this.#connection?.socket === socket) this.#disconnect()
     })
   }

@@ -66,8 +66,12 @@ async function readFrame(cursor: FileCursor, expectedKind: number): Promise<Buff
   return cursor.read(length)
 }
 
-async function* readChunks(handle: FileHandle, start: number, end: number): AsyncGenerator<Uint8Array> {
-  const cursor = new FileCursor(handle, start, end)
+async function* readChunks(
+  handle: FileHandle,
+  startOffset: number,
+  endOffset: number,
+): AsyncGenerator<Uint8Array> {
+  const cursor = new FileCursor(handle, startOffset, endOffset)
 
   let frame = await cursor.readFrameHeader()
   while (frame.kind === frameKinds.chunk) {

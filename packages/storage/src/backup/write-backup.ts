@@ -100,6 +100,7 @@ export async function writeBackup(
 
     return { file, bytes, digest, index: endOf(stored).index }
   } catch (error) {
+    // A failure to close must not hide the original error, or prevent the cleanup.
     await handle.close().catch(() => {})
     await rm(temporaryFile, { force: true })
     throw error
