@@ -90,7 +90,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
   /** Returns the names of the keys that start with `prefix`, without blocking the event loop. */
   async keysOnThread(prefix = ''): Promise<string[]> {
     const iteratorOut = new BigUint64Array(1)
-    await this.callWithKeyOnThread('cmap_iter_init', prefix, iteratorOut)
+    await this.keyedOnThread('cmap_iter_init', prefix, iteratorOut)
     const iterator = iteratorOut[0] as bigint
 
     const keys: string[] = []
@@ -111,7 +111,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
 
   protected async valueOnThread(key: string): Promise<CmapValue> {
     const memory = new ValueMemory()
-    await this.callWithKeyOnThread('cmap_get', key, memory.bytes, memory.length, memory.type)
+    await this.keyedOnThread('cmap_get', key, memory.bytes, memory.length, memory.type)
     return memory.decode()
   }
 
@@ -133,7 +133,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
   /**
    * Calls a libcmap function that takes a key after the handle. Known errors get a hint that names the key.
    */
-  protected async callWithKeyOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
+  protected async keyedOnThread(name: string, key: string, ...args: Argument[]): Promise<void> {
     const encoded = encodeKey(key, name)
     try {
       await this.callOnThread(name, encoded, ...args)

@@ -67,11 +67,11 @@ export class CmapSession extends CmapHandle {
 
   set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void> {
     const bytes = encodeValue(type, value)
-    return this.callWithKeyOnThread('cmap_set', key, ensureNonEmpty(bytes), bytes.length, encodeType(type))
+    return this.keyedOnThread('cmap_set', key, ensureNonEmpty(bytes), bytes.length, encodeType(type))
   }
 
   delete(key: string): Promise<void> {
-    return this.callWithKeyOnThread('cmap_delete', key)
+    return this.keyedOnThread('cmap_delete', key)
   }
 
   /** Calls `handler` with each change. Returns a function that stops the tracking. */
@@ -80,7 +80,7 @@ export class CmapSession extends CmapHandle {
     const trackType = this.encodeTracking(name, 'key' in keys ? keyFlags : prefixFlags)
 
     const trackingOut = new BigUint64Array(1)
-    await this.callWithKeyOnThread('cmap_track_add', name, trackType, notifyCallback(), null, trackingOut)
+    await this.keyedOnThread('cmap_track_add', name, trackType, notifyCallback(), null, trackingOut)
     const tracking = trackingOut[0] as bigint
 
     // Register the handler without yielding, because the next turn of the event loop may already dispatch
