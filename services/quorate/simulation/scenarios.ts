@@ -1,5 +1,5 @@
 // The promises of the clients, each with the faults that once broke it. scenarios.slow.test.ts plays them,
-// and seeded-faults.long.test.ts plays them with faulty code.
+// and seeded-faults.all.test.ts plays them with faulty code.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
