@@ -1,4 +1,4 @@
-// Runs all services at once on three real daemons, for 30 seconds of faults in short rounds
+// Runs all services concurrently on three real daemons, for 30 seconds of faults in short rounds
 // (docs/internals/nemesis.md).
 
 import { readFileSync, rmSync } from 'node:fs'

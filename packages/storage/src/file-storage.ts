@@ -66,7 +66,7 @@ export class FileStorage implements Storage {
   readonly #pendingWrites: PendingWrite[] = []
   readonly #syncListeners: ((durationMs: number) => void)[] = []
 
-  /** What the storage contained when it was opened. The first write resets this to `undefined`. */
+  /** The storage's contents when it was opened. The first write resets this to `undefined`. */
   #initialContents: Stored | null | undefined
 
   /** The running `#drain` loop, or `null` while there is nothing to write. */

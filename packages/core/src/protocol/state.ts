@@ -66,7 +66,7 @@ export interface EngineOptions extends ReplicaBounds {
   readonly stored: StoredState | null
 }
 
-/** What a restarted replica has read from its storage. */
+/** The data that a restarted replica has read from its storage. */
 export interface StoredState {
   readonly record: StorageRecord
   readonly start: LogStart
@@ -457,7 +457,7 @@ export interface WriteSize {
   readonly bytes: number
 }
 
-/** What a PROMISE or an ACK may report once a write is on disk (R9.1, R9.2). */
+/** The values that a PROMISE or an ACK may report once a write is on disk (R9.1, R9.2). */
 export interface WriteCoverage {
   readonly promised: Ballot
   readonly reserved: Ballot

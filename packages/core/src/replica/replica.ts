@@ -232,7 +232,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return 'Replica'
   }
 
-  /** What this replica currently knows about itself and its group. It is computed on every access. */
+  /** This replica's current knowledge of itself and its group. It is computed on every access. */
   get status(): ReplicaStatus {
     return collectStatus(this.#runtime)
   }

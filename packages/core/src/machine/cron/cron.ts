@@ -8,7 +8,7 @@ import { badOption, messageOf } from '../../errors.ts'
 import type { CronTimer } from '../state/timers.ts'
 import { type CronTimesOptions, cronProblem, timesOfCron } from './expression.ts'
 
-/** What to do about times at which the group could not run the timer. See `CronWhen.missed`. */
+/** The policy for times at which the group could not run the timer. See `CronWhen.missed`. */
 export type MissedRuns = 'skip' | 'once' | 'all'
 
 /**
@@ -98,7 +98,7 @@ export function fireCron(cron: CronSchedule, nowMs: number): Firing {
   const isMissed = consumedCount > 1 || nowMs - lastMs > lateMsMax
   const dueMs = isMissed && missed === 'skip' ? null : lastMs
 
-  // Once the known times are used up, the search can jump to the present, unless it must find the missed
+  // Once the known times are used up, the search can jump to the current time, unless it must find the missed
   // times too.
   const skipsAhead = remainingTimes.length === 0 && missed !== 'all'
   const searchedMs = skipsAhead ? Math.max(cron.searchedMs, nowMs) : cron.searchedMs

@@ -126,7 +126,7 @@ test('if findValueEnd finds the end of a value, decode accepts the value, even i
   assert.ok(ends > 10_000 && unknown > 10_000, `${ends} ends, ${unknown} unknown`)
 })
 
-test('findValueEnd returns unknownEnd for what the decoder refuses', () => {
+test('findValueEnd returns unknownEnd for what the decoder rejects', () => {
   const refused = [
     [0x86, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],
     [0x8b, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00],

@@ -209,7 +209,7 @@ export interface CronWhen {
   readonly timeZone?: string
 
   /**
-   * What to do about times at which the group could not run the timer:
+   * The policy for times at which the group could not run the timer:
    *
    * - `once` (the default) runs the timer once for all of them.
    * - `all` runs it once for each of them.

@@ -12,7 +12,10 @@ import type { DraftState, EffectsOf, EventOf, Machine, ReadonlyState, StateOf } 
 import type { Immutable } from './mutability.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './reducer-context.ts'
 
-/** What `migrate` may return. Its tables need not have indexes, and may come straight from the old state. */
+/**
+ * The state that `migrate` may return. Its tables need not have indexes, and may come straight from the old
+ * state.
+ */
 export type MigratedState<State> =
   | ReadonlyState<State>
   | (State extends object ? { readonly [Name in keyof State]: MigratedField<State[Name]> } : never)

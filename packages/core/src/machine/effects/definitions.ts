@@ -43,16 +43,16 @@ export interface EffectDefinition<State, Context> {
   }
 
   /**
-   * What happens if the replica that performs the effect is closed or lost. `'retry'` (the default) starts
-   * the next attempt immediately, on another replica if possible. `'fail'` gives up, which suits work that
-   * must not be repeated, since the lost attempt may have completed it.
+   * The policy that applies if the replica that performs the effect is closed or lost. `'retry'` (the
+   * default) starts the next attempt immediately, on another replica if possible. `'fail'` gives up, which
+   * suits work that must not be repeated, since the lost attempt may have completed it.
    */
   readonly whenLost?: 'retry' | 'fail'
 
   /**
-   * What happens if the node that performs the effect starts to drain. `'finish'` (the default) lets the
-   * attempt complete. `'move'` aborts it and restarts it on another replica, without counting the aborted
-   * attempt. Use `'move'` for effects that only wait, or that run forever.
+   * The policy that applies if the node that performs the effect starts to drain. `'finish'` (the default)
+   * lets the attempt complete. `'move'` aborts it and restarts it on another replica, without counting the
+   * aborted attempt. Use `'move'` for effects that only wait, or that run forever.
    */
   readonly whenDraining?: 'finish' | 'move'
 

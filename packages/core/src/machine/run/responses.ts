@@ -1,4 +1,4 @@
-// What became of a command, in two forms. The *response* is replicated: every replica stores it in the
+// A command's outcome, in two forms. The *response* is replicated: every replica stores it in the
 // sender's session, so that a repeated command gets the same result. The *outcome* is local to the replica
 // that sent the command. It is derived from the response, and also covers commands that were not applied.
 

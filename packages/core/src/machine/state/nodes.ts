@@ -1,4 +1,4 @@
-// What the group knows about its nodes. These facts are replicated, because every replica must base the same
+// The group's knowledge of its nodes. These facts are replicated, because every replica must base the same
 // decisions on them:
 //
 // - How long a node's transport takes to detect a failure determines the default TTL of leases (R14.7).
@@ -54,7 +54,7 @@ export interface DrainOrder {
   readonly isDraining: boolean
 }
 
-/** What ends a drain: a call to `resume`, or the next start of a replica on the node. */
+/** The event that ends a drain: a call to `resume`, or the next start of a replica on the node. */
 export type DrainEnd = 'resume' | 'restart'
 
 type NodeProcess = Pick<Process, 'nodeid' | 'incarnation'>

@@ -88,7 +88,7 @@ interface ReplicatedStateOptions {
   readonly history?: HistoryLog | null
 }
 
-/** What readers see while an entry is paused. */
+/** The state that readers see while an entry is paused. */
 interface Checkpoint {
   readonly group: GroupState
   readonly application: ReadableApplication
@@ -149,7 +149,7 @@ export class ReplicatedState<State = unknown> {
     return this.#group.timeMs
   }
 
-  /** What the group knows about the voters' wall clocks, and the offset that it derives from them. */
+  /** The group's knowledge of the voters' wall clocks, and the offset that it derives from them. */
   get timeOfDay(): TimeOfDay {
     return this.#group.timeOfDay
   }

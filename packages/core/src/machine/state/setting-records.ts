@@ -20,7 +20,7 @@ export interface SettingOrigin {
   readonly atMs: number
 }
 
-/** What the group knows about a setting's changes. A setting that was never changed has no record. */
+/** The group's knowledge of a setting's changes. A setting that was never changed has no record. */
 export interface SettingRecord {
   /** Number of changes, including those made by a migration and those that set the same value again. */
   readonly count: number

@@ -15,7 +15,7 @@ import { findCandidates, type NodePromise } from './choose-log.ts'
 import { memberKey, type PrepareResponse, type RoundResponses, type ViewState } from './round-state.ts'
 import { hasStartedGroup, mayNeverHaveStarted } from './strangers.ts'
 
-/** What the coordinator knows about the members when it decides a round. */
+/** The coordinator's knowledge of the members when it decides a round. */
 export interface Attendance {
   /** The voter set that the round uses (R5.37). */
   readonly set: VoterSet

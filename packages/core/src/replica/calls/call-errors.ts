@@ -17,7 +17,7 @@ import { divergencesMax, divergencesWithinMs } from '../loop/divergence.ts'
 import { describeNodes, describeObstacle } from '../reports/describe.ts'
 import type { CancelReason } from './call-options.ts'
 
-/** What a replica knows about why it is not taking part in its group. */
+/** The facts that explain why a replica is not taking part in its group. */
 interface ParticipationStatus {
   readonly members: readonly Member[]
   readonly obstacle: Obstacle | null

@@ -34,7 +34,8 @@ import {
 import { encodeSubmission } from './encode-submission.ts'
 
 /**
- * What `submit` does when too many commands are open: wait for some to complete, or fail with `Overloaded`.
+ * The behavior of `submit` when too many commands are open: wait for some to complete, or fail with
+ * `Overloaded`.
  */
 export type Overload = 'wait' | 'reject'
 

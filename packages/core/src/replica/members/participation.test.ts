@@ -106,7 +106,7 @@ test('`quorum` is published once the first entry of the epoch is applied', () =>
   assert.not(graceEnds())
 })
 
-test('`quorum` is published at once if a snapshot contained the first entry of the epoch', () => {
+test('`quorum` is published immediately if a snapshot contained the first entry of the epoch', () => {
   const { participation, published } = setUp()
   participation.handleNotice(catchingUp)
   participation.handleApplied(12)

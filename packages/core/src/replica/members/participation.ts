@@ -56,7 +56,7 @@ export class Participation {
   /** True from the moment the replica discards its state until it is primary again. */
   isStartingOver = false
 
-  /** What prevents a new epoch, if the replica knows. */
+  /** The obstacle to a new epoch, if the replica knows. */
   obstacle: Obstacle | null = null
 
   /** Progress while the replica is fetching missing entries; otherwise `null`. */

@@ -72,7 +72,7 @@ export interface ReplicaOptions<M extends Machine = Machine> {
   readonly policy?: QuorumPolicy | undefined
 
   /**
-   * What `submit` does when `limits.openCommandsMax` or `limits.openBytesMax` is reached: `'wait'` (the
+   * The behavior of `submit` when `limits.openCommandsMax` or `limits.openBytesMax` is reached: `'wait'` (the
    * default), or `'reject'` with the error `Overloaded`.
    */
   readonly overload?: Overload | undefined

@@ -1,4 +1,4 @@
-// `replica.admin.tune`: when changed limits and timeouts take effect, and which changes are refused.
+// `replica.admin.tune`: when changed limits and timeouts take effect, and which changes are rejected.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'

@@ -19,7 +19,7 @@ export const queuedMax = 1000
 /** A process counts as slow once its queue has grown this many times without shrinking in between. */
 const slowGrowthCount = 2
 
-/** What we know about a process whose queue is longer than `queuedMax`. */
+/** Our record of a process whose queue is longer than `queuedMax`. */
 interface Backlog {
   readonly consumer: Consumer
   readonly growthCount: number

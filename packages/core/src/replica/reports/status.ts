@@ -21,7 +21,7 @@ import type { NodeDrain } from '../members/drains.ts'
 import type { ReplicaRuntime } from '../runtime.ts'
 import type { Leader, ReplicaEventMap } from './events.ts'
 
-/** What a replica knows about itself and its group at one moment. */
+/** A replica's knowledge of itself and its group at one moment. */
 export interface ReplicaStatus {
   readonly group: string
 

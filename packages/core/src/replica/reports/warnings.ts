@@ -40,7 +40,7 @@ export interface VoteHeld {
 
 /**
  * One of the machine's functions threw an error, and there is no caller to receive it. Its changes were
- * undone on every replica. What happens next depends on the function:
+ * undone on every replica. The next step depends on the function:
  *
  * - A cron timer fires again at its next time, but any other timer is gone.
  * - An effect's `done` function is not called again.
@@ -49,7 +49,7 @@ export interface VoteHeld {
 export interface MachineFailed {
   readonly notice: 'machine-failed'
 
-  /** What failed: a timer's function, an effect's `done`, `onMembership`, or `migrate`. */
+  /** The function that failed: a timer's function, an effect's `done`, `onMembership`, or `migrate`. */
   readonly phase: 'timers' | 'effects' | 'membership' | 'migration'
 
   /** The name of the function or effect or, for an unusable cron expression, the key of its timer. */

@@ -18,7 +18,7 @@ export const keysOnly: unique symbol = Symbol('keys')
 /** The table's own keys, for reads that depend on the values too. */
 export const keysAndValues: unique symbol = Symbol('rows')
 
-/** What a range refers to: the table's own keys, or the index with this name. */
+/** The keys that a range refers to: the table's own keys, or the index with this name. */
 export type KeySpace = typeof keysOnly | typeof keysAndValues | string
 
 export type Fields = Readonly<Record<string, unknown>>
