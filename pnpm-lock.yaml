@@ -402,9 +402,6 @@ importers:
       '@quorate/core':
         specifier: workspace:*
         version: link:../core
-      '@quorate/util':
-        specifier: workspace:*
-        version: link:../util
       commander:
         specifier: 14.0.3
         version: 14.0.3

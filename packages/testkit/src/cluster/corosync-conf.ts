@@ -1,5 +1,3 @@
-import { recognizeCopies } from '@quorate/util'
-
 /** A line `key: value`. */
 export interface ConfKey {
   readonly type: 'key'
@@ -328,5 +326,3 @@ export class CorosyncConfError extends Error {
     this.line = line
   }
 }
-
-recognizeCopies(CorosyncConfError, 'CorosyncConfError')
