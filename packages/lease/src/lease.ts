@@ -7,7 +7,7 @@
 // A timer is not enough to expire a lease, because after a pause of the process, the holder's code may resume
 // before the timer fires. A lease therefore checks the clock whenever somebody reads its signal.
 
-import { allowManyListeners, checkSignalOption } from '@quorate/util'
+import { allowManyListeners, checkSignalOption, timerMsMax } from '@quorate/util'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {
@@ -48,9 +48,6 @@ interface Clock {
   /** Calls `fire` once after `delayMs`, or earlier. Returns a function that cancels this. */
   setTimer(delayMs: number, fire: () => void): () => void
 }
-
-/** `setTimeout` fires immediately if its delay is longer than this, which is almost 25 days. */
-const timerMsMax = 2 ** 31 - 1
 
 /** The remaining time of a lease that does not expire: about 35 years. */
 const endlessMs = 2 ** 40

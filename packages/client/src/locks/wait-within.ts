@@ -1,9 +1,6 @@
-import { allowManyListeners } from '@quorate/util'
+import { allowManyListeners, timerMsMax } from '@quorate/util'
 import { ServiceError } from '../base/errors.ts'
 import type { RetryOptions } from '../base/retry/loop.ts'
-
-/** `setTimeout` fires immediately if its delay is longer than this, which is almost 25 days. */
-const timerMsMax = 2 ** 31 - 1
 
 /**
  * Waits for work that several calls share, within the limits of one call. The work continues if the call

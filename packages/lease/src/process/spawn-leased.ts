@@ -9,7 +9,7 @@ import { randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkSignalOption, recognizeCopies } from '@quorate/util'
+import { checkSignalOption, recognizeCopies, timerMsMax } from '@quorate/util'
 import { guardClient, type ProcessTree } from './guard.ts'
 
 /** Permission to do something for a limited time, for example a lock. */
@@ -66,9 +66,6 @@ recognizeCopies(LeasedProcessError, 'LeasedProcessError')
  * instantly.
  */
 const killMarginNs = 100_000_000n
-
-/** The longest time that `setTimeout` accepts. */
-const timeoutMsMax = 2 ** 31 - 1
 
 const pollIntervalMs = 50
 const nsPerMs = 1_000_000
@@ -202,7 +199,7 @@ class LeasedProcess implements ProcessTree {
     this.#kill(child, 'SIGTERM')
 
     const leftMs = Number(this.killAtNs - this.#stoppingSinceNs) / nsPerMs
-    this.#killTimer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timeoutMsMax)).unref()
+    this.#killTimer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timerMsMax)).unref()
   }
 
   /**

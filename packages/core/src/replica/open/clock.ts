@@ -1,9 +1,7 @@
 // The default `Clock`, which uses the host's clocks and Node.js timers.
 
+import { timerMsMax } from '@quorate/util'
 import type { Clock } from '../../ports/clock.ts'
-
-/** The longest delay that `setTimeout` supports. Node.js treats anything longer as 1 ms. */
-const timeoutMsMax = 2 ** 31 - 1
 
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
@@ -16,7 +14,7 @@ export const systemClock: Clock = {
     let timeout: NodeJS.Timeout
 
     const schedule = (waitMs: number): void => {
-      timeout = setTimeout(fireIfDue, Math.min(Math.ceil(waitMs), timeoutMsMax))
+      timeout = setTimeout(fireIfDue, Math.min(Math.ceil(waitMs), timerMsMax))
       if (!keepsAlive) timeout.unref()
     }
 
