@@ -3,52 +3,20 @@
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Place } from '../world/process.ts'
 import { Random } from '../world/random.ts'
 import { Group } from './group.ts'
+import { createIdlePlace, startIdleReplica } from './idle-replica.test-support.ts'
 import { openingBounds, tune } from './operators.ts'
 import { TestWorkload, testMachine } from './protocol-run.ts'
 import { Replica } from './replica.ts'
 import { drawSetting, replicaCount } from './setting.ts'
 
-const nodeids = [1, 2, 3]
 const attempts = 100
-
-function place(nodeid: number): Place {
-  return {
-    nodeid,
-    pid: nodeid,
-    random: new Random(nodeid),
-    storage: null,
-    clock: { monotonicMs: () => 0, wallMs: () => 0, setTimer: () => () => {} },
-    send: () => true,
-    sendTo() {},
-    exit() {
-      throw new Error('The replica has ended.')
-    },
-  }
-}
-
-function started(nodeid: number, group: Group): Replica {
-  const replica = Replica.start(place(nodeid), group)
-  const members = nodeids.map((each) => ({ nodeid: each, pid: each }))
-  const ring = { nodeid: 1, seq: 1n }
-  replica.event({
-    type: 'view',
-    cause: 'ring',
-    members,
-    left: [],
-    ring,
-    nodeids,
-    quorate: true,
-  })
-  return replica
-}
 
 function scene(seed: number): { readonly group: Group; readonly replicas: readonly [Replica, Replica] } {
   const setting = drawSetting(seed, { nodes: 3, standbys: 0, learners: 0, strangers: 0 })
   const group = new Group(testMachine, setting, (each) => new TestWorkload(each, seed))
-  return { group, replicas: [started(1, group), started(2, group)] }
+  return { group, replicas: [startIdleReplica(1, group), startIdleReplica(2, group)] }
 }
 
 const boundsOf = ({ state }: Replica) => ({ ...state.limits, ...state.timeouts })
@@ -102,7 +70,7 @@ test('a tuned backlog has room for the uncommitted entries of all replicas, and 
 test('a replica is not tuned before it has received its first event', () => {
   const { group } = scene(1)
   tune(group, undefined, new Random(1))
-  tune(group, Replica.start(place(3), group), new Random(1))
+  tune(group, Replica.start(createIdlePlace(3), group), new Random(1))
   assert.is(group.census.statistics.of('replica tuned'), 0)
 })
 

@@ -96,15 +96,17 @@ export function startStranger(group: Group, place: Place): Subject {
   }
 }
 
-/** Corrects the configuration of all strangers, which restart as learners. Returns false if none needs it. */
-export function repairStrangers(group: Group): boolean {
-  const { setting, areStrangersRepaired, world } = group
-  if (areStrangersRepaired || setting.strangers === 0) return false
+export const hasUnrepairedStrangers = ({ setting, areStrangersRepaired }: Group): boolean =>
+  setting.strangers > 0 && !areStrangersRepaired
+
+/** Corrects the configuration of all strangers, which restart as learners. */
+export function repairStrangers(group: Group): void {
+  const { setting, world } = group
+
   group.areStrangersRepaired = true
   for (let nodeid = replicaCount(setting) + 1; nodeid <= nodeCount(setting); nodeid++) {
     world.cause('crash', nodeid)
   }
-  return true
 }
 
 function votersOf(mistake: (typeof mistakes)[number] | null, nodeid: number, voters: VoterSet): VoterSet {
