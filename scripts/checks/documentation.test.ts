@@ -94,6 +94,16 @@ test('each page that a message or a comment names exists', () => {
   equal(broken, [])
 })
 
+test('each section that a message or a comment names exists', () => {
+  const broken = filesWith('.ts').flatMap(({ path, text }) =>
+    [...text.matchAll(/"([A-Z][^"\n]+)" in (docs\/[\w/-]+\.md)/g)]
+      .filter(([, heading, page = '']) => !read(page).includes(`# ${heading}`))
+      .map(([citation]) => `${path} names ${citation}`),
+  )
+
+  equal(broken, [])
+})
+
 test('each rule of docs/internals/calls.md that the code cites exists', () => {
   const rules = read('docs/internals/calls.md')
   const broken = filesWith('.ts').flatMap(({ path, text }) =>

@@ -28,7 +28,7 @@ ${formatResponses()}
 ### Outages
 
 These codes say why a node cannot commit. \`/healthz\` sends them with the status 503, and \`quorate force\` also with 409.
-[Deploying Quorate](../operations/deploy.md#3-when-something-fails) says what to do.
+[Incidents](../operations/incidents.md) says what to do.
 
 ${formatOutages()}
 
@@ -53,7 +53,7 @@ ${formatClientErrors()}
 ## Replicas
 
 \`@quorate/core\` and \`@quorate/storage\` throw a \`QuorateError\`. Other pages say what to do at errors of [the
-disk](../operations/storage.md#what-to-do-at-each-error) and of [Corosync](../internals/corosync.md#errors).
+disk](../operations/incidents.md#a-disk-fails-or-the-data-directory-does-not-open) and of [Corosync](../internals/corosync.md#errors).
 
 ${formatReplicaErrors()}`
 }

@@ -1,4 +1,4 @@
-// Follows the advice for `ambiguous` in docs/operations/deploy.md. "When a majority must wait" in
+// Follows the advice for `ambiguous` in docs/operations/incidents.md. "When a majority must wait" in
 // docs/internals/safety.md explains this state.
 
 import { setImmediate } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-// Follows "If the states differ" in docs/core/failures.md with the CLI.
+// Follows "The states differ" in docs/operations/incidents.md with the CLI.
 
 import { DevGroup, defineService } from '@quorate/server'
 import { openStorage } from '@quorate/storage'

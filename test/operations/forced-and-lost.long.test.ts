@@ -1,5 +1,5 @@
-// Three hosts on real daemons, whose operator follows docs/operations/deploy.md and the hints. First, host 1
-// is forced and dies, and the other two continue without it ("If the lost hosts have continued"). Then two
+// Three hosts on real daemons, whose operator follows docs/operations/incidents.md and the hints. First, host
+// 1 is forced and dies, and the other two continue without it ("If the lost hosts have continued"). Then two
 // hosts start without their volumes ("If nodes start without their data").
 
 import { renameSync, rmSync } from 'node:fs'

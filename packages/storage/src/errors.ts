@@ -75,7 +75,8 @@ interface Diagnosis {
   readonly hint: string
 }
 
-const freeSpaceHint = 'make room on its file system (the log grows by 4 MiB at a time)'
+const freeSpaceHint =
+  'make room on its file system (the log grows by 4 MiB at a time), but delete nothing in the data directory'
 const checkDiskHint = "look at the kernel's log and at the disk"
 
 function diagnose(cause: NodeJS.ErrnoException): Diagnosis {

@@ -10,6 +10,7 @@ import {
   healthOf,
   host,
   hostSuite,
+  incidentsPage,
   pidOf,
   replace,
   runCase,
@@ -24,6 +25,8 @@ test('cluster.md changes keys, ciphers and links of the running cluster', async 
   await runPage(clusterPage)
   is(await greeting(3), 'hello')
 })
+
+test('the diagnostic commands of incidents.md work', () => runPage(incidentsPage))
 
 test('systemd restarts a service that hangs, which then catches up', async () => {
   const before = await pidOf(2)

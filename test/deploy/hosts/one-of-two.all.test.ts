@@ -26,7 +26,7 @@ async function expectHealth(value: string): Promise<void> {
 
 const moveDataAway = 'mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"'
 
-/** Resolves the problem `archived`, as docs/operations/deploy.md describes. */
+/** Resolves the problem `archived`, as docs/operations/incidents.md describes. */
 async function discardArchive(id: number): Promise<void> {
   await untilOutput(id, 'quorate status', /^All nodes are ready.*has archived its data/s)
   await host(id).run(`systemctl stop quorate; ${moveDataAway}; systemctl start quorate`)

@@ -27,10 +27,12 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
 
 export const deployPage = readPage('operations/deploy.md')
 export const clusterPage = readPage('operations/cluster.md')
+export const incidentsPage = readPage('operations/incidents.md')
 const cases = readCases()
 
 /** The network of the hosts. */
 export let cluster: CorosyncCluster
+
 /** Hosts in the order of their nodes: node 1 has the index 0. */
 export const hosts: Host[] = []
 export const host = (id: number): Host => hosts[id - 1] as Host

@@ -164,7 +164,7 @@ export function historyChanged(versions: Versions, { index, nodeVersion }: Store
       `If you changed a reducer, initial or limits, restore ${newVersionAdvice(versions.machine)}. ` +
       'If a majority still runs with this build, a reducer may not be deterministic: ' +
       'keep those nodes running, and start only this node with an empty data directory. ' +
-      'If it then diverges, follow "If the states differ" in docs/core/failures.md. ' +
+      'If it then diverges, follow "The states differ" in docs/operations/incidents.md. ' +
       'If the old code is lost, or no node starts with it, follow "If you forget to raise the version" ' +
       `in the documentation, with --accept-history ${index} (in openReplica: acceptHistory)`,
   )

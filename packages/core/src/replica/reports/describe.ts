@@ -345,7 +345,7 @@ const warningFormatters: WarningFormatters = {
     `${impureReducerAdvice} Do not restart or empty any replica yet. ` +
     'Stop the clients, and back up the replica with the right state while it still runs. ' +
     'Then stop all replicas, fix the reducer, and restore that backup ' +
-    '(see "If the states differ" in docs/core/failures.md).',
+    '(see "The states differ" in docs/operations/incidents.md).',
 
   archived: () =>
     "The group no longer continues this replica's log: an operator has forced another one, " +

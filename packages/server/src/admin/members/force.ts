@@ -71,7 +71,7 @@ const describeReturn = (nodeid: number): string =>
 const describeReplacement = (present: readonly number[], absent: readonly number[]): string =>
   `if the group ever continues on ${nameNodes(absent)} with the old data, empty the data directory of ${nameNodes(present)} ` +
   'before the two sides meet. Otherwise, the forced data replaces everything that was confirmed there. ' +
-  'See "If the lost hosts have continued" in docs/operations/deploy.md'
+  'See "If the lost hosts have continued" in docs/operations/incidents.md'
 
 const onlySocket = (): string =>
   `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`

@@ -63,7 +63,11 @@ async function checkDisk(path: string): Promise<FoundProblem[]> {
     if (bavail >= freeShareMin * blocks || bavail * bsize >= freeBytesEnough) return []
     const message = `The disk of ${path} has only ${formatBytes(bavail * bsize)} of ${formatBytes(blocks * bsize)} free`
     return [
-      { code: 'disk-nearly-full', message, hint: 'Free some space. The node stops when the disk is full' },
+      {
+        code: 'disk-nearly-full',
+        message,
+        hint: 'Free some space, but delete nothing in the data directory. The node stops when the disk is full',
+      },
     ]
   } catch (error) {
     const message = `The disk of ${path} cannot be checked: ${(error as Error).message}`

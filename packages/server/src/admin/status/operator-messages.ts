@@ -1,5 +1,5 @@
 // Messages for operators that say why a replica does not work. `whyNot` also returns a code for the reason.
-// Some codes may need a decision by the operator: see docs/operations/deploy.md, section 3.
+// Some codes may need a decision by the operator: see docs/operations/incidents.md.
 
 import type { Problem } from '@quorate/client'
 import { formatBytes } from '@quorate/client/internal'

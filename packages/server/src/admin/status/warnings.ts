@@ -16,8 +16,10 @@ const failureMs = 3_600_000
 interface Since {
   readonly status: ReplicaStatus
   readonly ageMs: number
+
   /** Number of epochs that have started. */
   readonly epochs: number
+
   /** The nodes in corosync.conf. Empty if this node follows no node list. */
   readonly listed: readonly number[]
 }
@@ -45,7 +47,7 @@ const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { n
     hint:
       'Do not restart or empty any node yet. Stop the clients, and back up the node with the right state while it still runs: ' +
       `"${cliName()} backup FILE --url URL", with only that node's URL. Then stop all nodes, fix the reducer that is not ` +
-      'deterministic, and restore that backup. See "If the states differ" in docs/core/failures.md',
+      'deterministic, and restore that backup. See "The states differ" in docs/operations/incidents.md',
     isCritical: true,
     lasts: ({ status }) => status.statesDiffer,
   }),
