@@ -115,7 +115,11 @@ test('a folder with files, or with a name that no service can have, is rejected'
 })
 
 test('the project can import everything that the examples of the packages import', async () => {
-  const pages = [...packageFolders.map((each) => `${each}/README.md`), ...pathsBelow('docs/core', '.md')]
+  const pages = [
+    ...packageFolders.map((each) => `${each}/README.md`),
+    ...pathsBelow('docs/core', '.md'),
+    ...pathsBelow('docs/server', '.md'),
+  ]
   const names = pages.flatMap(
     (page) =>
       readFileSync(join(root, page), 'utf8').match(/(?<= from )'(@quorate|quorate|zod)\b.*'$/gm) ?? [],

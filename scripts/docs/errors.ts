@@ -19,7 +19,7 @@ The body of an error is \`{ "error": { "code", "message", … } }\`.
 
 - **503** means that this request was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
-  [\`Idempotency-Key\`](../../packages/server/README.md#exactly-once).
+  [\`Idempotency-Key\`](../server/http.md#exactly-once).
 - Both can also have a code of the [replica](#replicas), in lower case with hyphens: \`DeadlineExceeded\` becomes \`deadline-exceeded\`.
 - The rejections of your machine have the status 409.
 

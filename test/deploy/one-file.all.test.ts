@@ -1,4 +1,4 @@
-// "Deploy it as one file" of packages/server/README.md: its command bundles a service with the packages as
+// docs/server/deploy.md: its command bundles a service with the packages as
 // they would be published. The bundle then runs far from any node_modules.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
@@ -46,9 +46,9 @@ await serve(defineService({ machine, commands: { add: 'client' } }))
 
 /** Returns the path of the bundle, which is alone in its folder. */
 async function bundle(): Promise<string> {
-  const readme = readFileSync(join(root, 'packages/server/README.md'), 'utf8')
-  const [command] = /^npx quorate-build [^`]*/m.exec(readme) ?? []
-  ok(command, 'the README has the command')
+  const page = readFileSync(join(root, 'docs/server/deploy.md'), 'utf8')
+  const [command] = /^npx quorate-build [^`]*/m.exec(page) ?? []
+  ok(command, 'the page has the command')
   const { workspace, tarballs } = await packCopy()
   const project = temporaryFolder('project')
   await install(tarballs, project, workspace)
@@ -61,6 +61,7 @@ async function bundle(): Promise<string> {
 }
 
 const program = await bundle()
+
 /** Without the variables of the test run, such as NODE_PATH. */
 const env = { PATH: process.env['PATH'] }
 

@@ -1,4 +1,4 @@
-// The queue in the README of @quorate/server works as printed, also while the memory is full.
+// The queue in docs/server/operations.md works as printed, also while the memory is full.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,8 +17,8 @@ interface Queue {
 }
 
 async function openQueue() {
-  const readme = readFileSync(join(root, 'packages/server/README.md'), 'utf8')
-  const code = readme.split(/^```(?:ts)?$/m).find((block) => block.includes("name: 'queue'")) as string
+  const page = readFileSync(join(root, 'docs/server/operations.md'), 'utf8')
+  const code = page.split(/^```(?:ts)?$/m).find((block) => block.includes("name: 'queue'")) as string
   const folder = temporaryFolder('queue')
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   writeFileSync(join(folder, 'queue.mjs'), transformSync(code, { loader: 'ts' }).code)
