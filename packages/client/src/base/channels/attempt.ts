@@ -1,5 +1,8 @@
-// One attempt to get a response from a node. A call may be slow, but its node must not be silent: while the
-// response takes long, the attempt checks that the node still responds to probes (C2.1 of
+// An attempt is one request to one node. It is sent on a channel, which is either a WebSocket or HTTP.
+//
+// To a waiting client, a slow call and a dead node look the same, so an attempt has two timeouts. The
+// response may take up to `limitMs`, but the node may be silent only for `responseTimeoutMs`. Halfway through
+// that time, the attempt sends a probe, to which a live node responds (C2.1 and C2.2 in
 // docs/internals/calls.md).
 
 import { allowManyListeners, type TransientMap } from '@quorate/util'
@@ -7,199 +10,255 @@ import type { CurrentCredentials } from '../credentials.ts'
 import type { NodeResponse, Request } from '../request.ts'
 import { NoResponse } from './transport.ts'
 
-/** A way to one node: its WebSocket, or HTTP. */
+/** Carries requests to one node, over either a WebSocket or HTTP. */
 export interface Channel {
   /** Time at which the node last sent anything, from `performance.now()`. */
   readonly heardAtMs: number
-  /**
-   * True if the requests of this channel reach different nodes. A probe then says nothing about any of them.
-   */
+
+  /** True if a load balancer spreads the requests over several nodes, which makes probes meaningless. */
   readonly isBalanced: boolean
+
   /** Asks the node for a sign of life. */
   probe(): void
+
   /**
-   * Lets later requests use another connection. Only this one may be broken, or a balancer may choose another
-   * node.
+   * Makes later requests use a new connection, which helps if only this connection is broken, and lets a load
+   * balancer choose another node.
    */
   retire(): void
 }
 
-/** A request in a channel. */
-export interface Flight {
+/** A request that has been handed to a channel. */
+export interface InFlightRequest {
   readonly channel: Channel
+
   /** True if the node may have received the request. */
   readonly isSent: boolean
-  /** Cancels the request. The channel then ends the attempt with `NoResponse`, or ends its stream. */
+
+  /** Cancels the request. The channel then settles the attempt with `NoResponse`, or closes its stream. */
   abort(reason: string): void
 }
 
-/** Says when an attempt gives its node up (section 2 of docs/internals/calls.md). */
+/** Determines when an attempt gives up on its node (section 2 of docs/internals/calls.md). */
 export type AttemptKind =
-  /** It stays while the node responds to probes. */
+  /** An ordinary call keeps waiting while the node responds to probes. */
   | 'call'
-  /** It also ends when the client switches to another URL, because its news would arrive there. */
+  /** A call that waits for changes is also aborted when the client fails over to another URL (C2.5). */
   | 'wait'
-  /** Only its own response counts as a sign of life. */
+  /** A lease renewal accepts only its own response as a sign of life (C2.4). */
   | 'renewal'
 
 /** All durations are in milliseconds. */
 export interface Timeouts {
   /** Default: `call`. */
   readonly kind?: AttemptKind
+
   /** How long the node may be silent. */
   readonly responseTimeoutMs: number
-  /**
-   * How long the response of a living node may take, and then each further part. The request's `holdMs` is
-   * added.
-   */
+
+  /** How long a live node may take for the response or its next part, on top of the request's `holdMs`. */
   readonly limitMs: number
+
   /** How long a stream may be silent. */
   readonly silenceMs: number
 }
 
-/** The outcome of an attempt whose node has fallen silent. The attempt continues until it is aborted. */
+/** The node went silent. The attempt stays open for a late response until it is aborted. */
 export class Silence extends NoResponse {}
 
-/**
- * The outcome of an attempt that a healthy node has cancelled, because it must check the credential again.
- */
+/** A healthy node cancelled the attempt because it needs to check the client's credentials again. */
 export class Interruption extends NoResponse {}
 
-/**
- * A call with `holdMs` waits up to this much longer between two probes. Thousands of clients may be waiting.
- */
-const holdProbeMs = 5_000
+/** Maximum extra delay between the probes of a long poll, because thousands of clients may be waiting. */
+const longPollProbeDelayMs = 5_000
 
-/** The attempts at a node that have not ended. */
+const timerResolutionMs = 1
+
+/** The open attempts at one node. */
 export type Attempts = TransientMap<Attempt, true>
 
 export class Attempt {
   readonly request: Request
   readonly timeouts: Timeouts
+
   /** When the attempt started, on the clock of `performance.now()`. */
   readonly sentAtMs: number = performance.now()
-  /** After `Silence`, this is replaced by the late outcome. It rejects if the request is not valid. */
+
+  /**
+   * Resolves with the response, or with the reason why there is none, and rejects if the request is invalid.
+   * After resolving with `Silence`, it is replaced by a new promise for the late response.
+   */
   outcome: Promise<NodeResponse | NoResponse>
+
   /** `null` while the attempt waits for a token. */
-  flight: Flight | null = null
+  inFlight: InFlightRequest | null = null
+
   /** The credentials with which the request was sent. */
   credentials: CurrentCredentials | null = null
+
   readonly #signal: AbortSignal | undefined
-  readonly #all: Attempts
+  readonly #openAttempts: Attempts
   #resolve!: (outcome: NodeResponse | NoResponse | Promise<never>) => void
   #timer: ReturnType<typeof setTimeout> | undefined
   #progressAtMs = this.sentAtMs
 
-  /** @param all contains this attempt until it has ended */
-  constructor(request: Request, timeouts: Timeouts, signal: AbortSignal | undefined, all: Attempts) {
+  /** @param openAttempts the attempt adds itself to this set, and removes itself when it closes */
+  constructor(request: Request, timeouts: Timeouts, signal: AbortSignal | undefined, openAttempts: Attempts) {
     this.request = request
-    this.outcome = this.#expectOutcome()
+    this.outcome = this.#createOutcomePromise()
     this.timeouts = timeouts
     this.#signal = signal
-    this.#all = all
-    all.set(this, true)
+    this.#openAttempts = openAttempts
+
+    openAttempts.set(this, true)
     if (signal !== undefined) allowManyListeners(signal)
     signal?.addEventListener('abort', this)
-    this.#watch()
+    this.#scheduleCheck()
   }
 
-  /** Listens to the signal. */
+  /** Handles the signal's `abort` event, for which the attempt itself is the listener. */
   handleEvent(): void {
     this.abort('the request was aborted')
   }
 
-  /** Called whenever a part of a long response has arrived. */
-  noteProgress(): void {
+  /** Restarts the response timeout when a part of a long response arrives. */
+  recordProgress(): void {
     this.#progressAtMs = performance.now()
   }
 
   settle(outcome: NodeResponse | NoResponse | Promise<never>): void {
-    this.#forget()
+    this.#close()
     this.#resolve(outcome)
   }
 
-  /** Resolves the outcome. The attempt lasts until the stream ends. */
+  /** Resolves `outcome` with a stream. The attempt stays open until that stream closes. */
   startStream(url: string, parts: AsyncIterable<Uint8Array | string>): void {
-    this.#abortAfter(this.timeouts.silenceMs)
-    this.#resolve({ url, status: 200, body: null, isOwn: true, stream: this.#read(parts) })
+    this.#restartStreamTimer()
+    this.#resolve({ url, status: 200, body: null, isOwn: true, stream: this.#readStream(parts) })
   }
 
   abort(reason: string): void {
-    if (!this.#forget()) return
-    if (this.flight === null) this.#resolve(new NoResponse(`${reason}, while waiting for the token`, false))
-    else this.flight.abort(reason)
+    const wasOpen = this.#close()
+    if (!wasOpen) return
+
+    if (this.inFlight === null) {
+      this.#resolve(new NoResponse(`${reason}, while waiting for the token`, false))
+    } else {
+      this.inFlight.abort(reason)
+    }
   }
 
-  /** Returns false if the attempt had already ended. */
-  #forget(): boolean {
+  /** Releases the timer and the abort listener. Returns false if the attempt was already closed. */
+  #close(): boolean {
     clearTimeout(this.#timer)
     this.#signal?.removeEventListener('abort', this)
-    return this.#all.delete(this)
+    return this.#openAttempts.delete(this)
   }
 
-  #expectOutcome(): Promise<NodeResponse | NoResponse> {
+  #createOutcomePromise(): Promise<NodeResponse | NoResponse> {
     return new Promise((resolve) => {
       this.#resolve = resolve
     })
   }
 
-  /** The node has half of the timeout for the probe, even if this process was blocked until now. */
-  #watch(): void {
+  get #holdMs(): number {
+    return this.request.call?.holdMs ?? 0
+  }
+
+  /** Schedules the next probe, or the final timeout if too little time remains for a probe. */
+  #scheduleCheck(): void {
     const { responseTimeoutMs, limitMs } = this.timeouts
-    const holdMs = this.request.call?.holdMs ?? 0
-    const quietMs = Math.min(holdMs, holdProbeMs) + responseTimeoutMs / 2
+    const probeTimeoutMs = responseTimeoutMs / 2
+    const probeDelayMs = Math.min(this.#holdMs, longPollProbeDelayMs) + probeTimeoutMs
+
     const progressAtMs = this.#progressAtMs
-    const leftMs = progressAtMs + holdMs + limitMs - performance.now()
-    this.#timer =
-      leftMs > quietMs + responseTimeoutMs / 2
-        ? setTimeout(() => this.#probe(), quietMs)
-        : setTimeout(() => this.#expire(progressAtMs, holdMs + limitMs), Math.max(0, Math.ceil(leftMs)))
+    const remainingMs = progressAtMs + this.#holdMs + limitMs - performance.now()
+
+    if (remainingMs > probeDelayMs + probeTimeoutMs) {
+      this.#timer = setTimeout(() => this.#probe(), probeDelayMs)
+    } else {
+      this.#timer = setTimeout(() => this.#checkProgress(progressAtMs), Math.max(0, Math.ceil(remainingMs)))
+    }
   }
 
   #probe(): void {
-    const { responseTimeoutMs, kind } = this.timeouts
     const probedAtMs = performance.now()
-    const channel = this.flight?.channel
+    const channel = this.inFlight?.channel
     channel?.probe()
-    this.#timer = setTimeout(() => {
-      const { flight } = this
-      if (flight === null || flight.channel !== channel) return this.#watch()
-      const dueMs = this.#progressAtMs + (this.request.call?.holdMs ?? 0) + responseTimeoutMs / 2
-      const isAlive = channel.heardAtMs >= probedAtMs
-      const trustsProbes = kind !== 'renewal' && !channel.isBalanced
-      const mayWait = trustsProbes ? isAlive : dueMs > probedAtMs + 1
-      if (mayWait) return this.#watch()
-      if (!isAlive || kind === 'renewal') channel.retire()
-      const message = `no response in ${Math.round(responseTimeoutMs)} ms`
-      if (!flight.isSent) return this.abort(message)
+
+    // Counting from now gives the node half of the timeout even if this process was blocked until now.
+    this.#timer = setTimeout(() => this.#checkProbe(channel, probedAtMs), this.timeouts.responseTimeoutMs / 2)
+  }
+
+  /** Keeps waiting if there was a sign of life since the probe, and otherwise reports the node as silent. */
+  #checkProbe(channel: Channel | undefined, probedAtMs: number): void {
+    const { inFlight } = this
+    if (inFlight === null || inFlight.channel !== channel) {
+      // The request is still waiting for a token, or its current channel was not the one probed.
+      this.#scheduleCheck()
+      return
+    }
+
+    const { responseTimeoutMs, kind } = this.timeouts
+    const responseDueAtMs = this.#progressAtMs + this.#holdMs + responseTimeoutMs / 2
+    const wasProbedEarly = responseDueAtMs > probedAtMs + timerResolutionMs
+    const isAlive = channel.heardAtMs >= probedAtMs
+    const trustsProbes = kind !== 'renewal' && !channel.isBalanced
+    const keepsWaiting = trustsProbes ? isAlive : wasProbedEarly
+
+    if (keepsWaiting) {
+      this.#scheduleCheck()
+      return
+    }
+
+    if (!isAlive || kind === 'renewal') channel.retire()
+    this.#reportSilence(inFlight)
+  }
+
+  /** A request that was sent stays open, because its node may only be slow (C3.5). */
+  #reportSilence(inFlight: InFlightRequest): void {
+    const message = `no response in ${Math.round(this.timeouts.responseTimeoutMs)} ms`
+
+    if (inFlight.isSent) {
       this.#resolve(new Silence(message, true))
-      this.outcome = this.#expectOutcome()
-    }, responseTimeoutMs / 2)
+      this.outcome = this.#createOutcomePromise()
+    } else {
+      this.abort(message)
+    }
   }
 
-  #expire(progressAtMs: number, afterMs: number): void {
-    if (this.#progressAtMs > progressAtMs) this.#watch()
-    else this.#giveUp(afterMs)
+  /** Times out, unless another part of the response arrived after `sinceMs`. */
+  #checkProgress(sinceMs: number): void {
+    if (this.#progressAtMs > sinceMs) {
+      this.#scheduleCheck()
+    } else {
+      this.#timeOut(this.#holdMs + this.timeouts.limitMs)
+    }
   }
 
-  #giveUp(afterMs: number): void {
-    const channel = this.flight?.channel
-    if (channel !== undefined && channel.heardAtMs < performance.now() - afterMs / 2) channel.retire()
-    this.abort(`no response in ${Math.round(afterMs)} ms`)
+  #timeOut(waitedMs: number): void {
+    // Keep the connection only if the node was heard on it during the second half of the wait.
+    const channel = this.inFlight?.channel
+    if (channel !== undefined && channel.heardAtMs < performance.now() - waitedMs / 2) channel.retire()
+
+    this.abort(`no response in ${Math.round(waitedMs)} ms`)
   }
 
-  #abortAfter(ms: number): void {
+  #restartStreamTimer(): void {
     clearTimeout(this.#timer)
-    if (this.#all.get(this)) this.#timer = setTimeout(() => this.#giveUp(ms), ms)
+    if (!this.#openAttempts.get(this)) return
+
+    const { silenceMs } = this.timeouts
+    this.#timer = setTimeout(() => this.#timeOut(silenceMs), silenceMs)
   }
 
-  async *#read(parts: AsyncIterable<Uint8Array | string>): AsyncGenerator<Uint8Array | string> {
+  async *#readStream(parts: AsyncIterable<Uint8Array | string>): AsyncGenerator<Uint8Array | string> {
     try {
       for await (const part of parts) {
-        // The time that the caller takes does not count as silence of the node.
+        // Pause the timer, so that a slow reader is not mistaken for a silent node.
         clearTimeout(this.#timer)
         yield part
-        this.#abortAfter(this.timeouts.silenceMs)
+        this.#restartStreamTimer()
       }
     } finally {
       this.abort('the stream is no longer read')

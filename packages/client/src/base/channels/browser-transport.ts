@@ -1,5 +1,5 @@
-// Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have
-// arrived.
+// The transport for browsers, built on `fetch` and `WebSocket`. Because `fetch` does not reveal why a request
+// failed, we must assume that every failed request may have reached the node.
 
 import { reasonOf } from '@quorate/util'
 import { webSocketPath } from './messages.ts'
@@ -12,33 +12,44 @@ import {
   type WebSocketListener,
 } from './transport.ts'
 
-/** A browser does not tell the name of its host. */
+/** Always returns `undefined`, because a browser does not expose its hostname. */
 export const describeApplication = (_file?: string): string | undefined => undefined
 
 /**
- * @param url may be relative to the page, such as `/api`
+ * Creates the transport for one node.
  *
- * @throws {TypeError} `url` is not a URL of HTTP or HTTPS
+ * @param url may be relative to the page, such as `/api`
+ * @throws {TypeError} if `url` is not an HTTP or HTTPS URL
  */
 export function openTransport(url: string): Transport {
-  const { protocol, origin, pathname } = new URL(url, (globalThis as { location?: URL }).location?.href)
+  const baseUrl = resolveBaseUrl(url)
+  const webSocketUrl = baseUrl.replace(/^http/, 'ws') + webSocketPath
+
+  return {
+    send(message) {
+      const controller = new AbortController()
+      return {
+        reply: fetchReply(baseUrl, message, controller.signal),
+        isSent: () => true,
+        abort: (reason) => controller.abort(reason),
+      }
+    },
+    openWebSocket: (listener) => openWebSocket(webSocketUrl, listener),
+    closeIdle() {
+      // The browser manages its own connection pool.
+    },
+  }
+}
+
+/** Returns an absolute URL without a trailing slash. */
+function resolveBaseUrl(url: string): string {
+  const pageUrl = (globalThis as { location?: URL }).location?.href
+  const { protocol, origin, pathname } = new URL(url, pageUrl)
   if (!['http:', 'https:'].includes(protocol)) {
     throw new TypeError(`In a browser, the URL of a node must start with http: or https: (got '${url}')`)
   }
-  const root = origin + pathname.replace(/\/$/, '')
-  return {
-    send(message) {
-      const end = new AbortController()
-      return {
-        reply: send(root, message, end.signal),
-        isSent: () => true,
-        abort: (reason) => end.abort(reason),
-      }
-    },
-    openWebSocket: (listener) => openWebSocket(root.replace(/^http/, 'ws') + webSocketPath, listener),
-    // The browser owns the connections.
-    closeIdle() {},
-  }
+
+  return origin + pathname.replace(/\/$/, '')
 }
 
 function openWebSocket(url: string, { received, closed }: WebSocketListener): WebSocketConnection {
@@ -51,26 +62,32 @@ function openWebSocket(url: string, { received, closed }: WebSocketListener): We
     // The runtime has no WebSockets, or the page's security policy forbids them.
     queueMicrotask(() => closed(`${error}`))
   }
+
   return {
-    send: (frame) => void (socket?.readyState === WebSocket.OPEN && socket.send(frame)),
+    send(frame) {
+      if (socket?.readyState === WebSocket.OPEN) socket.send(frame)
+    },
     close: () => socket?.close(),
   }
 }
 
-function send(
-  root: string,
+function fetchReply(
+  baseUrl: string,
   { path, body, ...message }: Message,
   signal: AbortSignal,
 ): Promise<Reply | NoResponse> {
   if (typeof fetch === 'undefined') {
-    // The client probes this path after a WebSocket has failed. It can still use another node.
-    const reason = 'no WebSocket has opened: the node is down, or needs --allow-host for this page'
-    if (path === webSocketPath) return Promise.resolve(new NoResponse(reason, false))
+    // The client probes this path after a WebSocket fails. Throwing would keep it from trying another node.
+    if (path === webSocketPath) {
+      const reason = 'no WebSocket has opened: the node is down, or needs --allow-host for this page'
+      return Promise.resolve(new NoResponse(reason, false))
+    }
     throw new TypeError(
       `${path} needs fetch, which is missing here. Under jest, use the environment jest-fixed-jsdom`,
     )
   }
-  // A redirect would turn a command into a GET, whose success would count as that of the command.
+
+  // Following a redirect would turn a command into a GET, whose success would be mistaken for the command's.
   const options = {
     ...message,
     body: body ?? null,
@@ -78,9 +95,10 @@ function send(
     cache: 'no-store',
     redirect: 'manual',
   } as const
-  // This throws immediately if a header is not valid. Such a request must not count as one without a
-  // response.
-  const request = new Request(root + path, options)
+
+  // Construct the request outside `fetch`, so that an invalid header throws instead of looking like a network
+  // failure.
+  const request = new Request(baseUrl + path, options)
   return fetch(request).then(
     ({ status, headers, body }) => ({
       status,
@@ -93,16 +111,22 @@ function send(
   )
 }
 
-/** Safari cannot iterate over a `ReadableStream`. */
+/** Reads the body with a reader, because Safari cannot iterate over a `ReadableStream`. */
 async function* readParts(body: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array> {
   if (body === null) return
+
   const reader = body.getReader()
-  for (let part = await reader.read(); !part.done; part = await reader.read()) yield part.value
+  for (;;) {
+    const part = await reader.read()
+    if (part.done) return
+    yield part.value
+  }
 }
 
 async function readText(parts: AsyncIterable<Uint8Array>, onPart: () => void): Promise<string> {
   // By default, a decoder drops U+FEFF at the start of a string.
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+
   let text = ''
   for await (const part of parts) {
     onPart()

@@ -1,4 +1,7 @@
-// Sends each request to a node as one HTTP request.
+// The HTTP channel, which sends each attempt as a separate HTTP request.
+//
+// Nodes identify themselves in the `Quorate-Node` response header. The channel uses it to tell a node's
+// responses from a proxy's, and to detect a load balancer in front of several nodes.
 
 import { reasonOf } from '@quorate/util'
 import { encodeJson } from '../encode.ts'
@@ -14,17 +17,25 @@ import { type Exchange, type Message, NoResponse, type Reply, type Transport } f
 /** Content type of the response to `GET /backup`. */
 export const backupType = 'application/vnd.quorate.backup'
 
-/** The header `Quorate-Node` of a node that still replays its log. */
+/** The id reported by a node that is still replaying its log, and does not know its real id yet. */
 const replayingNodeid = '0'
+
+interface Probe {
+  readonly exchange: Exchange
+  readonly outcome: Promise<NodeResponse | NoResponse>
+}
 
 export class HttpChannel implements Channel {
   heardAtMs = 0
   isBalanced = false
   readonly transport: Transport
+
   readonly #url: string
-  /** The node that has responded first. */
-  #nodeid: string | undefined
-  #probe: { readonly exchange: Exchange; readonly outcome: Promise<NodeResponse | NoResponse> } | null = null
+
+  /** Id of the first node that responded on this channel. */
+  #firstNodeid: string | undefined
+
+  #pendingProbe: Probe | null = null
 
   constructor(url: string, transport: Transport) {
     this.#url = url
@@ -32,60 +43,69 @@ export class HttpChannel implements Channel {
   }
 
   send(attempt: Attempt): void {
-    this.#exchange(attempt).catch((error) => attempt.settle(Promise.reject(error)))
+    this.#runAttempt(attempt).catch((error) => attempt.settle(Promise.reject(error)))
   }
 
   /** Concurrent probes share one request. */
   probe(): Promise<NodeResponse | NoResponse> {
-    if (this.#probe !== null) return this.#probe.outcome
+    if (this.#pendingProbe !== null) return this.#pendingProbe.outcome
+
     const exchange = this.transport.send({ method: 'GET', path: webSocketPath, headers: {}, body: undefined })
     const outcome = exchange.reply.then(async (reply) => {
-      const end = reply instanceof NoResponse ? reply : await this.#read(reply, () => {})
-      if (this.#probe?.exchange === exchange) this.#probe = null
-      return end
+      const response = reply instanceof NoResponse ? reply : await this.#readResponse(reply, () => {})
+      if (this.#pendingProbe?.exchange === exchange) this.#pendingProbe = null
+      return response
     })
-    this.#probe = { exchange, outcome }
+
+    this.#pendingProbe = { exchange, outcome }
     return outcome
   }
 
   retire(): void {
-    this.#probe?.exchange.abort(new Error('no response to a probe'))
-    this.#probe = null
+    this.#pendingProbe?.exchange.abort(new Error('no response to a probe'))
+    this.#pendingProbe = null
     this.transport.closeIdle()
   }
 
-  async #exchange(attempt: Attempt): Promise<void> {
-    const exchange = this.transport.send(encode(attempt))
-    let abortion: NoResponse | null = null
-    attempt.flight = {
+  async #runAttempt(attempt: Attempt): Promise<void> {
+    const exchange = this.transport.send(encodeRequest(attempt))
+    let abortOutcome: NoResponse | null = null
+    attempt.inFlight = {
       channel: this,
       get isSent() {
         return exchange.isSent()
       },
       abort(reason) {
-        abortion = new NoResponse(reason, true)
+        abortOutcome = new NoResponse(reason, true)
         exchange.abort(new Error(reason))
       },
     }
+
     const reply = await exchange.reply
     if (reply instanceof NoResponse) return attempt.settle(reply)
+
     const isStream = reply.type === backupType || reply.type.startsWith('text/event-stream')
     if (isStream && reply.nodeid !== undefined) return attempt.startStream(this.#url, reply.parts)
-    const read = await this.#read(reply, () => attempt.noteProgress())
-    // After an abort, the text may be incomplete.
-    attempt.settle(abortion ?? read)
+
+    const response = await this.#readResponse(reply, () => attempt.recordProgress())
+    // An abort takes precedence, because it may have truncated the body.
+    attempt.settle(abortOutcome ?? response)
   }
 
-  #read({ status, type, nodeid, readText }: Reply, onPart: () => void): Promise<NodeResponse | NoResponse> {
-    if (nodeid !== undefined && nodeid !== replayingNodeid) {
-      this.#nodeid ??= nodeid
-      this.isBalanced ||= nodeid !== this.#nodeid
-    }
-    const hear = (): void => {
-      if (nodeid !== undefined || !isUnavailable(status)) this.heardAtMs = performance.now()
+  #readResponse(
+    { status, type, nodeid, readText }: Reply,
+    onPart: () => void,
+  ): Promise<NodeResponse | NoResponse> {
+    this.#detectBalancer(nodeid)
+
+    // A proxy that reports the node as unavailable is not a sign of life.
+    const isSignOfLife = nodeid !== undefined || !isUnavailable(status)
+    const recordPart = (): void => {
+      if (isSignOfLife) this.heardAtMs = performance.now()
       onPart()
     }
-    return readText(hear).then(
+
+    return readText(recordPart).then(
       (text) => ({
         url: this.#url,
         status,
@@ -95,32 +115,53 @@ export class HttpChannel implements Channel {
       (error) => new NoResponse(reasonOf(error), true),
     )
   }
+
+  #detectBalancer(nodeid: string | undefined): void {
+    if (nodeid === undefined || nodeid === replayingNodeid) return
+
+    this.#firstNodeid ??= nodeid
+    if (nodeid !== this.#firstNodeid) this.isBalanced = true
+  }
 }
 
-const headerNames = [
-  ['key', 'idempotency-key'],
-  ['client', 'quorate-client'],
-  ['sequence', 'quorate-sequence'],
-  ['deadline', 'quorate-deadline'],
-  ['position', 'last-event-id'],
+/** The call options that are sent as headers. */
+const optionHeaders = [
+  { option: 'key', header: 'idempotency-key' },
+  { option: 'client', header: 'quorate-client' },
+  { option: 'sequence', header: 'quorate-sequence' },
+  { option: 'deadline', header: 'quorate-deadline' },
+  { option: 'position', header: 'last-event-id' },
 ] as const
 
-function encode({ request, credentials }: Attempt): Message {
-  const token = credentials?.token
+function encodeRequest({ request, credentials }: Attempt): Message {
   const { method, path, body, call } = request
+  const token = credentials?.token
   const headers: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` }
+
   if (call !== undefined) {
-    headers['content-type'] = (call.typed ? typedJson : plainJson).mediaType
-    for (const [option, name] of headerNames) {
-      if (call[option] !== undefined) headers[name] = `${call[option]}`
-    }
+    // The body of a call to an operation is already encoded.
+    addCallHeaders(headers, call)
     return { method, path: protectNames(path + formatQuery(call)), headers, body: body as string }
   }
-  if (body !== undefined) headers['content-type'] = plainJson.mediaType
-  return { method, path: protectNames(path), headers, body: body === undefined ? body : encodeJson(body) }
+  if (body === undefined) return { method, path: protectNames(path), headers, body }
+
+  headers['content-type'] = plainJson.mediaType
+  return { method, path: protectNames(path), headers, body: encodeJson(body) }
+}
+
+function addCallHeaders(headers: Record<string, string>, call: CallOptions): void {
+  const codec = call.typed ? typedJson : plainJson
+  headers['content-type'] = codec.mediaType
+
+  for (const { option, header } of optionHeaders) {
+    if (call[option] !== undefined) headers[header] = `${call[option]}`
+  }
 }
 
 function formatQuery({ stale, holdMs }: CallOptions): string {
-  const query = [stale && 'stale=true', holdMs && `holdMs=${holdMs}`].filter(Boolean).join('&')
-  return query && `?${query}`
+  const parameters: string[] = []
+  if (stale) parameters.push('stale=true')
+  if (holdMs) parameters.push(`holdMs=${holdMs}`)
+
+  return parameters.length === 0 ? '' : `?${parameters.join('&')}`
 }

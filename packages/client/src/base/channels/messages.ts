@@ -1,42 +1,47 @@
-// The messages on a WebSocket, for both of its ends. docs/internals/websocket.md describes the protocol.
+// The WebSocket message format, shared by the client and the server (see docs/internals/websocket.md).
 //
-// A frame has one or more messages. Each is a head in JSON, a line feed, and a body. A node can thus check a
-// call before it parses the input.
+// A frame contains one or more messages, each of which consists of a JSON head, a line feed and a body.
+// Keeping the head separate lets a node check a call before it parses the input.
 
-/** Path of the handshake. Without an upgrade, a node just responds, as a sign of life. */
+/** Path of the handshake. A node also responds to a plain GET here, which clients use as a probe. */
 export const webSocketPath = '/websocket'
 
 /** Separates the messages of a frame. JSON cannot contain this character (RFC 7464). */
 export const messageSeparator = '\x1e'
 
-/** Limits of a client's frame. A longer call goes over HTTP, where it delays no other. */
+/** Limits for a frame sent by a client. A larger call uses HTTP, where it cannot delay other calls. */
 export const frameLimits = { messagesMax: 256, bytesMax: 131_072 } as const
 
-/** A node sends no further part of a stream while the client's caller has not read this many bytes of it. */
+/** Flow control: a node pauses a stream once the client has this many unread bytes of it. */
 export const streamWindowBytes: number = 256 * 1024
 
-/**
- * Maximum `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s.
- */
+/** Maximum `holdMs` for a request. It is below 60 s, after which nginx and other proxies time out. */
 export const holdMsMax = 50_000
 
 /** The options of a call. Over HTTP, they are headers and query parameters. */
 export interface CallOptions {
   /** True if the input and the result are typed JSON. Default: plain JSON. */
   readonly typed?: boolean | undefined
+
   readonly stale?: boolean | undefined
   readonly holdMs?: number | undefined
-  /** An idempotency key. It excludes `client`. */
+
+  /** An idempotency key. It cannot be combined with `client`. */
   readonly key?: string | undefined
-  /** A client id. It needs `sequence` and `deadline` (R10.12). */
+
+  /** A client id. It requires `sequence` and `deadline` (R10.12). */
   readonly client?: string | undefined
+
   readonly sequence?: number | undefined
+
   /** Cluster time after which the group rejects the command, in milliseconds. */
   readonly deadline?: number | undefined
-  /** The last position that the client of a watch has received. */
+
+  /** The position from which a watch resumes, which is the last one that the client received. */
   readonly position?: string | undefined
 }
 
+/** The head of a message from a client to a node. */
 export type ClientHead =
   | readonly [type: 'token', token: string | null]
   | readonly [type: 'call', id: number, path: string, options: CallOptions]
@@ -44,17 +49,27 @@ export type ClientHead =
   | readonly [type: 'read', id: number, bytes: number]
   | readonly [type: 'ping']
 
+/** The head of a message from a node to a client. */
 export type NodeHead =
   | readonly [type: 'response', id: number, status: number]
   | readonly [type: 'stream' | 'part', id: number]
   | readonly [type: 'end', id: number, status?: 401]
   | readonly [type: 'pong' | 'closing']
 
-export const formatMessage = (head: ClientHead | NodeHead, body = ''): string =>
-  `${JSON.stringify(head)}\n${body}`
+export function formatMessage(head: ClientHead | NodeHead, body = ''): string {
+  return `${JSON.stringify(head)}\n${body}`
+}
 
-/** @throws {SyntaxError} the head is not JSON */
+/**
+ * Splits a message into its parsed head and its raw body. The head is not validated.
+ *
+ * @throws {SyntaxError} if the head is not JSON
+ */
 export function parseMessage(message: string): [head: unknown, body: string] {
-  const end = message.indexOf('\n')
-  return end === -1 ? [JSON.parse(message), ''] : [JSON.parse(message.slice(0, end)), message.slice(end + 1)]
+  const headEnd = message.indexOf('\n')
+  if (headEnd === -1) return [JSON.parse(message), '']
+
+  const head: unknown = JSON.parse(message.slice(0, headEnd))
+  const body = message.slice(headEnd + 1)
+  return [head, body]
 }

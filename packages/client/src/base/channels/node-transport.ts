@@ -1,9 +1,9 @@
-// Sends requests in Node.js. Unlike `fetch`, `node:http` reaches socket files, accepts other certificate
-// authorities, and tells whether a request that failed was sent at all.
+// The transport for Node.js. It uses `node:http` because, unlike `fetch`, that supports Unix sockets and
+// custom CAs, and reveals whether a failed request was sent at all.
 
-import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
+import { Agent, type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
-import { hostname as nameOfHost } from 'node:os'
+import { hostname as getHostname } from 'node:os'
 import { basename, isAbsolute } from 'node:path'
 import { urlToHttpOptions } from 'node:url'
 import { reasonOf } from '@quorate/util'
@@ -20,77 +20,108 @@ import {
 } from './transport.ts'
 
 /**
- * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time,
- * Node.js closes them a second before the server does. So no request is sent on a connection that the server
- * is closing. Without `idleMs`, Node.js would ignore the time that the server announces.
+ * Idle connections are closed after this time. If the server announces a shorter timeout, Node.js closes them
+ * a second before the server would, so that no request is sent on a connection that is being closed. Node.js
+ * honors the announcement only if the agent has a timeout.
  */
-const idleMs = 60_000
+const idleTimeoutMs = 60_000
+
+const fileNameLengthMax = 100
+const hostnameLengthMax = 64
 
 /**
- * Describes this process to people, as in `backup.js on web1 (pid 42)`. The arguments are left out, because
- * they may contain secrets.
+ * Returns a readable name for this process, such as `backup.js on web1 (pid 42)`. Command-line arguments are
+ * left out because they may contain secrets.
  *
- * @param file the program. Default: the script that Node.js runs
+ * @param file path of the application. Default: the script that Node.js is running
  */
 export function describeApplication(file: string = findScript()): string | undefined {
-  return `${basename(file).slice(-100)} on ${nameOfHost().slice(0, 64)} (pid ${process.pid})`
+  const fileName = basename(file).slice(-fileNameLengthMax)
+  const hostname = getHostname().slice(0, hostnameLengthMax)
+  return `${fileName} on ${hostname} (pid ${process.pid})`
 }
 
-/** With `node --eval`, the first argument is no script. Node.js makes the path of a script absolute. */
+/** With `node --eval`, the first argument is not a script. A real script always has an absolute path. */
 function findScript(): string {
   const [, script = ''] = process.argv
   return isAbsolute(script) ? script : 'node'
 }
 
 /**
- * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together
+ * Creates the transport for one node, with its own connection pool.
+ *
+ * @throws {TypeError} if `url` is invalid, `ca` contains no certificate, or `cert` and `key` do not match
  */
 export function openTransport(url: string, tls: TlsOptions): Transport {
-  const { protocol, hostname, port, path: root } = urlToHttpOptions(new URL(url))
+  const { protocol, hostname, port, path: urlPath } = urlToHttpOptions(new URL(url))
+  const isUnixSocket = protocol === 'unix:'
+  const address = isUnixSocket ? { socketPath: decodeURIComponent(`${urlPath}`) } : { hostname, port }
+  const pathPrefix = isUnixSocket ? '' : `${urlPath}`.replace(/\/$/, '')
+
   const isSecure = protocol === 'https:'
-  const isFile = protocol === 'unix:'
-  const place = isFile ? { socketPath: decodeURIComponent(`${root}`) } : { hostname, port }
-  const prefix = isFile ? '' : `${root}`.replace(/\/$/, '')
-  const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
-  const secure = isSecure && { secureContext: createClientContext(tls) }
-  const agent = secure ? new TlsAgent({ ...options, ...secure }) : new Agent(options)
-  const start = ({ path, ...message }: Omit<Message, 'body'>): ClientRequest =>
-    (isSecure ? tlsRequest : request)({ agent, ...place, ...message, path: prefix + path })
+  const { agent, readyEvent } = createPool(isSecure ? tls : null)
+  const startRequest = ({ path, ...message }: Omit<Message, 'body'>): ClientRequest => {
+    const options = { agent, ...address, ...message, path: pathPrefix + path }
+    return isSecure ? tlsRequest(options) : httpRequest(options)
+  }
+
   return {
-    send({ body, ...message }) {
-      return followRequest(start(message).end(body), isSecure ? 'secureConnect' : 'connect')
-    },
+    send: ({ body, ...message }) => trackRequest(startRequest(message).end(body), readyEvent),
     openWebSocket: (listener) =>
-      openWebSocket((headers) => start({ method: 'GET', path: webSocketPath, headers }), listener),
-    closeIdle() {
-      // `destroy` alone would leave a socket in the pool until the next turn.
-      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy().emit('agentRemove')
-    },
+      openWebSocket((headers) => startRequest({ method: 'GET', path: webSocketPath, headers }), listener),
+    closeIdle: () => closeIdleSockets(agent),
   }
 }
 
-/** @param ready the socket's event after which a request can be sent */
-function followRequest(sent: ClientRequest, ready: 'connect' | 'secureConnect'): Exchange {
+interface ConnectionPool {
+  readonly agent: Agent
+
+  /** The socket event after which a request may have been sent. */
+  readonly readyEvent: 'connect' | 'secureConnect'
+}
+
+/** Creates a pool of HTTPS connections, or of plain HTTP connections if `tls` is `null`. */
+function createPool(tls: TlsOptions | null): ConnectionPool {
+  const options = { keepAlive: true, scheduling: 'lifo', timeout: idleTimeoutMs } as const
+  if (tls === null) return { agent: new Agent(options), readyEvent: 'connect' }
+
+  const agent = new TlsAgent({ ...options, secureContext: createClientContext(tls) })
+  return { agent, readyEvent: 'secureConnect' }
+}
+
+function closeIdleSockets(agent: Agent): void {
+  for (const socket of Object.values(agent.freeSockets).flat()) {
+    // `destroy` alone would leave the socket in the pool until the next turn of the event loop.
+    socket?.destroy().emit('agentRemove')
+  }
+}
+
+/** Tracks how far a request gets, so that a failure can report whether the node may have received it. */
+function trackRequest(request: ClientRequest, readyEvent: ConnectionPool['readyEvent']): Exchange {
   let isAccepted = false
   let isConnected = false
-  sent.on('socket', (socket) => {
-    const connected = (): void => {
+
+  request.on('socket', (socket) => {
+    const markConnected = (): void => {
       isConnected = true
     }
-    if (sent.reusedSocket) return connected()
-    socket.once(ready, connected)
+    if (request.reusedSocket) return markConnected()
+
+    socket.once(readyEvent, markConnected)
     socket.once('connect', () => {
       isAccepted = true
     })
+
     // Node.js removes its own `error` listener once a response is complete. Without this one, an abort at
-    // that moment would end the process.
+    // that moment would crash the process.
     socket.on('error', () => {})
   })
+
   const reply = new Promise<Reply | NoResponse>((resolve) => {
-    sent.on('error', (error) =>
+    request.on('error', (error) =>
       resolve(new NoResponse(reasonOf(error), isConnected, isAccepted || isConnected)),
     )
-    sent.on('response', (response) =>
+    request.on('response', (response) =>
       resolve({
         status: response.statusCode ?? 0,
         type: response.headers['content-type'] ?? '',
@@ -100,13 +131,15 @@ function followRequest(sent: ClientRequest, ready: 'connect' | 'secureConnect'):
       }),
     )
   })
-  return { reply, isSent: () => isConnected, abort: (reason) => void sent.destroy(reason) }
+
+  return { reply, isSent: () => isConnected, abort: (reason) => void request.destroy(reason) }
 }
 
 function readText(response: IncomingMessage, onPart: () => void): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = ''
     response.setEncoding('utf8')
+
     response.on('data', (part: string) => {
       onPart()
       text += part

@@ -1,108 +1,153 @@
-// The client's end of a WebSocket (RFC 6455) in Node.js. The built-in one takes neither a CA nor a socket
-// file. The package ws breaks in the bundles of Next.js and esbuild, unless each application configures its
-// bundler for it.
+// A minimal WebSocket client (RFC 6455) for Node.js.
+//
+// We cannot use the built-in client because it supports neither custom CAs nor Unix sockets. The `ws` package
+// breaks when Next.js or esbuild bundles it, unless every application configures its bundler for it.
 
 import { createHash, randomBytes } from 'node:crypto'
 import type { ClientRequest, IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import { reasonOf } from '@quorate/util'
 import type { WebSocketConnection, WebSocketListener } from './transport.ts'
-import { closeCodes, encodeFrame, FrameReader, opcodes, type Received } from './web-socket-frames.ts'
+import { closeCodes, encodeFrame, type FrameEvent, FrameReader, opcodes } from './web-socket-frames.ts'
 
 /** The server hashes the client's key with this (RFC 6455, section 1.3). */
 const keySuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
-/** @param start starts a GET request with these headers */
+const keyBytes = 16
+
+/**
+ * Starts the handshake, and reports all later messages and failures to `listener`.
+ *
+ * @param startRequest starts a GET request with the given headers
+ */
 export function openWebSocket(
-  start: (headers: Record<string, string>) => ClientRequest,
+  startRequest: (headers: Record<string, string>) => ClientRequest,
   listener: WebSocketListener,
 ): WebSocketConnection {
-  const key = randomBytes(16).toString('base64')
-  const sent = start({
+  const key = randomBytes(keyBytes).toString('base64')
+  const handshake = startRequest({
     connection: 'Upgrade',
     upgrade: 'websocket',
     'sec-websocket-version': '13',
     'sec-websocket-key': key,
   })
+
+  // The server either upgrades the connection, which sets `socket`, or declines with an HTTP `status`.
   let socket: Socket | undefined
   let status: number | undefined
-  const fail = (error: Error): void => listener.closed(reasonOf(error), status)
-  sent.on('socket', (each) => each.unref()).on('error', fail)
-  sent.on('response', ({ statusCode }) => {
+  const reportError = (error: Error): void => listener.closed(reasonOf(error), status)
+
+  handshake.on('socket', (assignedSocket) => assignedSocket.unref())
+  handshake.on('error', reportError)
+  handshake.on('response', ({ statusCode }) => {
     status = statusCode
-    sent.destroy(new Error(`the handshake has the status ${status}`))
+    handshake.destroy(new Error(`the handshake has the status ${status}`))
   })
-  sent.on('upgrade', ({ headers }, upgraded: Socket, head) => {
-    socket = upgraded.setTimeout(0).setNoDelay().on('error', fail)
-    const wrong = findWrongHeader(headers, key)
-    if (wrong === null) readFrames(socket, head, listener)
-    else socket.destroy(new Error(`the handshake has a wrong ${wrong}`))
+  handshake.on('upgrade', ({ headers }, upgradedSocket: Socket, firstBytes) => {
+    socket = upgradedSocket.setTimeout(0).setNoDelay().on('error', reportError)
+
+    const invalidHeader = findInvalidHeader(headers, key)
+    if (invalidHeader === null) {
+      new Receiver(socket, listener).start(firstBytes)
+    } else {
+      socket.destroy(new Error(`the handshake has a wrong ${invalidHeader}`))
+    }
   })
-  sent.end()
+  handshake.end()
+
   return {
-    send: (frame) => void socket?.write(encodeFrame(opcodes.text, Buffer.from(frame))),
-    close: () => (socket === undefined ? void sent.destroy() : close(socket, closeCodes.normal)),
+    send(frame) {
+      socket?.write(encodeFrame(opcodes.text, Buffer.from(frame)))
+    },
+    close() {
+      if (socket === undefined) {
+        handshake.destroy()
+      } else {
+        closeSocket(socket, closeCodes.normal)
+      }
+    },
   }
 }
 
 /** Checks the server's handshake (RFC 6455, section 4.1). Node.js has already checked `Connection`. */
-function findWrongHeader(headers: IncomingHttpHeaders, key: string): string | null {
-  const accept = createHash('sha1').update(`${key}${keySuffix}`).digest('base64')
+function findInvalidHeader(headers: IncomingHttpHeaders, key: string): string | null {
+  const expectedAccept = createHash('sha1').update(`${key}${keySuffix}`).digest('base64')
+
   if (headers.upgrade?.toLowerCase() !== 'websocket') return 'Upgrade'
-  if (headers['sec-websocket-accept'] !== accept) return 'Sec-WebSocket-Accept'
+  if (headers['sec-websocket-accept'] !== expectedAccept) return 'Sec-WebSocket-Accept'
   if (headers['sec-websocket-extensions']) return 'Sec-WebSocket-Extensions'
   if (headers['sec-websocket-protocol']) return 'Sec-WebSocket-Protocol'
   return null
 }
 
-/**
- * Sends a close frame, but does not wait for the peer's: a node that hangs would keep the connection open.
- */
-function close(socket: Socket, code: number, error?: Error): void {
-  if (socket.writable) socket.write(encodeFrame(opcodes.close, Uint8Array.of(code >> 8, code & 0xff)))
+/** Sends a close frame without waiting for the peer's, because a hung node would never send it. */
+function closeSocket(socket: Socket, code: number, error?: Error): void {
+  const bigEndianCode = Uint8Array.of(code >> 8, code & 0xff)
+  if (socket.writable) socket.write(encodeFrame(opcodes.close, bigEndianCode))
+
   socket.destroy(error)
 }
 
-function readFrames(socket: Socket, head: Buffer, listener: WebSocketListener): void {
-  const reader = new FrameReader()
-  // Pongs must not pile up for a peer that does not read. It needs only the last one (section 5.5.3).
-  let unsentPong: Buffer | null = null
-  const sendPong = (): void => {
-    if (unsentPong === null || socket.writableNeedDrain) return
-    socket.write(unsentPong)
-    unsentPong = null
+/** Reads an open WebSocket. It passes messages to the listener, and handles control frames itself. */
+class Receiver {
+  readonly #socket: Socket
+  readonly #listener: WebSocketListener
+  readonly #reader = new FrameReader()
+
+  /** Only the latest pong is kept (section 5.5.3), so that they cannot pile up if the peer stops reading. */
+  #unsentPong: Buffer | null = null
+
+  constructor(socket: Socket, listener: WebSocketListener) {
+    this.#socket = socket
+    this.#listener = listener
   }
-  const handle = (received: Received): void => {
-    switch (received.type) {
+
+  /** Starts reading, beginning with the bytes that arrived together with the handshake. */
+  start(firstBytes: Buffer): void {
+    this.#socket.on('data', (bytes: Buffer) => this.#read(bytes))
+    this.#socket.on('drain', () => this.#flushPong())
+    this.#socket.on('close', () => this.#listener.closed('the connection has closed'))
+
+    this.#read(firstBytes)
+  }
+
+  #read(bytes: Buffer): void {
+    this.#reader.append(bytes)
+
+    while (!this.#socket.destroyed) {
+      const event = this.#reader.next()
+      if (event === null) return
+      this.#handle(event)
+    }
+  }
+
+  #handle(event: FrameEvent): void {
+    switch (event.type) {
       case 'message':
-        listener.received(received.text)
+        this.#listener.received(event.text)
         break
       case 'ping':
-        unsentPong = encodeFrame(opcodes.pong, received.payload)
-        sendPong()
+        this.#unsentPong = encodeFrame(opcodes.pong, event.payload)
+        this.#flushPong()
         break
       case 'pong':
         break
       case 'close':
-        close(
-          socket,
-          received.code,
-          new Error(`the connection has closed (${received.reason || received.code})`),
+        closeSocket(
+          this.#socket,
+          event.code,
+          new Error(`the connection has closed (${event.reason || event.code})`),
         )
         break
       case 'violation':
-        close(socket, received.code, new Error(`its WebSocket has sent ${received.reason}`))
+        closeSocket(this.#socket, event.code, new Error(`its WebSocket has sent ${event.reason}`))
     }
   }
-  const read = (bytes: Buffer): void => {
-    reader.append(bytes)
-    while (!socket.destroyed) {
-      const received = reader.next()
-      if (received === null) return
-      handle(received)
-    }
+
+  #flushPong(): void {
+    if (this.#unsentPong === null || this.#socket.writableNeedDrain) return
+
+    this.#socket.write(this.#unsentPong)
+    this.#unsentPong = null
   }
-  socket.on('data', read).on('drain', sendPong)
-  socket.on('close', () => listener.closed('the connection has closed'))
-  read(head)
 }

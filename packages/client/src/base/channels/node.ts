@@ -1,5 +1,8 @@
-// Talks to one URL: a node, or a proxy in front of one or several. Calls share a WebSocket. Other requests
-// use HTTP, and so do calls if a proxy rejects the upgrade. Nothing is sent twice here.
+// The client's connection to one URL, which leads to a node or to a proxy in front of one or more nodes.
+//
+// Calls to operations share a WebSocket, and all other requests use HTTP. If the WebSocket upgrade fails,
+// calls fall back to HTTP too, and the upgrade is tried again from time to time. This layer never sends a
+// request twice: retries are up to `Nodes`.
 
 import { reasonOf, TransientMap } from '@quorate/util'
 import { openTransport } from '#transport'
@@ -14,68 +17,82 @@ import { fitsFrame, WebSocketChannel, type WebSocketOwner } from './web-socket-c
 
 export interface NodeOptions extends CredentialOptions {
   /**
-   * False: each call is an HTTP request. This saves the handshake in a process that makes few calls. Default:
-   * true.
+   * Set to false to send each call as an HTTP request, which saves the handshake in a process that makes only
+   * a few calls. Default: true.
    */
   readonly webSocket?: boolean | undefined
+
   /**
-   * Receives warnings, such as that a URL accepts no WebSocket. Default: a process warning, or
-   * `console.warn`.
+   * Receives warnings, for example when a URL does not accept WebSockets. Default: `process.emitWarning`, or
+   * `console.warn` in a browser.
    */
   readonly warn?: ((message: string) => void) | undefined
 }
 
-export const warnProcess = (message: string): void =>
-  typeof process === 'undefined' ? console.warn(message) : process.emitWarning(message, 'QuorateWarning')
+/** The default for the `warn` option. */
+export function emitWarning(message: string): void {
+  if (typeof process === 'undefined') {
+    console.warn(message)
+  } else {
+    process.emitWarning(message, 'QuorateWarning')
+  }
+}
 
 /** The argument of `Node.attempt`. */
 export interface NodeRequest extends Request {
   /** How long to wait for the response, and then for each further part of it, in milliseconds. */
   readonly responseTimeoutMs: number
+
   readonly signal?: AbortSignal | undefined
 }
 
-/** Three times the interval of a stream's heartbeats. */
+/** How long a stream may be silent by default: three heartbeat intervals. */
 export const defaultSilenceMs = 15_000
 
-/**
- * While calls use HTTP, the client tries to open a WebSocket at an interval that doubles from `least` to
- * `most`.
- */
-const upgradeRetryMs = { least: 1_000, most: 60_000 }
+/** After a fallback to HTTP, the interval between upgrade attempts doubles within these bounds. */
+const upgradeRetryMsMin = 1_000
+const upgradeRetryMsMax = 60_000
 
 export class Node {
   readonly url: string
   readonly credentials: Credentials
+
   readonly #attempts: Attempts = new TransientMap()
-  readonly #owner: WebSocketOwner
-  /** `null` once it has been used. */
-  #warn: ((message: string) => void) | null
+  readonly #webSocketOwner: WebSocketOwner
+  readonly #warn: (message: string) => void
+
+  #hasWarned = false
   #tls: TlsOptions
   #http: HttpChannel
   #webSocket: WebSocketChannel | null = null
-  /** `null` while calls use the WebSocket. Otherwise, the time of the next attempt to open one. */
+
+  /**
+   * While calls use HTTP, the time of the next upgrade attempt, which is `Infinity` if WebSockets are
+   * disabled. `null` while calls use the WebSocket.
+   */
   #upgradeAtMs: number | null
-  #upgradeRetryMs = upgradeRetryMs.least
+
+  #upgradeRetryMs = upgradeRetryMsMin
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
-   * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong
-   * together
+   * @throws {TypeError} if `url` is invalid, `ca` contains no certificate, or `cert` and `key` do not match
    */
   constructor(url: string, options: NodeOptions = {}, credentials: Credentials = new Credentials(options)) {
     this.url = url
     this.credentials = credentials
-    this.#warn = options.warn ?? warnProcess
+    this.#warn = options.warn ?? emitWarning
+
     this.#upgradeAtMs = options.webSocket === false ? Number.POSITIVE_INFINITY : null
-    this.#owner = {
+    this.#webSocketOwner = {
       url,
-      doubted: (channel) => void this.#fallBack(channel),
-      opened: () => {
+      onHandshakeProblem: (channel) => void this.#fallBackToHttp(channel),
+      onOpen: () => {
         this.#upgradeAtMs = null
-        this.#upgradeRetryMs = upgradeRetryMs.least
+        this.#upgradeRetryMs = upgradeRetryMsMin
       },
     }
+
     this.#tls = credentials.current.tls
     this.#http = new HttpChannel(url, openTransport(url, this.#tls))
   }
@@ -90,27 +107,29 @@ export class Node {
       silenceMs: defaultSilenceMs,
       signal,
     })
+
     return attempt.outcome.then((outcome) => {
       if (outcome instanceof NoResponse) attempt.abort(outcome.message)
       return outcome
     })
   }
 
-  /** Starts an attempt. If its outcome is `Silence`, the caller must abort it some time. */
+  /** Starts an attempt. If its outcome is `Silence`, the caller must eventually abort it. */
   send(request: Request, options: Timeouts & SignalOptions): Attempt {
     checkSignalOption(options)
+
     const attempt = new Attempt(request, options, options.signal, this.#attempts)
     this.#dispatch(attempt)
     return attempt
   }
 
-  /** Lets later calls use a new connection. Open calls and streams continue. */
+  /** Makes later calls use a new connection. Open calls and streams continue. */
   reconnect(): void {
     this.#webSocket?.retire()
     this.#http.retire()
   }
 
-  /** Aborts the attempts that would wait for news at this node. */
+  /** Aborts the attempts that are waiting for changes, so that they follow the client to its next URL. */
   abandon(): void {
     for (const attempt of this.#attempts.keys()) {
       if (attempt.timeouts.kind === 'wait') attempt.abort('another request to this node has failed')
@@ -125,80 +144,101 @@ export class Node {
   #dispatch(attempt: Attempt): void {
     const { current } = this.credentials
     if (current.token === null) {
-      const fail = (error: unknown): void =>
-        attempt.settle(new NoResponse(`the token function has failed: ${reasonOf(error)}`, false))
-      return void this.credentials
-        .fetchToken()
-        .then(() => this.#attempts.get(attempt) && this.#dispatch(attempt), fail)
+      this.#fetchTokenAndDispatch(attempt)
+      return
     }
+
     attempt.credentials = current
     try {
       if (current.tls !== this.#tls) this.#switchTls(current.tls)
-      const channel = fitsFrame(attempt.request) ? this.#chooseChannel() : this.#http
+      const channel = fitsFrame(attempt.request) ? this.#prepareCallChannel() : this.#http
       channel.send(attempt)
     } catch (error) {
       attempt.settle(Promise.reject(error))
     }
   }
 
+  #fetchTokenAndDispatch(attempt: Attempt): void {
+    void this.credentials.fetchToken().then(
+      () => {
+        // The attempt may have been aborted in the meantime.
+        if (this.#attempts.get(attempt)) this.#dispatch(attempt)
+      },
+      (error) => attempt.settle(new NoResponse(`the token function has failed: ${reasonOf(error)}`, false)),
+    )
+  }
+
   #switchTls(tls: TlsOptions): void {
     const transport = openTransport(this.url, tls)
     this.reconnect()
+
     this.#tls = tls
     this.#http = new HttpChannel(this.url, transport)
   }
 
-  #chooseChannel(): WebSocketChannel | HttpChannel {
+  /** Returns the channel for a call, and opens a WebSocket if one is needed or an upgrade is due. */
+  #prepareCallChannel(): WebSocketChannel | HttpChannel {
     if (this.#upgradeAtMs === null) {
-      return this.#webSocket?.isRetired === false ? this.#webSocket : this.#upgrade()
+      return this.#webSocket?.isRetired === false ? this.#webSocket : this.#openWebSocket()
     }
+
+    // Calls stay on HTTP until the new WebSocket has actually opened.
     if (performance.now() >= this.#upgradeAtMs) {
       this.#upgradeAtMs = performance.now() + this.#upgradeRetryMs
-      this.#upgrade()
+      this.#openWebSocket()
     }
     return this.#http
   }
 
-  #upgrade(): WebSocketChannel {
+  #openWebSocket(): WebSocketChannel {
     this.#webSocket?.retire()
-    this.#webSocket = new WebSocketChannel(this.#http.transport, this.#owner)
+    this.#webSocket = new WebSocketChannel(this.#http.transport, this.#webSocketOwner)
     return this.#webSocket
   }
 
   /**
-   * Browsers do not tell why a handshake has failed. An HTTP request shows whether only the upgrade is the
-   * problem.
+   * Handles a failed or slow handshake (C2.6 in docs/internals/calls.md). Browsers do not reveal why a
+   * handshake failed, so we probe over HTTP to find out whether only the upgrade is the problem.
    */
-  async #fallBack(channel: WebSocketChannel): Promise<void> {
+  async #fallBackToHttp(channel: WebSocketChannel): Promise<void> {
     const http = this.#http
     const timer = setTimeout(() => http.retire(), defaultSilenceMs)
-    const probed = await http.probe()
+    const reply = await http.probe()
     clearTimeout(timer)
     if (channel.hasOpened) return
-    const isBroken = probed instanceof NoResponse || isUnavailable(probed.status) || !isFromNode(probed)
-    if (isBroken) channel.retire()
-    // Later calls may have started another handshake meanwhile.
-    else if (!this.#webSocket?.hasOpened) this.#preferHttp(channel)
-    for (const attempt of channel.takeUnsent()) {
-      if (probed instanceof NoResponse) {
-        attempt.settle(new NoResponse(probed.message, false, probed.isAccepted))
+
+    const isUnreachable = reply instanceof NoResponse || isUnavailable(reply.status) || !isFromNode(reply)
+    if (isUnreachable) {
+      channel.retire()
+    } else if (!this.#webSocket?.hasOpened) {
+      // `#webSocket` may be newer than `channel`, because later calls can start another handshake.
+      this.#postponeUpgrade(channel)
+    }
+
+    for (const attempt of channel.removeUnsent()) {
+      if (reply instanceof NoResponse) {
+        attempt.settle(new NoResponse(reply.message, false, reply.isAccepted))
       } else {
         this.#http.send(attempt)
       }
     }
   }
 
-  /** A handshake also fails if a node is slow or down. That is worth a warning only if it keeps happening. */
-  #preferHttp({ closedBy: reason, isRejected, isAbandoned }: WebSocketChannel): void {
-    const { most } = upgradeRetryMs
-    if (!isAbandoned) this.#upgradeRetryMs = isRejected ? most : Math.min(2 * this.#upgradeRetryMs, most)
-    if (this.#upgradeRetryMs === most) {
-      const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
-      this.#warn?.(
-        `${this.url} opens no WebSocket (${reason ?? 'no response'}), so calls use HTTP, which is slower. ${advice}`,
-      )
-      this.#warn = null
+  /** Switches calls to HTTP until the next upgrade attempt. */
+  #postponeUpgrade({ closeReason, isRejected, isClosedByClient }: WebSocketChannel): void {
+    if (!isClosedByClient) {
+      const doubledMs = Math.min(2 * this.#upgradeRetryMs, upgradeRetryMsMax)
+      this.#upgradeRetryMs = isRejected ? upgradeRetryMsMax : doubledMs
     }
+
+    // A handshake also fails when a node is slow or down, so only a persistent failure deserves a warning.
+    if (this.#upgradeRetryMs === upgradeRetryMsMax && !this.#hasWarned) {
+      const reason = closeReason ?? 'no response'
+      const advice = 'Let your proxy pass the upgrade on, or set webSocket: false'
+      this.#warn(`${this.url} opens no WebSocket (${reason}), so calls use HTTP, which is slower. ${advice}`)
+      this.#hasWarned = true
+    }
+
     this.#upgradeAtMs = performance.now() + this.#upgradeRetryMs
   }
 }

@@ -1,13 +1,14 @@
-// The only part of a client that differs between Node.js and browsers: how bytes get to a node. The import
-// `#transport` leads to node-transport.ts or browser-transport.ts, by the conditions in package.json.
+// A transport moves bytes between the client and one node. It is the only part of the client that differs
+// between Node.js and browsers: the conditions in package.json resolve the import `#transport` to either
+// node-transport.ts or browser-transport.ts.
 
 export interface TlsOptions {
-  /**
-   * Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. Browsers ignore it.
-   */
+  /** CA certificates for verifying the nodes, in PEM. Default: the system's CAs. Ignored in browsers. */
   readonly ca?: string | Uint8Array | undefined
-  /** Client certificate in PEM, which proves who the client is. It needs `key`. Browsers ignore both. */
+
+  /** Certificate that authenticates the client, in PEM. Requires `key`. Both are ignored in browsers. */
   readonly cert?: string | Uint8Array | undefined
+
   /** Private key of `cert`, in PEM. */
   readonly key?: string | Uint8Array | undefined
 }
@@ -15,28 +16,39 @@ export interface TlsOptions {
 /** The connections to one node. */
 export interface Transport {
   send(message: Message): Exchange
-  /** Starts the handshake of a WebSocket. It does not keep the process alive. */
+
+  /** Starts a WebSocket handshake. The connection does not keep the process alive. */
   openWebSocket(listener: WebSocketListener): WebSocketConnection
-  /** Closes the connections of HTTP that no request uses. */
+
+  /** Closes the idle HTTP connections. */
   closeIdle(): void
 }
 
 export interface WebSocketListener {
   received(frame: string): void
-  /** Also called if the handshake fails, with its HTTP status if that is known. May be called again. */
+
+  /**
+   * Called when the connection closes or the handshake fails, possibly more than once.
+   *
+   * @param status the HTTP status of a failed handshake, if known
+   */
   closed(reason: string, status?: number): void
 }
 
 export interface WebSocketConnection {
-  /** Call this only after a frame was received. It has no effect once the connection has closed. */
+  /** Must not be called before the first frame is received. Has no effect on a closed connection. */
   send(frame: string): void
+
   close(): void
 }
 
+/** An encoded HTTP request. */
 export interface Message {
   readonly method: string
-  /** Path with its query. It is appended to the node's URL. */
+
+  /** Path and query string, which are appended to the node's URL. */
   readonly path: string
+
   readonly headers: Readonly<Record<string, string>>
   readonly body: string | undefined
 }
@@ -45,35 +57,43 @@ export interface Message {
 export interface Exchange {
   /** Resolves when the response starts, or the request fails. */
   readonly reply: Promise<Reply | NoResponse>
+
   /** Returns whether the node may have received the request. */
   isSent(): boolean
+
   /** Aborts the request, and the reading of its reply. */
   abort(reason: Error): void
 }
 
 /**
- * A response that has started. Read its body in one of the two ways. Both throw if the connection closes too
- * early.
+ * An HTTP response whose headers have arrived. Read its body with either `parts` or `readText`, both of which
+ * throw if the connection closes prematurely.
  */
 export interface Reply {
   readonly status: number
+
   /** The content type; empty if there is none. */
   readonly type: string
-  /** The header `quorate-node`, with which a node signs its responses. */
+
+  /** The `Quorate-Node` header, with which a node identifies itself. */
   readonly nodeid: string | undefined
+
   readonly parts: AsyncIterable<Uint8Array>
-  /** @param onPart called whenever a part has arrived */
+
+  /** Reads the whole body as a string, and calls `onPart` whenever a part of it arrives. */
   readText(onPart: () => void): Promise<string>
 }
 
-/** The outcome of an attempt that has ended without a response. */
+/** The outcome of an attempt that ended without a response. */
 export class NoResponse {
   readonly message: string
+
   /** Whether the node may have received the request. */
   readonly mayHaveApplied: boolean
+
   /**
-   * Whether the host has accepted the connection. Something listens there, even if the TLS handshake has
-   * failed.
+   * Whether the host accepted the connection, which shows that something is listening even if the TLS
+   * handshake failed.
    */
   readonly isAccepted: boolean
 

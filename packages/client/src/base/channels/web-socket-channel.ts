@@ -1,10 +1,14 @@
-// One WebSocket to a node. It carries any number of calls and streams, and is never reopened.
+// The WebSocket channel, which multiplexes any number of calls and streams over one connection to a node.
+//
+// Calls are queued until the node's first message arrives, which opens the channel. From then on, the
+// messages from each turn of the event loop are batched into frames. A channel never reconnects. Instead it
+// is retired, which means that it gets no new calls and closes when its last call finishes.
 
 import { TransientMap } from '@quorate/util'
 import { isUnavailable } from '../errors.ts'
 import { parseJson } from '../json.ts'
 import type { Request } from '../request.ts'
-import { type Attempt, type Channel, type Flight, Interruption } from './attempt.ts'
+import { type Attempt, type Channel, type InFlightRequest, Interruption } from './attempt.ts'
 import {
   type CallOptions,
   formatMessage,
@@ -18,49 +22,67 @@ import { NoResponse, type Transport, type WebSocketConnection } from './transpor
 
 export interface WebSocketOwner {
   readonly url: string
+
   /** Called when the node's first message has arrived. */
-  opened(): void
-  /**
-   * Called if the handshake fails, or takes long. The owner may then take the calls back: see `takeUnsent`.
-   */
-  doubted(channel: WebSocketChannel): void
+  onOpen(): void
+
+  /** Called if the handshake fails or is slow. The owner can reclaim the calls with `removeUnsent`. */
+  onHandshakeProblem(channel: WebSocketChannel): void
 }
 
-/** A character has at most three bytes. */
+/** Maximum frame length in UTF-16 code units, each of which takes at most three bytes in UTF-8. */
 const frameLengthMax = frameLimits.bytesMax / 3
 
-/**
- * Returns whether a request is a call that fits into a frame. The rest of the frame suffices for its options.
- */
-export const fitsFrame = ({ call, path, body }: Request): boolean =>
-  call !== undefined && path.length + (body as string).length <= 32 * 1024
+/** Maximum length of a call's path and body, which leaves enough of a frame for the call's options. */
+const callLengthMax = 32 * 1024
 
-/** Some proxies neither pass an upgrade on nor reject it. Milliseconds. */
-const handshakeMs = 1_000
+/** The client acknowledges a stream's data whenever its caller has read this much. */
+const acknowledgeAfterBytes = streamWindowBytes / 4
 
-/** Browsers have no `setImmediate`. */
-const afterTurn = (task: () => void): unknown =>
-  ((globalThis as { setImmediate?: (task: () => void) => unknown }).setImmediate ?? queueMicrotask)(task)
+/** A handshake needs a timeout because some proxies neither forward an upgrade nor reject it. */
+const slowHandshakeMs = 1_000
 
-/** Returns the size of a string in UTF-8. Each half of a surrogate pair counts two bytes. */
-function countBytes(text: string): number {
+/** Returns whether a request is a call to an operation that is small enough for a WebSocket. */
+export function fitsFrame({ call, path, body }: Request): boolean {
+  return call !== undefined && path.length + (body as string).length <= callLengthMax
+}
+
+/** Runs a task with `setImmediate`, or as a microtask in browsers, which lack that function. */
+function defer(task: () => void): void {
+  const schedule =
+    (globalThis as { setImmediate?: (task: () => void) => unknown }).setImmediate ?? queueMicrotask
+  schedule(task)
+}
+
+function countUtf8Bytes(text: string): number {
+  // Start with one byte per code unit, and add the extra bytes for everything beyond ASCII.
   let bytes = text.length
-  for (let place = 0; place < text.length; place++) {
-    const code = text.charCodeAt(place)
-    if (code >= 0x80) bytes += code < 0x800 || (code >= 0xd800 && code < 0xe000) ? 1 : 2
+
+  for (let index = 0; index < text.length; index++) {
+    const codeUnit = text.charCodeAt(index)
+    if (codeUnit < 0x80) continue
+
+    const isSurrogate = codeUnit >= 0xd800 && codeUnit < 0xe000
+    const takesTwoBytes = codeUnit < 0x800 || isSurrogate
+    bytes += takesTwoBytes ? 1 : 2
   }
   return bytes
 }
 
-class OpenCall implements Flight {
+class OpenCall implements InFlightRequest {
   readonly channel: WebSocketChannel
   readonly attempt: Attempt
   readonly id: number
   isSent = false
-  /** The parts of a response, or those of a stream that the caller has not read. */
-  text = ''
-  /** Wakes the reader of a stream; `null` unless the response is one. */
-  wake: (() => void) | null = null
+
+  /** True once the node has announced that the response is a stream. */
+  isStream = false
+
+  /** The response received so far or, for a stream, the data that the caller has not read yet. */
+  buffer = ''
+
+  /** Wakes the stream's reader if it is waiting for data. */
+  wakeReader: (() => void) | null = null
 
   constructor(channel: WebSocketChannel, attempt: Attempt, id: number) {
     this.channel = channel
@@ -76,180 +98,252 @@ class OpenCall implements Flight {
 export class WebSocketChannel implements Channel {
   heardAtMs = 0
   readonly isBalanced = false
+
   /** True if new calls need another channel. This one closes after its last call. */
   isRetired = false
+
   /** True from the node's first message on. */
   hasOpened = false
-  /** Why the connection has closed; `null` until it has. */
-  closedBy: string | null = null
-  /** True if the handshake got an HTTP status that blames no node. Browsers do not tell the status. */
+
+  /** Why the connection closed; `null` until then. */
+  closeReason: string | null = null
+
+  /** True if the handshake got an HTTP status other than 502 to 504. Browsers do not expose the status. */
   isRejected = false
-  /** True if the client has closed the connection itself. */
-  isAbandoned = false
+
+  /** True if the client closed the connection before the node or the network did. */
+  isClosedByClient = false
+
   readonly #owner: WebSocketOwner
   readonly #connection: WebSocketConnection
   readonly #calls = new TransientMap<number, OpenCall>()
-  readonly #handshakeTimer = setTimeout(() => this.probe(), handshakeMs)
-  /** The calls and other messages of this turn of the event loop, or since the start of the handshake. */
-  #unsent: (OpenCall | string)[] = []
+  readonly #handshakeTimer = setTimeout(() => this.probe(), slowHandshakeMs)
+
+  /** Calls and formatted control messages that are waiting for the next flush. */
+  #outbox: (OpenCall | string)[] = []
+
   #lastId = 0
-  /** The token that the node has for the next call. */
-  #token: string | undefined
+
+  /** The token last sent to the node, which applies it to all later calls. */
+  #sentToken: string | undefined
+
   #isProbing = false
 
   constructor(transport: Transport, owner: WebSocketOwner) {
     this.#owner = owner
     this.#connection = transport.openWebSocket({
       received: (frame) => this.#receive(frame),
-      closed: (reason, status) => this.#close(reason, status),
+      closed: (reason, status) => this.#handleClose(reason, status),
     })
   }
 
   send(attempt: Attempt): void {
-    const call = new OpenCall(this, attempt, ++this.#lastId)
-    attempt.flight = call
+    this.#lastId += 1
+    const call = new OpenCall(this, attempt, this.#lastId)
+    attempt.inFlight = call
+
     this.#calls.set(call.id, call)
     this.#enqueue(call)
   }
 
   cancel(call: OpenCall, reason: string): void {
     if (!this.#calls.get(call.id)) return
+
     if (call.isSent) this.#enqueue(formatMessage(['cancel', call.id]))
-    call.text = ''
-    this.#end(call, reason)
+    call.buffer = ''
+    this.#terminate(call, reason)
   }
 
   probe(): void {
     if (this.#isProbing) return
     this.#isProbing = true
-    if (this.hasOpened) this.#enqueue(formatMessage(['ping']))
-    else this.#owner.doubted(this)
+
+    if (this.hasOpened) {
+      this.#enqueue(formatMessage(['ping']))
+    } else {
+      this.#owner.onHandshakeProblem(this)
+    }
   }
 
   retire(): void {
     this.isRetired = true
+    this.#closeIfIdle()
+  }
+
+  #closeIfIdle(): void {
     if (this.#calls.size > 0) return
+
     clearTimeout(this.#handshakeTimer)
-    this.isAbandoned ||= this.closedBy === null
+    this.isClosedByClient ||= this.closeReason === null
     this.#connection.close()
   }
 
   /** Removes and returns the attempts that wait for the handshake. */
-  takeUnsent(): Attempt[] {
+  removeUnsent(): Attempt[] {
     const calls = [...this.#calls.values()].filter(({ isSent }) => !isSent)
     for (const call of calls) this.#remove(call)
     return calls.map(({ attempt }) => attempt)
   }
 
   #enqueue(item: OpenCall | string): void {
-    if (this.#unsent.push(item) === 1 && this.hasOpened) afterTurn(this.#flush)
+    const wasEmpty = this.#outbox.length === 0
+    this.#outbox.push(item)
+    if (wasEmpty && this.hasOpened) defer(this.#flush)
   }
 
+  /** Sends the outbox in as few frames as the limits allow. */
   readonly #flush = (): void => {
     let frame = ''
-    let count = 0
-    for (const message of this.#takeMessages()) {
-      if (count === frameLimits.messagesMax || frame.length + message.length >= frameLengthMax - 1) {
+    let messageCount = 0
+
+    for (const message of this.#drainOutbox()) {
+      const joinedLength = frame.length + messageSeparator.length + message.length
+      if (messageCount === frameLimits.messagesMax || joinedLength >= frameLengthMax) {
         this.#connection.send(frame)
-        count = 0
+        messageCount = 0
       }
-      frame = count++ === 0 ? message : frame + messageSeparator + message
+
+      frame = messageCount === 0 ? message : frame + messageSeparator + message
+      messageCount += 1
     }
-    if (count > 0) this.#connection.send(frame)
+
+    if (messageCount > 0) this.#connection.send(frame)
   }
 
-  #takeMessages(): string[] {
+  /** Empties the outbox and returns its messages, except for calls that were removed while they waited. */
+  #drainOutbox(): string[] {
     const messages: string[] = []
-    for (const item of this.#unsent.splice(0)) {
-      if (typeof item === 'string') messages.push(item)
-      else if (this.#calls.get(item.id)) {
-        const { request, credentials } = item.attempt
-        const token = credentials?.token ?? undefined
-        if (token !== this.#token) messages.push(formatMessage(['token', token ?? null]))
-        this.#token = token
-        item.isSent = true
-        messages.push(
-          formatMessage(['call', item.id, request.path, request.call as CallOptions], request.body as string),
-        )
+
+    for (const item of this.#outbox.splice(0)) {
+      if (typeof item === 'string') {
+        messages.push(item)
+      } else if (this.#calls.get(item.id)) {
+        this.#appendCall(messages, item)
       }
     }
     return messages
+  }
+
+  #appendCall(messages: string[], call: OpenCall): void {
+    const { request, credentials } = call.attempt
+
+    const token = credentials?.token ?? undefined
+    if (token !== this.#sentToken) {
+      messages.push(formatMessage(['token', token ?? null]))
+      this.#sentToken = token
+    }
+
+    const options = request.call as CallOptions
+    call.isSent = true
+    messages.push(formatMessage(['call', call.id, request.path, options], request.body as string))
   }
 
   #receive(frame: string): void {
     try {
       for (const message of frame.split(messageSeparator)) {
         const [head, body] = parseMessage(message)
-        this.#handle(head as NodeHead, body)
+        this.#handleMessage(head as NodeHead, body)
       }
     } catch (error) {
-      return void this.#close(`its message is not valid: ${(error as Error).message}`)
+      this.#handleClose(`its message is not valid: ${(error as Error).message}`)
+      return
     }
+
     this.heardAtMs = performance.now()
     this.#isProbing = false
-    if (this.hasOpened) return
+    if (!this.hasOpened) this.#handleOpen()
+  }
+
+  #handleOpen(): void {
     this.hasOpened = true
     clearTimeout(this.#handshakeTimer)
-    this.#owner.opened()
+    this.#owner.onOpen()
     this.#flush()
   }
 
-  #handle([type, id = 0, status = 200]: NodeHead, body: string): void {
+  #handleMessage([type, id = 0, status = 200]: NodeHead, body: string): void {
     if (type === 'closing') this.retire()
-    // A call is missing if this client has cancelled it.
+
+    // There is no call if the client cancelled it, or if the message has no id (ids start at 1).
     const call = this.#calls.get(id)
     if (call === undefined) return
+
     const { url } = this.#owner
-    call.text += body
-    if (type === 'response') {
-      this.#remove(call)
-      call.attempt.settle({ url, status, body: parseJson(call.text), isOwn: true })
-    } else if (type === 'stream') {
-      call.wake = () => {}
-      call.attempt.startStream(url, this.#read(call))
-    } else if (type === 'end') {
-      this.#end(call, 'the node has cancelled the call', status === 401 ? Interruption : NoResponse)
-    } else if (call.wake === null) call.attempt.noteProgress()
-    else call.wake()
+    call.buffer += body
+
+    switch (type) {
+      case 'response':
+        this.#remove(call)
+        call.attempt.settle({ url, status, body: parseJson(call.buffer), isOwn: true })
+        break
+      case 'stream':
+        call.isStream = true
+        call.attempt.startStream(url, this.#readStream(call))
+        break
+      case 'end':
+        this.#terminate(call, 'the node has cancelled the call', status === 401 ? Interruption : NoResponse)
+        break
+      default:
+        // Another part of a stream or of a long response.
+        if (call.isStream) {
+          call.wakeReader?.()
+        } else {
+          call.attempt.recordProgress()
+        }
+    }
   }
 
-  async *#read(call: OpenCall): AsyncGenerator<string> {
-    let readBytes = 0
-    while (call.text !== '' || this.#calls.get(call.id)) {
-      if (call.text === '') {
+  async *#readStream(call: OpenCall): AsyncGenerator<string> {
+    let unacknowledgedBytes = 0
+
+    while (call.buffer !== '' || this.#calls.get(call.id)) {
+      if (call.buffer === '') {
         await new Promise<void>((resolve) => {
-          call.wake = resolve
+          call.wakeReader = resolve
         })
       }
-      const part = call.text
-      call.text = ''
-      readBytes += countBytes(part)
-      if (readBytes >= streamWindowBytes / 4) {
-        this.#enqueue(formatMessage(['read', call.id, readBytes]))
-        readBytes = 0
+
+      const part = call.buffer
+      call.buffer = ''
+
+      unacknowledgedBytes += countUtf8Bytes(part)
+      if (unacknowledgedBytes >= acknowledgeAfterBytes) {
+        this.#enqueue(formatMessage(['read', call.id, unacknowledgedBytes]))
+        unacknowledgedBytes = 0
       }
+
       yield part
     }
   }
 
-  /** Ends a stream, or a call that has no response. */
-  #end(call: OpenCall, reason: string, Kind = NoResponse): void {
+  /** Closes a stream, or fails a call that has not received its response. */
+  #terminate(call: OpenCall, reason: string, OutcomeClass = NoResponse): void {
     this.#remove(call)
-    if (call.wake === null) call.attempt.settle(new Kind(reason, call.isSent))
-    else call.wake()
+
+    if (call.isStream) {
+      call.wakeReader?.()
+    } else {
+      call.attempt.settle(new OutcomeClass(reason, call.isSent))
+    }
   }
 
   #remove({ id }: OpenCall): void {
     this.#calls.delete(id)
-    if (this.isRetired) this.retire()
+    if (this.isRetired) this.#closeIfIdle()
   }
 
-  #close(reason: string, status = 0): void {
-    this.closedBy ??= reason
+  #handleClose(reason: string, status = 0): void {
+    this.closeReason ??= reason
     this.isRejected ||= status !== 0 && !isUnavailable(status)
     this.retire()
-    if (this.hasOpened) for (const call of this.#calls.values()) this.#end(call, reason)
-    else if (this.#calls.size > 0) this.#owner.doubted(this)
-    else if (!this.isAbandoned && !this.isRejected) this.probe()
+
+    if (this.hasOpened) {
+      for (const call of this.#calls.values()) this.#terminate(call, reason)
+    } else if (this.#calls.size > 0) {
+      // None of these calls was sent, so the owner can still send them over HTTP.
+      this.#owner.onHandshakeProblem(this)
+    } else if (!this.isClosedByClient && !this.isRejected) {
+      this.probe()
+    }
   }
 }
