@@ -1,5 +1,6 @@
-// Calls the operations of a service by their names. `connect` and the clients of our services are built on
-// this.
+// Calls a service's operations by name. An operation is a command, a query or a watch. This layer encodes the
+// input, picks the retry policy and decodes the result, and both `connect` and the clients of the built-in
+// services are built on it.
 
 import { recognizeCopies } from '@quorate/util'
 import { checkSignalOption, throwIfAborted } from './abort.ts'
@@ -13,25 +14,29 @@ import { ExactlyOnce, type OnceOptions } from './retry/exactly-once.ts'
 import type { RetryOptions } from './retry/loop.ts'
 import { policies } from './retry/policies.ts'
 import { type FollowOptions, follow } from './streams/event-stream.ts'
-import { type Live, LiveValues } from './streams/live.ts'
+import type { Live } from './streams/live.ts'
+import { LiveValues } from './streams/live-values.ts'
 import {
-  events,
+  openEvents,
+  openWatch,
   type Source,
   type Stream,
   type StreamOptions,
   type WatchOptions,
-  watch,
 } from './streams/watches.ts'
 import { type Codec, typedJson } from './values.ts'
 
-/** The types of a service, as its callers see them. Each call is a function from the input to the result. */
+/** A service's types as its callers see them. Each operation is a function from input to result. */
 export interface ServiceTypes {
   readonly commands: object
   readonly queries: object
-  /** The result is what the watch yields. */
+
+  /** The result type of a watch is the type of the values that it yields. */
   readonly watches: object
+
   /** `never` if the service does not expose its events. */
   readonly event: unknown
+
   readonly rejectionCode: string
 }
 
@@ -39,23 +44,27 @@ type AnyCalls = Readonly<Record<string, (input: unknown) => unknown>>
 type Kind = 'commands' | 'queries' | 'watches'
 export type Operations = Pick<ServiceTypes, Kind>
 
-/** The input and the result of one function of `ServiceTypes`. */
+/** The input type of an operation in `ServiceTypes`. */
 export type InputOf<Call> = Call extends (input: infer Input) => unknown ? Input : never
+
+/** The result type of an operation in `ServiceTypes`. */
 export type ResultOf<Call> = Call extends (input: never) => infer Result ? Result : never
 
-/** A part of a list. */
+/** One page of a paginated list. */
 export interface Page<Item = unknown> {
   readonly items: readonly Item[]
+
   /** Selects the next page; `null` on the last one. */
   readonly cursor: string | null
 }
 
 /**
- * The service has rejected a call. A rejected command has changed nothing, unless the `outcome` is `unknown`.
+ * Thrown when the service rejects a call. A rejected command changed nothing, unless `outcome` is `unknown`.
  */
 export class ServiceRejection<Code extends string = string> extends ServiceError {
   declare readonly code: Code
-  /** The details that the reducer gave to its rejection. If they are an object, `details` has them, too. */
+
+  /** Data that the reducer attached to the rejection. An object is also copied to `details`. */
   readonly data: unknown
 
   constructor(code: Code, message: string, data: unknown, outcome: Outcome) {
@@ -68,23 +77,24 @@ recognizeCopies(ServiceRejection, 'ServiceRejection')
 
 export interface HoldOptions {
   /**
-   * How long an operation with `waits` or `retry` may delay its response while there is no news, in
+   * How long an operation with `waits` or `retry` may delay its response while it has nothing to report, in
    * milliseconds. At most 50,000. Default: 0.
    */
   readonly holdMs?: number | undefined
 }
 
 export interface CommandOptions extends OnceOptions, HoldOptions {
-  /** Replaces the connection's `responseTimeoutMs`, for a command that may take longer than `deadlineMs`. */
+  /** Overrides the connection's `responseTimeoutMs`, for a command that may take longer than `deadlineMs`. */
   readonly responseTimeoutMs?: number | undefined
 }
 
 export interface QueryOptions extends HoldOptions {
   /** Aborts the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
+
   /**
-   * True: the node responds from its own state, even without a majority. The response may be out of date.
-   * Default: false.
+   * If true, the node responds from its local state, even without a majority, so the result may be out of
+   * date. Default: false.
    */
   readonly stale?: boolean | undefined
 }
@@ -92,39 +102,46 @@ export interface QueryOptions extends HoldOptions {
 export interface ServiceCallsOptions {
   /** Default: typed JSON. */
   readonly codec?: Codec
+
   /**
-   * Returns false for a command that gets no sequence number or key. It then needs neither a majority nor the
-   * role `reader`, unless its operation does, but a late copy can run again. Default: all commands are
-   * numbered.
+   * Decides whether a command is sent with a sequence number or idempotency key. Without one, the command
+   * needs neither a majority nor the `reader` role, unless its operation does, but a delayed copy can run a
+   * second time. By default, all commands are numbered.
    */
   readonly isNumbered?: (name: string, input: unknown) => boolean
 }
 
-/** All services that a client calls share its ids. */
-const commandsOf = new WeakMap<Nodes, ExactlyOnce>()
+const exactlyOnceByNodes = new WeakMap<Nodes, ExactlyOnce>()
+
+/** All services that are called through the same `Nodes` share one pool of client ids. */
+function getOrCreateExactlyOnce(nodes: Nodes): ExactlyOnce {
+  const exactlyOnce = exactlyOnceByNodes.get(nodes) ?? new ExactlyOnce(nodes)
+  exactlyOnceByNodes.set(nodes, exactlyOnce)
+  return exactlyOnce
+}
 
 export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   readonly nodes: Nodes
-  readonly #prefix: string
+
+  readonly #namespacePath: string
   readonly #codec: Codec
-  readonly #commands: ExactlyOnce
+  readonly #exactlyOnce: ExactlyOnce
   readonly #isNumbered: NonNullable<ServiceCallsOptions['isNumbered']>
 
-  /** @param namespace as in `defineService` */
+  /** @param namespace the namespace that was passed to `defineService` */
   constructor(
     nodes: Nodes,
     namespace?: string,
     { codec = typedJson, isNumbered = () => true }: ServiceCallsOptions = {},
   ) {
     this.nodes = nodes
-    this.#prefix = namespace === undefined ? '' : `/${namespace}`
+    this.#namespacePath = namespace === undefined ? '' : `/${namespace}`
     this.#codec = codec
-    if (!commandsOf.has(nodes)) commandsOf.set(nodes, new ExactlyOnce(nodes))
-    this.#commands = commandsOf.get(nodes) as ExactlyOnce
+    this.#exactlyOnce = getOrCreateExactlyOnce(nodes)
     this.#isNumbered = isNumbered
   }
 
-  /** Repeats a command until a node responds. The group applies it once. */
+  /** Sends a command, and retries until a node responds. A numbered command is applied at most once. */
   async submit<Name extends keyof Types['commands']>(
     name: Name,
     input: InputOf<Types['commands'][Name]>,
@@ -133,8 +150,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     checkSignalOption(options)
     const { signal, responseTimeoutMs, holdMs } = options
     const request = this.request('commands', name, input, { holdMs })
+
     const response = this.#isNumbered(String(name), input)
-      ? this.#commands.submit(request, options)
+      ? this.#exactlyOnce.submit(request, options)
       : this.nodes.ask(request, { signal, responseTimeoutMs })
     return this.read(await response)
   }
@@ -147,7 +165,10 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     checkSignalOption(options)
     const { holdMs, stale } = options
     const request = this.request('queries', name, input, { holdMs, stale })
-    return this.read(await this.nodes.ask(request, options, holdMs ? policies.wait() : policies.plain))
+    const policy = holdMs ? policies.wait() : policies.plain
+
+    const response = await this.nodes.ask(request, options, policy)
+    return this.read(response)
   }
 
   /** Yields all pages of a query that returns a `Page`. */
@@ -156,12 +177,15 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types['queries'][Name]>,
     options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]>, void> {
-    for (let next = input; ; ) {
-      const page = await this.query(name, next, options)
+    let pageInput = input
+
+    for (;;) {
+      const page = await this.query(name, pageInput, options)
       yield page
+
       const { cursor } = page as Page
       if (typeof cursor !== 'string') return
-      next = { ...(input as object), cursor } as typeof input
+      pageInput = { ...(input as object), cursor } as typeof input
     }
   }
 
@@ -180,9 +204,11 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /**
-   * Follows a watch with a feed, and names the node of each value. The value is `null` after a stream that
-   * was silent until it closed, because a proxy may have held its values back. It is also `null` while no
-   * node has room.
+   * Follows a feed, which is a watch whose values come from the operation's own code. Yields each value
+   * together with the node that sent it.
+   *
+   * A `null` value means that values may have been missed: either a stream stayed silent until it closed,
+   * possibly because a proxy buffered it, or no node currently has capacity for the stream.
    *
    * @param input returns the input for each attempt to open a stream
    */
@@ -193,10 +219,12 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   ): AsyncGenerator<{ readonly value: ResultOf<Types['watches'][Name]> | null; readonly node: Node }, void> {
     checkSignalOption(options)
     const request = (): Request => this.request('watches', name, input())
+
     for await (const { event, data, node } of follow(this.nodes, request, { kind: 'wait', ...options })) {
-      if (event !== 'open') {
-        yield { value: event === 'item' ? (this.#codec.decode(data) as never) : null, node }
-      }
+      if (event === 'open') continue
+
+      const value = event === 'item' ? (this.#codec.decode(data) as never) : null
+      yield { value, node }
     }
   }
 
@@ -206,25 +234,23 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     options?: WatchOptions<InputOf<Types['watches'][Name]>, ResultOf<Types['watches'][Name]>>,
   ): Stream<ResultOf<Types['watches'][Name]>>
   watch(name: string, input: unknown, options?: WatchOptions): Stream<unknown> {
-    return watch(this.#source(`/watches${this.#prefix}/${name}`), input, options)
+    return openWatch(this.#createSource(`/watches${this.#namespacePath}/${name}`), input, options)
   }
 
   live(name: string, input: unknown): Live<unknown> {
-    return LiveValues.of(this.nodes).find(
-      this.#request(`/watches${this.#prefix}/${name}`, input),
-      this.#codec,
-    )
+    const request = this.#encodeRequest(`/watches${this.#namespacePath}/${name}`, input)
+    return LiveValues.for(this.nodes).getOrCreate(request, this.#codec)
   }
 
   events(options?: StreamOptions): Stream<unknown> {
-    return events(this.#source(`/events${this.#prefix}`), options)
+    return openEvents(this.#createSource(`/events${this.#namespacePath}`), options)
   }
 
   /**
-   * Returns the request for an operation, for callers that give `Nodes.ask` their own policy. Pass the
-   * response to `read`.
+   * Builds the request for an operation, for callers that use `Nodes.ask` with their own retry policy. Pass
+   * the response to `read`.
    *
-   * @throws {ServiceError} `bad-request`: the input cannot be sent
+   * @throws {ServiceError} `bad-request` if the input cannot be encoded
    */
   request<K extends Kind, Name extends keyof Types[K]>(
     kind: K,
@@ -232,42 +258,50 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
     input: InputOf<Types[K][Name]>,
     options?: CallOptions,
   ): Request {
-    return this.#request(`/${kind}${this.#prefix}/${String(name)}`, input, options)
+    return this.#encodeRequest(`/${kind}${this.#namespacePath}/${String(name)}`, input, options)
   }
 
-  /** Returns the result in a response. @throws {ServiceError} the response reports a failure */
+  /**
+   * Decodes the result in a response.
+   *
+   * @throws {ServiceError} if the response reports a failure
+   */
   read<Result>(response: NodeResponse): Result {
     const failure = failureOf(response)
     if (failure === null) {
-      return this.#codec.decode(resultOf<{ readonly result?: unknown }>(response).result) as Result
+      const { result } = resultOf<{ readonly result?: unknown }>(response)
+      return this.#codec.decode(result) as Result
     }
-    if (!('data' in failure)) throw errorOf(response)
-    throw new ServiceRejection(
-      failure.code,
-      failure.message,
-      this.#codec.decode(failure['data']),
-      errorOf(response).outcome,
-    )
+
+    const isServiceRejection = 'data' in failure
+    if (!isServiceRejection) throw errorOf(response)
+
+    const data = this.#codec.decode(failure['data'])
+    throw new ServiceRejection(failure.code, failure.message, data, errorOf(response).outcome)
   }
 
-  #source(path: string): Source {
+  #createSource(path: string): Source {
     return {
       nodes: this.nodes,
       codec: this.#codec,
-      request: (input, position) => this.#request(path, input, { position }),
+      request: (input, position) => this.#encodeRequest(path, input, { position }),
     }
   }
 
-  #request(path: string, input: unknown, { holdMs = 0, stale, position }: CallOptions = {}): Request {
+  #encodeRequest(path: string, input: unknown, { holdMs = 0, stale, position }: CallOptions = {}): Request {
     checkDuration('holdMs', holdMs, 0, holdMsMax)
+
+    // Default values become `undefined`, so that they are not sent.
     const call = {
       typed: this.#codec === typedJson,
       holdMs: holdMs || undefined,
       stale: stale || undefined,
       position,
     }
+
     try {
-      return { method: 'POST', path, body: JSON.stringify(this.#codec.encode(input)) ?? '', call }
+      const body = JSON.stringify(this.#codec.encode(input)) ?? ''
+      return { method: 'POST', path, body, call }
     } catch (cause) {
       throw new ServiceError('bad-request', `The input of ${path}: ${(cause as Error).message}`, {
         cause,

@@ -1,4 +1,5 @@
-// The credentials of a client, which all its nodes share, and which can change while it runs.
+// A client's access token and TLS certificates. They are shared by its connections to all nodes, and can be
+// refreshed while the client is running (C3.2 in docs/internals/calls.md).
 
 import type { TlsOptions } from './channels/transport.ts'
 
@@ -11,69 +12,92 @@ export interface CredentialOptions extends TlsOptions {
    * its tokens must belong to one identity.
    */
   readonly token?: Token | (() => Token | Promise<Token>)
-  /**
-   * Reads `ca`, `cert` and `key` again. It is called when a node rejects the client, or cannot be reached.
-   */
+
+  /** Reloads `ca`, `cert` and `key`. Called when a node denies access or cannot be reached. */
   readonly reloadTls?: (() => TlsOptions) | undefined
 }
 
-/** A token function that has not returned after this many milliseconds is called again. */
-const fetchMs = 10_000
+/** A token function that has not returned within this time may be called again. */
+const fetchTimeoutMs = 10_000
+
+/** Up to 16,000 printable ASCII characters, without spaces. */
+const validToken = /^[!-~]{0,16000}$/
+
+const tlsFields = ['ca', 'cert', 'key'] as const
 
 export interface CurrentCredentials {
-  /** `null` until `fetchToken` has succeeded. */
+  /** `undefined` if the client uses no token, and `null` if `fetchToken` must be called first. */
   readonly token: Token | null
+
   readonly tls: TlsOptions
 }
 
 export class Credentials {
-  /** Replaced as a whole when it changes. */
+  /** Replaced instead of mutated, as is its `tls` field, so that a change can be detected by identity. */
   current: CurrentCredentials
-  readonly #options: CredentialOptions
-  #fetch: { readonly done: Promise<void>; readonly untilMs: number } | null = null
 
-  /** @throws {TypeError} the token cannot be sent */
+  readonly #options: CredentialOptions
+  #pendingFetch: { readonly done: Promise<void>; readonly expiresAtMs: number } | null = null
+
+  /** @throws {TypeError} if the token is malformed */
   constructor(options: CredentialOptions) {
     const { token, ca, cert, key } = options
-    this.current = { token: typeof token === 'function' ? null : checkToken(token), tls: { ca, cert, key } }
+    const initialToken = typeof token === 'function' ? null : parseToken(token)
+
+    this.current = { token: initialToken, tls: { ca, cert, key } }
     this.#options = options
   }
 
-  /** Calls the token function. Concurrent calls share its result. @throws its error */
+  /** Calls the token function and stores the token. Concurrent callers share its result or error. */
   fetchToken(): Promise<void> {
-    if (this.#fetch !== null && performance.now() < this.#fetch.untilMs) return this.#fetch.done
-    const { token } = this.#options
-    const fetch = async (): Promise<void> => {
-      const fetched = checkToken(typeof token === 'function' ? await token() : token)
-      this.current = { ...this.current, token: fetched }
-    }
-    const done = fetch().finally(() => {
-      this.#fetch = null
+    const pending = this.#pendingFetch
+    if (pending !== null && performance.now() < pending.expiresAtMs) return pending.done
+
+    const done = this.#loadToken().finally(() => {
+      this.#pendingFetch = null
     })
-    this.#fetch = { done, untilMs: performance.now() + fetchMs }
+    this.#pendingFetch = { done, expiresAtMs: performance.now() + fetchTimeoutMs }
     return done
   }
 
   /**
-   * Reads the files of TLS again, and drops a token that was denied. Returns whether there are others than
-   * `used`.
+   * Reloads the TLS files after a failed attempt, and discards a fetched token if access was denied.
+   *
+   * @param used the credentials of the failed attempt
+   * @returns whether a retry may use different credentials
    */
   renew(used: CurrentCredentials, isDenied: boolean): boolean {
+    // If the token differs, another call has already discarded or replaced it.
+    const isSameToken = this.current.token === used.token
+    this.#reloadTls()
+
+    const mayGetNewToken = isDenied && typeof this.#options.token === 'function'
+    if (mayGetNewToken && isSameToken) this.current = { ...this.current, token: null }
+
+    return mayGetNewToken || this.current.tls !== used.tls
+  }
+
+  async #loadToken(): Promise<void> {
+    const source = this.#options.token
+    const token = typeof source === 'function' ? await source() : source
+    this.current = { ...this.current, token: parseToken(token) }
+  }
+
+  #reloadTls(): void {
     const { token, tls } = this.current
-    const read = { ...tls, ...this.#options.reloadTls?.() }
-    if ((['ca', 'cert', 'key'] as const).some((name) => `${read[name]}` !== `${tls[name]}`)) {
-      this.current = { token, tls: read }
-    }
-    const mayChange = isDenied && typeof this.#options.token === 'function'
-    if (mayChange && token === used.token) this.current = { ...this.current, token: null }
-    return mayChange || this.current.tls !== used.tls
+    const reloaded = { ...tls, ...this.#options.reloadTls?.() }
+
+    // Converting to strings compares buffers by their content.
+    const hasChanged = tlsFields.some((field) => `${reloaded[field]}` !== `${tls[field]}`)
+    if (hasChanged) this.current = { token, tls: reloaded }
   }
 }
 
-function checkToken(token: Token): Token {
-  if (token === undefined || (typeof token === 'string' && /^[!-~]{0,16000}$/.test(token))) {
-    return token || undefined
-  }
+/** Validates a token. An empty string counts as no token. */
+function parseToken(token: Token): Token {
+  if (token === undefined || token === '') return undefined
+  if (typeof token === 'string' && validToken.test(token)) return token
+
   throw new TypeError(
     'The token must be a string of at most 16,000 ASCII characters, without spaces or line breaks',
   )

@@ -1,63 +1,76 @@
-// Encodes what a caller gives to a client. URLs, UTF-8 and JSON silently change some values, such as NaN into
-// null. The service would then do something that nobody has asked for, so the functions here reject these
-// values.
+// Validates and encodes the arguments passed to a client. Encoding silently changes some values: JSON turns
+// NaN into null, for example. Such values are rejected here, because the service would otherwise do something
+// that the caller did not ask for.
 
 import { ServiceError } from './errors.ts'
 
-/** @throws {ServiceError} `bad-request` */
-export function rejectField(field: string, rule: string, given: unknown): never {
-  throw new ServiceError('bad-request', `${field} must ${rule} (got ${show(given)})`, {
-    outcome: 'unapplied',
-  })
+/** Longer strings are truncated in error messages. */
+const quotedLengthMax = 100
+
+/**
+ * Throws a `bad-request` error for an invalid argument.
+ *
+ * @param rule completes the sentence "<field> must …"
+ */
+export function throwInvalidField(field: string, rule: string, value: unknown): never {
+  const message = `${field} must ${rule} (got ${describeValue(value)})`
+  throw new ServiceError('bad-request', message, { outcome: 'unapplied' })
+}
+
+function quote(text: string): string {
+  const json = JSON.stringify(text.slice(0, quotedLengthMax))
+  const escaped = json.slice(1, -1)
+  return text.length > quotedLengthMax ? `'${escaped}…'` : `'${escaped}'`
 }
 
 /** Describes a value for an error message. */
-function show(given: unknown): string {
-  if (typeof given === 'string') {
-    return `'${JSON.stringify(given.slice(0, 100)).slice(1, -1)}${given.length > 100 ? '…' : ''}'`
-  }
-  if (typeof given === 'bigint') return `${given}n`
-  if (typeof given === 'function') return 'a function'
-  if (typeof given !== 'object' || given === null) return String(given)
-  return Array.isArray(given) ? 'a list' : 'an object'
+function describeValue(value: unknown): string {
+  if (typeof value === 'string') return quote(value)
+  if (typeof value === 'bigint') return `${value}n`
+  if (typeof value === 'function') return 'a function'
+  if (typeof value !== 'object' || value === null) return String(value)
+  return Array.isArray(value) ? 'a list' : 'an object'
 }
 
 /**
- * Returns a value as JSON.
+ * Encodes a value as JSON.
  *
- * @throws {ServiceError} `bad-request`: it contains NaN, an infinite number, or the key `__proto__`
- * @throws {TypeError} it contains itself, or a bigint
+ * @throws {ServiceError} `bad-request` if it contains NaN, an infinite number or the key `__proto__`
+ * @throws {TypeError} if it contains a cycle or a bigint
  */
 export function encodeJson(value: unknown): string {
+  // Stringify first, because that throws on a cycle, which the check would follow forever.
   const json = JSON.stringify(value)
-  checkParts(value, [])
+  checkEncodable(value, [])
   return json
 }
 
-function checkParts(value: unknown, path: readonly string[]): void {
+function checkEncodable(value: unknown, path: readonly string[]): void {
   if (typeof value === 'number' && !Number.isFinite(value)) {
-    rejectField(path.join('.'), 'be a finite number', value)
+    throwInvalidField(path.join('.'), 'be a finite number', value)
   }
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return
-  for (const [key, part] of Object.entries(value)) {
+
+  for (const [key, child] of Object.entries(value)) {
     // Many parsers lose this key, so the service rejects the whole body.
-    if (key === '__proto__') rejectField(path.join('.') || 'A name', 'have no key __proto__', value)
-    checkParts(part, [...path, key])
+    if (key === '__proto__') throwInvalidField(path.join('.') || 'A name', 'have no key __proto__', value)
+    checkEncodable(child, [...path, key])
   }
 }
 
 /**
- * Checks a duration that the client counts itself, in milliseconds.
+ * Validates a duration that the client uses for its own timers.
  *
- * @throws {ServiceError} `bad-request`: it is no number from `least` to `most`
+ * @throws {ServiceError} `bad-request` if it is not a number between `minMs` and `maxMs`
  */
 export function checkDuration(
   field: string,
   ms: number,
-  least = 0,
-  most: number = Number.POSITIVE_INFINITY,
+  minMs = 0,
+  maxMs: number = Number.POSITIVE_INFINITY,
 ): void {
-  if (typeof ms === 'number' && ms >= least && ms <= most) return
-  const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`
-  rejectField(field, `be a number of milliseconds ${range}`, ms)
+  if (typeof ms === 'number' && ms >= minMs && ms <= maxMs) return
+
+  const range = Number.isFinite(maxMs) ? `from ${minMs} to ${maxMs}` : `of at least ${minMs}`
+  throwInvalidField(field, `be a number of milliseconds ${range}`, ms)
 }

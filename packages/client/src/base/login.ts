@@ -1,10 +1,12 @@
-// The login of a connection. Each login has its own `Nodes`, and with them its own sockets, token and command
-// numbers. A call keeps the `Nodes` with which it has started, so it cannot continue as another user. Only
-// live values move to the next login.
+// Tracks which user a connection is logged in as.
+//
+// Each login gets a fresh `Nodes` instance, and with it separate sockets, credentials and sequence numbers. A
+// call keeps the instance that it started with, so it can never continue as a different user. Only live
+// values carry over to the next login.
 
 import { ServiceError } from './errors.ts'
 import type { Nodes, NodesOptions } from './nodes.ts'
-import { LiveValues } from './streams/live.ts'
+import { LiveValues } from './streams/live-values.ts'
 
 /**
  * An access token, or a function that returns one. `null` means signed out. With `undefined`, calls have no
@@ -18,10 +20,10 @@ export type TokenSource =
 
 type OpenNodes = (token: NodesOptions['token']) => Nodes
 
-const loginEnded = (): ServiceError =>
+const loginEndedError = (): ServiceError =>
   new ServiceError('login-ended', 'The login of this call has ended', { outcome: 'unapplied' })
 
-const signedOut = (): ServiceError =>
+const signedOutError = (): ServiceError =>
   new ServiceError('unauthorized', 'The client is signed out. Log in with setToken', { outcome: 'unapplied' })
 
 export class Login {
@@ -39,9 +41,10 @@ export class Login {
     return this.#nodes
   }
 
-  /** See `Connection.setToken`. */
+  /** Switches to a new login, and fails the open calls of the previous one (see `Connection.setToken`). */
   replace(token: TokenSource): void {
     if (this.#isClosed) return
+
     const previous = this.#nodes
     try {
       this.#nodes = this.#open(token)
@@ -50,8 +53,8 @@ export class Login {
       this.#nodes = this.#open(null)
       throw error
     } finally {
-      previous.end(loginEnded())
-      LiveValues.of(previous).moveTo(this.#nodes)
+      previous.end(loginEndedError())
+      LiveValues.for(previous).moveTo(this.#nodes)
     }
   }
 
@@ -60,17 +63,19 @@ export class Login {
     this.#nodes.close()
   }
 
+  /** Opens the nodes for a login. Signing out closes them, so that all calls fail with `unauthorized`. */
   #open(source: TokenSource): Nodes {
-    const signOut = (): undefined => void nodes.end(signedOut())
-    const nodes: Nodes = this.#openNodes(
-      typeof source === 'function'
-        ? async () => {
-            const token = await source()
-            return token === null ? signOut() : token
-          }
-        : (source ?? undefined),
-    )
-    if (source === null) signOut()
+    if (typeof source !== 'function') {
+      const nodes = this.#openNodes(source ?? undefined)
+      if (source === null) nodes.end(signedOutError())
+      return nodes
+    }
+
+    const nodes: Nodes = this.#openNodes(async () => {
+      const token = await source()
+      if (token === null) nodes.end(signedOutError())
+      return token ?? undefined
+    })
     return nodes
   }
 }

@@ -1,6 +1,8 @@
-// The URLs of a service, and which of them a client uses now. The client asks the same URL until that stops
-// responding, and then the next. So each request must be harmless when it is applied twice, or go through
-// `ExactlyOnce`.
+// The nodes that a client knows, and failover between them.
+//
+// Calls go to the current node until it stops responding, and are then retried at the next one. Every request
+// must therefore either be safe to apply twice or go through `ExactlyOnce`. Rule numbers such as C4.8 refer
+// to docs/internals/calls.md.
 
 import { checkSignalOption } from './abort.ts'
 import { defaultSilenceMs, Node, type NodeOptions } from './channels/node.ts'
@@ -11,8 +13,11 @@ import type { Request } from './request.ts'
 import { type FinalResponse, type NextRequest, RetryLoop, type RetryOptions } from './retry/loop.ts'
 import { type Policy, policies } from './retry/policies.ts'
 
-/** Longest time to wait for a node. Timers fire immediately if they are set to more than 24 days. */
-const dayMs = 86_400_000
+/** Timeouts are capped at a day, because a timer set to more than 24 days fires immediately. */
+const timeoutMsMax = 86_400_000
+
+const defaultResponseTimeoutMs = 2_000
+const defaultOutageDeadlineMs = 60_000
 
 export interface NodesOptions extends NodeOptions {
   /**
@@ -20,22 +25,27 @@ export interface NodesOptions extends NodeOptions {
    * long as its node responds to probes. Default: 2,000.
    */
   readonly responseTimeoutMs?: number
+
   /** How long a call may take with all its attempts, in milliseconds. Default: 10,000. */
   readonly deadlineMs?: number
+
   /**
    * Replaces `deadlineMs` while a node says that its group is stalled, as it does until Corosync has excluded
    * a dead host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
    */
   readonly outageDeadlineMs?: number
-  /** How long a stream or a backup may be silent before it is given up, in milliseconds. Default: 15,000. */
+
+  /** How long a stream or a backup may be silent before it times out, in milliseconds. Default: 15,000. */
   readonly silenceMs?: number
+
   /** Returns further nodes, which have their own credentials. They are tried after those of `urls`. */
   readonly fallbacks?: (() => readonly Node[]) | undefined
-  /** Called with a message for people if a request has had no response for five seconds. */
+
+  /** Called with a human-readable message when a request has had no response for five seconds. */
   readonly onWait?: ((message: string) => void) | undefined
 }
 
-/** A wait becomes worth a message after this time, in milliseconds. */
+/** How long a request may wait before the user is told about it. */
 export const longWaitMs = 5_000
 
 export interface ClientOptions extends NodesOptions {
@@ -48,75 +58,85 @@ export interface ClientOptions extends NodesOptions {
 }
 
 /**
- * The group knows a command's number only together with its client's identity, and a socket has its own
- * identity (C4.8).
+ * Rejects URLs that would give the client two identities. The group recognizes a sequence number only
+ * together with the client's identity, and the operator's socket has a separate identity (C4.8).
  */
 function checkOneIdentity(urls: readonly string[]): void {
-  const socket = urls.find((url) => `${url}`.startsWith('unix:'))
-  const other = urls.find((url) => !`${url}`.startsWith('unix:'))
-  if (socket === undefined || other === undefined) return
+  const socketUrl = urls.find((url) => `${url}`.startsWith('unix:'))
+  const httpUrl = urls.find((url) => !`${url}`.startsWith('unix:'))
+  if (socketUrl === undefined || httpUrl === undefined) return
+
   throw new TypeError(
-    `The URLs must not mix the operator's socket with HTTP (got ${socket} and ${other}), because a repeated command could be applied twice. Give either the socket, or only HTTP URLs`,
+    `The URLs must not mix the operator's socket with HTTP (got ${socketUrl} and ${httpUrl}), because a repeated command could be applied twice. Give either the socket, or only HTTP URLs`,
   )
 }
 
 export class Nodes {
   readonly responseTimeoutMs: number
   readonly deadlineMs: number
+
   /** Time by which a stall extends the deadline of a request, in milliseconds. */
   readonly extensionMs: number
+
   readonly silenceMs: number
-  readonly #options: NodesOptions
-  /** The nodes of `urls`. */
-  readonly #given: readonly Node[]
-  readonly #problems = new Map<Node, string>()
-  #place = 0
-  readonly #closing = new AbortController()
-  /** False until a URL has responded as a node. Until then, they may all be mistyped. */
+
+  /** True once a node has responded at any URL. Until then, all the URLs may be mistyped. */
   hasMetNode = false
 
+  readonly #options: NodesOptions
+
+  /** The nodes from `urls`, as opposed to the fallbacks. */
+  readonly #primaryNodes: readonly Node[]
+
+  readonly #problems = new Map<Node, string>()
+  #currentIndex = 0
+  readonly #closing = new AbortController()
+
   /**
-   * @param urls an entry can also be a node, whose connection this client then shares
-   * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of
+   * @param urls an entry can also be an existing `Node`, whose connection is then shared
+   * @param defaultDeadlineMs default for `deadlineMs`. Unlike that option, it does not affect the default for
    * `outageDeadlineMs`
-   * @throws {TypeError} the list is empty, an entry is not a URL, or it has both sockets and other URLs
-   * @throws {ServiceError} `bad-request`: a duration is out of range
+   * @throws {TypeError} if the list is empty, contains an invalid URL, or mixes sockets with other URLs
+   * @throws {ServiceError} `bad-request` if a duration is out of range
    */
   constructor(urls: readonly (string | Node)[], options: NodesOptions, defaultDeadlineMs = 10_000) {
     const {
-      responseTimeoutMs = 2_000,
+      responseTimeoutMs = defaultResponseTimeoutMs,
       deadlineMs = defaultDeadlineMs,
       silenceMs = defaultSilenceMs,
+      outageDeadlineMs = options.deadlineMs ?? defaultOutageDeadlineMs,
     } = options
-    const { outageDeadlineMs = options.deadlineMs ?? 60_000 } = options
+
     if (urls.length === 0) throw new TypeError('Give the URL of at least one node')
-    checkOneIdentity(urls.map((each) => (each instanceof Node ? each.url : each)))
-    checkDuration('responseTimeoutMs', responseTimeoutMs, 1, dayMs)
+    checkOneIdentity(urls.map((entry) => (entry instanceof Node ? entry.url : entry)))
+    checkDuration('responseTimeoutMs', responseTimeoutMs, 1, timeoutMsMax)
     checkDuration('deadlineMs', deadlineMs)
     checkDuration('outageDeadlineMs', outageDeadlineMs)
-    checkDuration('silenceMs', silenceMs, 1, dayMs)
+    checkDuration('silenceMs', silenceMs, 1, timeoutMsMax)
+
     this.silenceMs = silenceMs
     this.responseTimeoutMs = responseTimeoutMs
     this.deadlineMs = deadlineMs
     this.extensionMs = outageDeadlineMs > deadlineMs ? outageDeadlineMs - deadlineMs : 0
     this.#options = options
+
     const credentials = new Credentials(options)
-    this.#given = urls.map((url) => (url instanceof Node ? url : new Node(url, options, credentials)))
+    this.#primaryNodes = urls.map((url) => (url instanceof Node ? url : new Node(url, options, credentials)))
   }
 
   /** The nodes in the order in which they are tried. */
   get all(): readonly Node[] {
     const { fallbacks } = this.#options
-    return fallbacks === undefined ? this.#given : [...this.#given, ...fallbacks()]
+    return fallbacks === undefined ? this.#primaryNodes : [...this.#primaryNodes, ...fallbacks()]
   }
 
   /**
-   * Sends a request until a node's response says what became of it. docs/internals/calls.md has the rules.
+   * Sends a request, and retries it according to `policy` until a node gives a final response.
    *
    * @param next the request, or a function that returns it for each attempt
-   * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said
-   * why it cannot serve the request, such as for lack of a majority, its rejection is the `cause`.
-   * `unexpected-response`: a URL leads to something else
+   * @throws {ServiceError} `unavailable` if no node could respond or the client was closed. If a node
+   * explained why it could not serve the request, for example for lack of a majority, that error is the
+   * `cause`. The code is `unexpected-response` if a URL does not lead to a node
    */
   async ask(
     next: Request | NextRequest,
@@ -125,34 +145,39 @@ export class Nodes {
   ): Promise<FinalResponse> {
     checkSignalOption(options)
     const request = typeof next === 'function' ? await next(null) : next
-    const timer =
-      this.#options.onWait && setTimeout(this.#reportWait, (request.call?.holdMs ?? 0) + longWaitMs)
+    const nextRequest = typeof next === 'function' ? next : null
+
+    const reportAfterMs = (request.call?.holdMs ?? 0) + longWaitMs
+    const timer = this.#options.onWait ? setTimeout(this.#reportWait, reportAfterMs) : undefined
     try {
-      return await new RetryLoop(this, request, options, policy).run(typeof next === 'function' ? next : null)
+      return await new RetryLoop(this, request, options, policy).run(nextRequest)
     } finally {
       clearTimeout(timer)
     }
   }
 
   isFallback(node: Node): boolean {
-    return !this.#given.includes(node)
+    return !this.#primaryNodes.includes(node)
   }
 
-  /** Called when a node has served or rejected a call. */
+  /** Forgets a node's last problem, once the node has served or rejected a call again. */
   clearProblem(node: Node): void {
     this.#problems.delete(node)
   }
 
-  readonly #reportWait = (): void =>
-    this.#options.onWait?.(`Waiting for ${this.problems ? `a node. ${this.problems}` : this.current.url}`)
-
-  /** The node that is asked at present. */
-  get current(): Node {
-    const { all } = this
-    return all[this.#place % all.length] as Node
+  readonly #reportWait = (): void => {
+    const { problems } = this
+    const message = problems ? `Waiting for a node. ${problems}` : `Waiting for ${this.current.url}`
+    this.#options.onWait?.(message)
   }
 
-  /** Problem of each node that did not respond when it was last asked, in words. Empty if all responded. */
+  /** The node that calls currently go to. */
+  get current(): Node {
+    const { all } = this
+    return all[this.#currentIndex % all.length] as Node
+  }
+
+  /** Describes the problem of each node whose last request failed. Empty if there is no such node. */
   get problems(): string {
     return [...this.#problems].map(([{ url }, problem]) => `${url}: ${problem}`).join('; ')
   }
@@ -172,18 +197,20 @@ export class Nodes {
    */
   end(reason: ServiceError): void {
     this.#closing.abort(reason)
-    for (const node of this.#given) node.close()
+    for (const node of this.#primaryNodes) node.close()
   }
 
   /**
-   * Switches to the next URL, together with the calls that wait for news. Has no effect if the client has
-   * already left.
+   * Fails over from `node` to the next URL, taking along the calls that are waiting for changes. Has no
+   * effect if `node` is no longer the current node.
    */
   leave(node: Node, problem: string): void {
     if (this.current !== node) return
+
     this.#problems.set(node, problem)
     if (this.all.length === 1) return
-    this.#place = (this.#place + 1) % this.all.length
+
+    this.#currentIndex = (this.#currentIndex + 1) % this.all.length
     node.abandon()
   }
 }

@@ -1,5 +1,11 @@
-/** Returns 128 random bits as 32 hexadecimal digits. Pages without HTTPS have no `crypto.randomUUID`. */
-export const randomId = (): string =>
-  Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join(
-    '',
-  )
+const idBytes = 16
+
+/**
+ * Returns 128 random bits as 32 hexadecimal digits. We cannot use `crypto.randomUUID`, because browsers do
+ * not provide it to pages that are served without HTTPS.
+ */
+export function randomId(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(idBytes))
+  const hexPairs = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))
+  return hexPairs.join('')
+}

@@ -1,8 +1,7 @@
 import type { LogRecord } from '../types.ts'
 
-/**
- * Returns whether a record of the log only keeps a lease alive: a successful command named `keepAlive` or
- * `renew`.
- */
-export const isRenewal = ({ kind, name, outcome }: LogRecord): boolean =>
-  outcome === 'done' && kind !== 'timer' && (name === 'keepAlive' || name === 'renew')
+/** Returns whether a log record does nothing but keep a lease alive. */
+export function isRenewal({ kind, name, outcome }: LogRecord): boolean {
+  const isSuccessfulCommand = outcome === 'done' && kind !== 'timer'
+  return isSuccessfulCommand && (name === 'keepAlive' || name === 'renew')
+}

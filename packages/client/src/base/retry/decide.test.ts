@@ -8,7 +8,7 @@ import type { Node } from '../channels/node.ts'
 import { NoResponse } from '../channels/transport.ts'
 import { failureOf } from '../errors.ts'
 import type { NodeResponse } from '../request.ts'
-import { type CallTerms, type Decision, decide, startCall } from './decide.ts'
+import { type CallTerms, createRetryState, type Decision, decide } from './decide.ts'
 import { policies } from './policies.ts'
 
 const nodes = ['a', 'b', 'c'].map((url) => ({ url }) as Node)
@@ -41,6 +41,7 @@ interface Setting extends Partial<CallTerms> {
   readonly hasMetNode?: false
   readonly hasNewCredentials?: true
   readonly isFallback?: true
+
   /** True if another call has taken the client to the next URL during each attempt. */
   readonly isLeftBehind?: true
 }
@@ -221,7 +222,7 @@ function describe(decision: Decision): string {
 function play(setting: Setting, steps: readonly Step[]): string[] {
   const { urls = 1, hasMetNode = true, isFallback = false } = setting
   const deadlines = { untilMs: 10_000, stalledUntilMs: 60_000, mistypedUntilMs: 10_000 }
-  let state = startCall({ policy: policies.plain, idempotency: 'none', ...deadlines, ...setting })
+  let state = createRetryState({ policy: policies.plain, idempotency: 'none', ...deadlines, ...setting })
   return steps.map(([seconds, reply]) => {
     const node = nodes[state.failures % urls] as Node
     const current = setting.isLeftBehind ? (nodes[urls] as Node) : node

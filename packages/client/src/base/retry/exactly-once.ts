@@ -1,149 +1,127 @@
-// Sends a command so that the group applies it only once, although the client repeats it until a node
-// responds. Each command gets a client id with its next sequence number, and a deadline in cluster time
-// (R10.12 of docs/protocol).
+// Ensures that the group applies a command only once, however often the client retries it.
+//
+// Unless the caller supplies an idempotency key, the command is numbered: it gets a client id, that id's next
+// sequence number, and a deadline in cluster time (R10.12 in docs/protocol). An id can have only one open
+// command, so the client keeps a pool of ids, called slots.
 
-import { rejectField } from '../encode.ts'
-import { resultOf, ServiceError } from '../errors.ts'
+import { throwInvalidField } from '../encode.ts'
 import type { Nodes } from '../nodes.ts'
 import { randomId } from '../random-id.ts'
 import type { Request } from '../request.ts'
+import { ClusterClock } from './cluster-clock.ts'
 import type { FinalResponse, NextRequest, RetryOptions } from './loop.ts'
 import { policies } from './policies.ts'
 
 export interface OnceOptions {
   /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
   readonly signal?: AbortSignal | undefined
+
   /**
-   * Names the command, in 1 to 255 ASCII characters without spaces. A later call with this key gets the first
-   * outcome, even in another process, for as long as the group remembers the key: by default for an hour.
-   * Default: a sequence number, which protects only the attempts of this call.
+   * Identifies the command with 1 to 255 ASCII characters, without spaces. A later call with the same key
+   * gets the first call's outcome, even in another process, for as long as the group remembers the key (an
+   * hour by default). Without a key, a sequence number is used, which covers only the retries of this call.
    */
   readonly idempotencyKey?: string | undefined
 }
 
-/**
- * Range of the time from a call to its deadline, in milliseconds. Each node is asked at least once, even by
- * an impatient client. The upper limit keeps the ids of very patient clients from filling their share of the
- * group's memory.
- */
-const commandTtlMs = { least: 10_000, most: 600_000 }
+/** Minimum TTL of a command, because every node is tried at least once even if `deadlineMs` is short. */
+const commandTtlMsMin = 10_000
 
-/** Deadlines are rounded up to this step. An id then rarely moves in each replica's index of expiries. */
+/** Keeps the ids of a client with a very long deadline from filling its share of the group's memory. */
+const commandTtlMsMax = 600_000
+
+/** Deadlines are rounded up to this step, so that an id rarely moves in the replicas' expiry index. */
 const deadlineStepMs = 1_000
 
-/** A reading of the cluster time is used for this long, in milliseconds. */
-const readingMs = 60_000
+const validKey = /^[!-~]{1,255}$/
 
-/**
- * A reading is also dropped if the host has slept for this long, or if its clock was set. In milliseconds.
- */
-const sleepMsMax = 1_000
-
-/**
- * Returns a value that grows by the time for which the host sleeps, because `performance.now()` stops then.
- */
-const readSleepMs = (): number => Date.now() - performance.now()
-
-const timeRequest: Request = { method: 'POST', path: '/queries/admin/time', body: '', call: {} }
-
-/** A client id, which has one open command at a time. */
+/** A client id and the last sequence number that was used with it. */
 interface Slot {
   readonly id: string
   sequence: number
 }
 
-/** The commands of one client. */
 export class ExactlyOnce {
   readonly #nodes: Nodes
-  /** The last one is used first, so that the group forgets those that the client no longer needs. */
+  readonly #clock: ClusterClock
+
+  /** Used as a stack, so that surplus ids stay idle and the group can forget them. */
   readonly #freeSlots: Slot[] = []
-  /**
-   * Cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command.
-   */
-  #aheadMs = 0
-  #readAtMs = Number.NEGATIVE_INFINITY
-  /** Result of `readSleepMs` before the last reading. */
-  #sleepMs = 0
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes
+    this.#clock = new ClusterClock(nodes)
   }
 
-  /** Sends a command until a response says what became of it. @throws {ServiceError} as `Nodes.ask` */
+  /**
+   * Sends a command, and retries it until a node gives a final response.
+   *
+   * @throws {ServiceError} in the same cases as `Nodes.ask`
+   */
   async submit(
     request: Request,
     options: OnceOptions & Pick<RetryOptions, 'responseTimeoutMs'>,
   ): Promise<FinalResponse> {
     const { signal, responseTimeoutMs, idempotencyKey } = options
     const untilMs = performance.now() + (request.call?.holdMs ?? 0) + this.#nodes.deadlineMs
+
     if (idempotencyKey !== undefined) {
-      const keyed = { ...request, call: { ...request.call, key: checkKey(idempotencyKey) } }
+      checkKey(idempotencyKey)
+      const keyed = { ...request, call: { ...request.call, key: idempotencyKey } }
       return this.#nodes.ask(keyed, { signal, responseTimeoutMs })
     }
+
     const slot = this.#freeSlots.pop() ?? { id: randomId(), sequence: 0 }
-    const number = async (): Promise<Request> => {
-      if (this.#needsTime) await this.#readTime({ signal, untilMs })
-      return this.#number(request, slot, untilMs)
-    }
     let numbered: Promise<Request> | undefined
+
     const next: NextRequest = (previous) => {
+      // C4.5: the command expired without being applied, and needs a new number. Cluster time has diverged
+      // from both of this host's clocks, as happens when a virtual machine is paused.
       if (previous?.correction) {
-        // Cluster time has moved otherwise than both clocks of this host, as when a virtual machine is paused
-        // (C4.5).
-        this.#readAtMs = Number.NEGATIVE_INFINITY
+        this.#clock.invalidate()
         numbered = undefined
       }
-      numbered ??= number()
+
+      numbered ??= this.#assignNumber(request, slot, untilMs, signal)
       return numbered
     }
     const response = await this.#nodes.ask(next, { signal, responseTimeoutMs, untilMs }, policies.numbered)
-    // The slot of an abandoned call is never used again: its command could still run after a later one
-    // (R10.12).
+
+    // If `ask` throws, the slot is deliberately not reused, because the abandoned command could still run
+    // after a later one (R10.12).
     this.#freeSlots.push(slot)
     return response
   }
 
-  /**
-   * A sleep must be noticed before the command is sent. The connection is probably lost, so the first attempt
-   * would leave the command in doubt. It could then get no new number and deadline.
-   */
-  get #needsTime(): boolean {
-    const hasSlept = Math.abs(readSleepMs() - this.#sleepMs) > sleepMsMax
-    return hasSlept || performance.now() - this.#readAtMs > readingMs
+  async #assignNumber(
+    request: Request,
+    slot: Slot,
+    untilMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Request> {
+    if (this.#clock.isStale) await this.#clock.sync({ signal, untilMs })
+
+    const deadline = this.#chooseDeadline(request, untilMs)
+    slot.sequence += 1
+
+    // The spread comes last because V8 takes microseconds to add properties after one.
+    return { ...request, call: { client: slot.id, sequence: slot.sequence, deadline, ...request.call } }
   }
 
-  /** The command stays valid for as long as a stall can make the client repeat it. */
-  #number(request: Request, slot: Slot, untilMs: number): Request {
+  /** Returns a cluster time that keeps the command valid while the client retries, even during a stall. */
+  #chooseDeadline(request: Request, untilMs: number): number {
     const nowMs = performance.now()
-    const leftMs = Math.max(
-      untilMs + this.#nodes.extensionMs - nowMs,
-      (request.call?.holdMs ?? 0) + commandTtlMs.least,
-    )
-    const deadline =
-      deadlineStepMs *
-      Math.ceil((nowMs + this.#aheadMs + Math.min(leftMs, commandTtlMs.most)) / deadlineStepMs)
-    // V8 needs microseconds to add properties after a spread, but not before it.
-    return { ...request, call: { client: slot.id, sequence: ++slot.sequence, deadline, ...request.call } }
-  }
+    const retryWindowMs = untilMs + this.#nodes.extensionMs - nowMs
+    const shortestTtlMs = (request.call?.holdMs ?? 0) + commandTtlMsMin
+    const ttlMs = Math.min(Math.max(retryWindowMs, shortestTtlMs), commandTtlMsMax)
 
-  async #readTime(options: RetryOptions): Promise<void> {
-    const sleepMs = readSleepMs()
-    try {
-      const { nowMs } = resultOf<{ result: { nowMs: number } }>(
-        await this.#nodes.ask(timeRequest, options),
-      ).result
-      this.#readAtMs = performance.now()
-      this.#sleepMs = sleepMs
-      this.#aheadMs = nowMs - this.#readAtMs
-    } catch (error) {
-      if (!(error instanceof ServiceError)) throw error
-      // The command has not been sent.
-      throw new ServiceError(error.code, error.message, { outcome: 'unapplied', cause: error.cause })
-    }
+    const expiresAtMs = this.#clock.toClusterTime(nowMs) + ttlMs
+    return deadlineStepMs * Math.ceil(expiresAtMs / deadlineStepMs)
   }
 }
 
-const checkKey = (key: string): string =>
-  typeof key === 'string' && /^[!-~]{1,255}$/.test(key)
-    ? key
-    : rejectField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', key)
+function checkKey(key: string): void {
+  if (typeof key !== 'string' || !validKey.test(key)) {
+    throwInvalidField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', key)
+  }
+}

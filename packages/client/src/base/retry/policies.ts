@@ -1,29 +1,29 @@
-// The ways in which calls differ when an attempt fails. Section 3 of docs/internals/calls.md has them in a
-// table.
+// Retry policies. A policy determines where a call is sent first, and how the call reacts when a working node
+// rejects it. Section 3 of docs/internals/calls.md compares the policies in a table.
 
 import type { AttemptKind } from '../channels/attempt.ts'
 import type { Node } from '../channels/node.ts'
 
-/** The next step of a call that a node has rejected. */
+/** How a call proceeds after a node rejects it. */
 export type Reaction =
   /** All nodes would reject the call, so its caller gets the rejection. */
   | 'return'
-  /** The rejection says how to correct the request. The same node gets the new one immediately. */
+  /** The rejection says how to correct the request, which is then resent to the same node immediately. */
   | 'repeat'
   /** Like `repeat`, but only once, and only if no copy of the command can have been applied. */
   | 'renumber'
-  /** Another node may accept the call. Each gets a chance, and then the caller gets the last rejection. */
+  /** Another node may accept the call. If all nodes reject it, the caller gets the last rejection. */
   | 'search'
   /** Like `search`, but until the call's deadline. */
   | 'insist'
 
-/** The reaction to each error code. */
+/** Reactions by error code. `otherwise` applies to all codes that are not listed. */
 export interface Reactions {
   readonly [code: string]: Reaction
   readonly otherwise: Reaction
 }
 
-/** Says which URL gets the next attempt. */
+/** Determines which URL gets the next attempt. */
 export type Route =
   /** The client's current URL, which all its calls share. */
   | { readonly name: 'following' }
@@ -36,22 +36,18 @@ export type Route =
 
 export const following: Route = { name: 'following' }
 
-/** Take one from `policies`. */
+/** A retry policy. Use one of the predefined `policies`. */
 export interface Policy {
   readonly kind: AttemptKind
   readonly reactions: Reactions
   readonly firstRoute: Route
-  /**
-   * When the lease expires that the call renews, on the clock of `performance.now()`. Otherwise `Infinity`.
-   */
+
+  /** For a renewal, when the lease expires, on the clock of `performance.now()`. Otherwise `Infinity`. */
   readonly leaseEndMs: number
 }
 
-/**
- * An attempt of a renewal, and a pause, get this part of the rest of its lease. The attempt gets at least
- * `msMin`.
- */
-export const leaseShare = { part: 0.25, msMin: 250 } as const
+/** Fraction of a lease's remaining time that a renewal may spend on one attempt or one backoff. */
+export const leaseFractionPerStep = 0.25
 
 const plain: Policy = {
   kind: 'call',
@@ -63,38 +59,46 @@ const plain: Policy = {
 interface Policies {
   /** For a request that is harmless when it is applied twice, or that has an idempotency key. */
   readonly plain: Policy
+
   /** For a command with a sequence number and a deadline in cluster time. */
   readonly numbered: Policy
-  /** For a request that a node holds until it has news. */
+
+  /** For a request that a node holds until it has something to report. */
   wait(reactions?: Reactions): Policy
+
   /**
-   * For the renewal of a lease. Any rejection but one may be a single node's error, such as from a wrong
-   * clock.
+   * For a lease renewal. It keeps trying after any rejection except `endedCode`, because the rejection may be
+   * the fault of a single node, such as one with a wrong clock.
    *
-   * @param endedCode the error code which says that the lease no longer exists
-   * @param node the only URL that knows the lease
+   * @param endedCode the error code which means that the lease no longer exists
+   * @param node pins the call to this node, if no other node knows the lease
    */
   renewal(endedCode: string, leaseEndMs: number, node?: Node): Policy
+
   /**
-   * For the request that opens a stream. Another node may have room for it, or the entries after its
-   * position.
+   * For a request that opens a stream. If one node lacks the capacity, or the log entries after the stream's
+   * position, another node may have them.
    *
-   * @param stage a stream that is `resumed` waits for room, instead of searching for it (C5.5)
-   * @param avoided the URL that has just failed to serve the stream
+   * @param stage a `resumed` stream waits for capacity instead of searching for it (C5.5)
+   * @param avoided the node that just failed to serve the stream
    */
   stream(kind: 'call' | 'wait', stage: 'new' | 'resumed', avoided?: Node): Policy
 }
 
 export const policies: Policies = {
   plain,
+
   numbered: { ...plain, reactions: { 'command-expired': 'renumber', otherwise: 'return' } },
+
   wait: (reactions = plain.reactions) => ({ ...plain, kind: 'wait', reactions }),
+
   renewal: (endedCode, leaseEndMs, node) => ({
     kind: 'renewal',
     reactions: { [endedCode]: 'return', otherwise: 'insist' },
     firstRoute: node === undefined ? following : { name: 'pinned', node },
     leaseEndMs,
   }),
+
   stream: (kind, stage, avoided) => ({
     ...plain,
     kind,

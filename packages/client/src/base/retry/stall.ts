@@ -1,16 +1,18 @@
-// Tells a stalled group from one that is down (C3.7 of docs/internals/calls.md).
+// Distinguishes a group that is briefly stalled from one that is down (C3.7 in docs/internals/calls.md).
 //
-// When a host dies, Corosync delivers nothing until it has excluded that host, by default for about eight
-// seconds. The other nodes hold their calls meanwhile. Then they run a handshake, during which they reject
-// calls with `no-quorum`, and then the group works again. A call should wait for all of that. But a node that
-// is cut off for good also says `no-quorum`, and its callers should fail soon. The difference is what came
-// before: only a stall starts with waiting.
+// When a host dies, Corosync delivers nothing until it has excluded that host, which takes about eight
+// seconds by default. The other nodes hold their calls during that time. They then run a handshake, during
+// which they reject calls with `no-quorum`, before the group resumes. A call should wait through all of this.
+//
+// However, a node that is cut off permanently also responds with `no-quorum`, and its callers should fail
+// soon. The difference is that only a stall starts with waiting. A node that was seen waiting therefore gets
+// a grace period, in which the errors that are normal during a recovery do not count against it.
 
 import type { Node } from '../channels/node.ts'
 
-/** The evidence of a stall that a failed attempt gives. */
+/** The evidence for or against a stall that a failed attempt provides. */
 export type StallSign =
-  /** The node has waited for its group in vain, or the attempt was cut short before the node could say so. */
+  /** The node timed out waiting for its group, or the attempt ended before the node could say so. */
   | 'waiting'
   /** The node has no majority. This is normal during the handshake. */
   | 'no-quorum'
@@ -24,30 +26,42 @@ export interface Stall {
    * `handshake` starts when a node that was waiting says `no-quorum`. A call allows for only one handshake.
    */
   readonly phase: 'detection' | 'handshake'
-  /** The URLs that seem stalled. After its time, a URL needs a new sign of waiting to stay here. */
-  readonly creditedUntilMs: ReadonlyMap<Node, number>
+
+  /** The nodes that appear stalled, each with the end of its grace period. */
+  readonly graceUntilMs: ReadonlyMap<Node, number>
 }
 
-export const noStall: Stall = { phase: 'detection', creditedUntilMs: new Map() }
+export const noStall: Stall = { phase: 'detection', graceUntilMs: new Map() }
 
-/** Time that a group gets after a stall to find its majority again, in milliseconds. */
-const handshakeMs = 5_000
+/** How long a group gets to regain its majority after a stall. */
+const gracePeriodMs = 5_000
 
-export const isStalled = (stall: Stall): boolean => stall.creditedUntilMs.size > 0
+export const isStalled = (stall: Stall): boolean => stall.graceUntilMs.size > 0
 
-/** Returns what a call believes after a failed attempt at `node`. */
+/** Returns the call's view of the stall after a failed attempt at `node`. */
 export function updateStall(stall: Stall, node: Node, sign: StallSign, nowMs: number): Stall {
-  if (sign === 'waiting') return credit(stall, node, nowMs)
-  const untilMs = stall.creditedUntilMs.get(node)
-  if (untilMs === undefined) return stall
+  if (sign === 'waiting') return withGracePeriod(stall, node, nowMs)
+
+  // The other signs matter only for a node that already appears stalled.
+  const graceEndMs = stall.graceUntilMs.get(node)
+  if (graceEndMs === undefined) return stall
+
   if (sign === 'no-quorum' && stall.phase === 'detection') {
-    return credit({ ...stall, phase: 'handshake' }, node, nowMs)
+    return withGracePeriod({ ...stall, phase: 'handshake' }, node, nowMs)
   }
-  if (sign !== 'unrelated' && nowMs < untilMs) return stall
-  return { ...stall, creditedUntilMs: new Map([...stall.creditedUntilMs].filter(([each]) => each !== node)) }
+
+  const isTolerated = sign !== 'unrelated' && nowMs < graceEndMs
+  return isTolerated ? stall : withoutNode(stall, node)
 }
 
-const credit = (stall: Stall, node: Node, nowMs: number): Stall => ({
-  ...stall,
-  creditedUntilMs: new Map(stall.creditedUntilMs).set(node, nowMs + handshakeMs),
-})
+function withGracePeriod(stall: Stall, node: Node, nowMs: number): Stall {
+  const graceUntilMs = new Map(stall.graceUntilMs)
+  graceUntilMs.set(node, nowMs + gracePeriodMs)
+  return { ...stall, graceUntilMs }
+}
+
+function withoutNode(stall: Stall, node: Node): Stall {
+  const graceUntilMs = new Map(stall.graceUntilMs)
+  graceUntilMs.delete(node)
+  return { ...stall, graceUntilMs }
+}

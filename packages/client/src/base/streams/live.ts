@@ -1,14 +1,16 @@
-// Live values: each keeps the current result of a watch, for as long as it has subscribers.
+// A live value holds the current result of a watch for as long as it has subscribers. It reconnects
+// automatically, and resumes from its position, which identifies the last log entry that the result includes.
+// A feed, whose values come from the operation's own code, has no positions.
 
 import { pause } from '@quorate/util'
-import { checkSignalOption, type SignalOptions, throwIfAborted } from '../abort.ts'
-import { inDoubt, ServiceError } from '../errors.ts'
+import { throwIfAborted } from '../abort.ts'
+import { ServiceError } from '../errors.ts'
 import type { Nodes } from '../nodes.ts'
 import type { Request } from '../request.ts'
 import { type Backoff, backoffMs, withJitter } from '../retry/backoff.ts'
 import type { Codec } from '../values.ts'
-import { SortedRows } from './sorted-rows.ts'
-import { type Batch, type Change, hasRows, readBatches } from './watches.ts'
+import { applyBatch } from './apply-batch.ts'
+import { type Change, readBatches } from './watches.ts'
 
 /** The current result of a watch. Its three functions are the arguments of React's `useSyncExternalStore`. */
 export interface Live<Value> {
@@ -17,142 +19,77 @@ export interface Live<Value> {
    * subscriber opens the stream. After the last one, the stream closes, and the value is forgotten.
    */
   readonly subscribe: (listener: () => void) => () => void
+
   /** Returns the same object until something changes. */
   readonly getSnapshot: () => LiveSnapshot<Value>
+
   /** Returns the snapshot before the first result, for server rendering and hydration. */
   readonly getServerSnapshot: () => LiveSnapshot<Value>
 }
 
-/** The state of a live value at one moment. Do not change it: all subscribers share it. */
+/** The state of a live value at one moment. Do not modify it, because all subscribers share it. */
 export interface LiveSnapshot<Value> {
   /**
    * `undefined` until the first result has arrived, and while there is an `error`. For a feed, its last item.
    */
   readonly value: Value | undefined
+
   /**
    * True while a node sends the changes. False if the connection is lost or has been silent for `silenceMs`,
    * or if the node has no majority. `value` is then the last known one. It stays true while the token is
    * refreshed, for at most `silenceMs`.
    */
   readonly isLive: boolean
-  /** The reason why the service has rejected the watch. The client tries again, at least every 30 s. */
+
+  /** Why the service rejected the watch. The client keeps retrying, at least every 30 s. */
   readonly error: ServiceError | undefined
-  /** URL of the node that has sent `value`. */
+
+  /** URL of the node that sent `value`. */
   readonly url: string | undefined
 }
 
-/**
- * The `value` for a watch that yields `Yielded`. The rows of a table are a map in the order of their keys.
- */
+/** The type of `value` for a watch that yields `Yielded`. Table rows become a map sorted by key. */
 export type LiveResult<Yielded> = [Yielded] extends [readonly Change<infer Row>[]]
   ? readonly Change<Row>[] extends Yielded
     ? ReadonlyMap<string, Row>
     : Yielded
   : Yielded
 
-const empty: LiveSnapshot<never> = { value: undefined, isLive: false, error: undefined, url: undefined }
-
-/** Pause after an error. */
-const backoff: Backoff = { firstMs: 1_000, msMax: 30_000 }
-
-const instances = new WeakMap<Nodes, LiveValues>()
-
-/** The live values of one client. */
-export class LiveValues {
-  #nodes: Nodes
-  /** The references are weak, because a render may ask for a value and never subscribe to it. */
-  readonly #byRequest = new Map<string, WeakRef<LiveValue>>()
-  readonly #collected = new FinalizationRegistry<string>((key) => {
-    if (this.#byRequest.get(key)?.deref() === undefined) this.#byRequest.delete(key)
-  })
-  readonly #subscribed = new Set<LiveValue>()
-
-  static of(nodes: Nodes): LiveValues {
-    return instances.get(nodes) ?? new LiveValues(nodes)
-  }
-
-  private constructor(nodes: Nodes) {
-    this.#nodes = nodes
-    this.#attach(nodes)
-  }
-
-  /** Clears all values, and starts them again with the nodes of the next login. */
-  moveTo(nodes: Nodes): void {
-    this.#nodes = nodes
-    this.#attach(nodes)
-    const values = [...this.#subscribed]
-    // A listener may read any value. So all are cleared before the first one is called.
-    for (const value of values) value.clear()
-    for (const value of values) value.open()
-    for (const value of values) value.notify()
-  }
-
-  #attach(nodes: Nodes): void {
-    instances.set(nodes, this)
-    nodes.closed.addEventListener('abort', () => {
-      // This also stops the timers of values that wait after an error.
-      for (const value of this.#subscribed) value.open()
-    })
-  }
-
-  /** Returns the same object for equal requests. */
-  find(request: Request, codec: Codec): Live<unknown> {
-    const key = JSON.stringify([request.path, JSON.parse(`[${request.body}]`, sortFields), codec.mediaType])
-    const known = this.#byRequest.get(key)?.deref()
-    if (known !== undefined) return known
-    const value = new LiveValue({ getNodes: () => this.#nodes, codec, request, subscribed: this.#subscribed })
-    this.#byRequest.set(key, new WeakRef(value))
-    this.#collected.register(value, key)
-    return value
-  }
-
-  /** See `Connection.sync`. */
-  async sync(options: SignalOptions = {}): Promise<void> {
-    checkSignalOption(options)
-    const { signal } = options
-    throwIfAborted(signal)
-    const nodes = this.#nodes
-    const end = new AbortController()
-    signal?.addEventListener('abort', () => end.abort(), { signal: end.signal })
-    const synced = Promise.all(Array.from(this.#subscribed, (value) => value.sync()))
-    const isSynced = await Promise.race([
-      synced,
-      pause(nodes.deadlineMs + nodes.extensionMs, { signal: end.signal }),
-    ])
-    end.abort()
-    throwIfAborted(signal)
-    if (nodes.closed.aborted) throw inDoubt(nodes.closed.reason)
-    if (!isSynced) {
-      throw new ServiceError('unavailable', `No node has updated the live values. ${nodes.problems}`)
-    }
-  }
+const emptySnapshot: LiveSnapshot<never> = {
+  value: undefined,
+  isLive: false,
+  error: undefined,
+  url: undefined,
 }
+
+const errorBackoff: Backoff = { firstMs: 1_000, msMax: 30_000 }
 
 interface LiveSource {
   /** Returns the nodes of the current login. */
   readonly getNodes: () => Nodes
+
   readonly codec: Codec
   readonly request: Request
-  /** Contains the value while it has subscribers. */
+
+  /** The registry's set of values that have subscribers. Each value adds and removes itself. */
   readonly subscribed: Set<LiveValue>
 }
 
-/**
- * A stream's first position includes every command that was confirmed before its request. So `sync` only
- * opens the stream again, from its last position.
- */
-class LiveValue implements Live<unknown> {
+export class LiveValue implements Live<unknown> {
   readonly #source: LiveSource
   readonly #listeners = new Set<() => void>()
-  #snapshot: LiveSnapshot<unknown> = empty
+  #snapshot: LiveSnapshot<unknown> = emptySnapshot
   #position: string | undefined
-  #stream = new AbortController()
-  /** Number of pauses after errors since the last result. */
-  #pauses = 0
-  /** The calls of `sync` that the current request serves; `null` once that request has its first result. */
-  #served: (() => void)[] | null = null
-  /** The calls of `sync` that need a later request. */
-  readonly #waiting: (() => void)[] = []
+  #streamController = new AbortController()
+
+  /** Number of retries after an error since the last result. */
+  #retries = 0
+
+  /** The `sync` calls that the current request will satisfy; `null` if no request is awaiting a result. */
+  #activeSyncs: (() => void)[] | null = null
+
+  /** The `sync` calls that arrived after the current request was sent, and therefore need another one. */
+  readonly #queuedSyncs: (() => void)[] = []
 
   constructor(source: LiveSource) {
     this.#source = source
@@ -160,67 +97,86 @@ class LiveValue implements Live<unknown> {
 
   readonly getSnapshot = (): LiveSnapshot<unknown> => this.#snapshot
 
-  readonly getServerSnapshot = (): LiveSnapshot<unknown> => empty
+  readonly getServerSnapshot = (): LiveSnapshot<unknown> => emptySnapshot
 
   readonly subscribe = (listener: () => void): (() => void) => {
     const { subscribed } = this.#source
-    // One function may be subscribed twice.
+
+    // Wrap the listener, so that subscribing the same function twice creates two subscriptions.
     const notify = (): void => listener()
     this.#listeners.add(notify)
+
     if (!subscribed.has(this)) this.open()
     subscribed.add(this)
+
     return () => {
       this.#listeners.delete(notify)
-      // React unsubscribes and subscribes again within one task, in StrictMode and when a component replaces
-      // another.
-      queueMicrotask(() => this.#listeners.size === 0 && this.#close())
+
+      // Defer closing, because React unsubscribes and resubscribes within one task, both in StrictMode and
+      // when one component replaces another.
+      queueMicrotask(() => this.#closeIfUnused())
     }
   }
 
+  /**
+   * Waits until the value includes every command confirmed so far. Reopening the stream is enough, because a
+   * stream's first position includes every command that was confirmed before its request.
+   */
   sync(): Promise<void> | undefined {
     const isFeed = this.#snapshot.url !== undefined && this.#position === undefined
     if (isFeed) return undefined
+
     return new Promise((resolve) => {
-      this.#waiting.push(resolve)
-      // Frequent calls must not abort each request before it has a result.
-      if (this.#served === null) this.open()
+      this.#queuedSyncs.push(resolve)
+
+      // Let a pending request finish, or frequent calls could abort every request before it has a result.
+      if (this.#activeSyncs === null) this.open()
     })
   }
 
+  /** Replaces the current stream, if any, with one that resumes from the last position. */
   open(): void {
-    this.#stream.abort()
-    this.#stream = new AbortController()
-    void this.#read(this.#stream.signal)
+    this.#streamController.abort()
+    this.#streamController = new AbortController()
+    void this.#follow(this.#streamController.signal)
   }
 
-  #close(): void {
+  #closeIfUnused(): void {
+    if (this.#listeners.size > 0) return
+
     this.#source.subscribed.delete(this)
     this.clear()
   }
 
   /** Closes the stream, and forgets its result and position. Calls no listener. */
   clear(): void {
-    this.#stream.abort()
-    this.#snapshot = empty
+    this.#streamController.abort()
+    this.#snapshot = emptySnapshot
     this.#position = undefined
-    this.#pauses = 0
-    for (const resolve of [...(this.#served?.splice(0) ?? []), ...this.#waiting.splice(0)]) resolve()
+    this.#retries = 0
+
+    const activeSyncs = this.#activeSyncs?.splice(0) ?? []
+    for (const resolve of activeSyncs) resolve()
+    for (const resolve of this.#queuedSyncs.splice(0)) resolve()
   }
 
-  async #read(signal: AbortSignal): Promise<void> {
+  async #follow(signal: AbortSignal): Promise<void> {
     const { getNodes, codec, request } = this.#source
     const nodes = getNodes()
     const markLost = (): void => {
       if (!signal.aborted) this.#publish({ ...this.#snapshot, isLive: false })
     }
-    let timer: ReturnType<typeof setTimeout> | undefined
-    const next = (position: string | undefined): Request => {
-      this.#served = [...(this.#served ?? []), ...this.#waiting.splice(0)]
+
+    let reopenTimer: ReturnType<typeof setTimeout> | undefined
+    const nextRequest = (position: string | undefined): Request => {
+      this.#activateQueuedSyncs()
+
       // The value stays live while `sync` or a new token reopens its stream, but not for longer than a stream
       // may be silent.
-      timer ??= setTimeout(markLost, nodes.silenceMs)
+      reopenTimer ??= setTimeout(markLost, nodes.silenceMs)
       return { ...request, call: { ...request.call, position } }
     }
+
     const options = {
       signal,
       position: this.#position,
@@ -229,41 +185,59 @@ class LiveValue implements Live<unknown> {
       kind: 'wait' as const,
       onFailure: markLost,
     }
+
     try {
-      for await (const batch of readBatches({ nodes, codec }, next, options)) {
+      for await (const batch of readBatches({ nodes, codec }, nextRequest, options)) {
         throwIfAborted(signal)
         if (batch === null) continue
-        clearTimeout(timer)
-        timer = undefined
+
+        clearTimeout(reopenTimer)
+        reopenTimer = undefined
+
         const value = applyBatch(this.#snapshot.value, batch, codec)
-        this.#pauses = 0
-        this.#accept({ value, isLive: true, error: undefined, url: batch.url }, batch.position)
+        this.#retries = 0
+        this.#recordResult({ value, isLive: true, error: undefined, url: batch.url }, batch.position)
       }
     } catch (cause) {
-      clearTimeout(timer)
-      if (signal.aborted) return
-      const error =
-        cause instanceof ServiceError ? cause : new ServiceError('unexpected-response', `${cause}`, { cause })
-      this.#accept({ ...empty, error }, undefined)
-      if (nodes.closed.aborted) return
-      await pause(withJitter(backoffMs(backoff, this.#pauses + 1)), { signal })
-      if (signal.aborted) return
-      this.#pauses += 1
-      this.open()
+      clearTimeout(reopenTimer)
+      if (!signal.aborted) await this.#reportAndRetry(cause, nodes, signal)
     }
   }
 
-  #accept(snapshot: LiveSnapshot<unknown>, position: string | undefined): void {
+  #activateQueuedSyncs(): void {
+    const activeSyncs = this.#activeSyncs ?? []
+    this.#activeSyncs = activeSyncs.concat(this.#queuedSyncs.splice(0))
+  }
+
+  /** Replaces the result with an error, and reopens the stream after a backoff. */
+  async #reportAndRetry(cause: unknown, nodes: Nodes, signal: AbortSignal): Promise<void> {
+    const error =
+      cause instanceof ServiceError ? cause : new ServiceError('unexpected-response', `${cause}`, { cause })
+    this.#recordResult({ ...emptySnapshot, error }, undefined)
+    if (nodes.closed.aborted) return
+
+    await pause(withJitter(backoffMs(errorBackoff, this.#retries + 1)), { signal })
+    if (signal.aborted) return
+
+    this.#retries += 1
+    this.open()
+  }
+
+  #recordResult(snapshot: LiveSnapshot<unknown>, position: string | undefined): void {
     this.#position = position
-    for (const resolve of this.#served ?? []) resolve()
-    this.#served = null
-    if (this.#waiting.length > 0) this.open()
+
+    for (const resolve of this.#activeSyncs ?? []) resolve()
+    this.#activeSyncs = null
+    if (this.#queuedSyncs.length > 0) this.open()
+
     this.#publish(snapshot)
   }
 
   #publish(snapshot: LiveSnapshot<unknown>): void {
     const fields = Object.keys(snapshot) as (keyof typeof snapshot)[]
-    if (fields.every((name) => Object.is(snapshot[name], this.#snapshot[name]))) return
+    const isUnchanged = fields.every((name) => Object.is(snapshot[name], this.#snapshot[name]))
+    if (isUnchanged) return
+
     this.#snapshot = snapshot
     this.notify()
   }
@@ -273,7 +247,7 @@ class LiveValue implements Live<unknown> {
       try {
         listener()
       } catch (error) {
-        // As with an `EventTarget`, the error is uncaught, and the other listeners still run.
+        // Like an `EventTarget`, report the error as uncaught and still run the other listeners.
         queueMicrotask(() => {
           throw error
         })
@@ -286,33 +260,3 @@ class LiveValue implements Live<unknown> {
     return 'LiveValue'
   }
 }
-
-/**
- * Returns the value after a batch. An unchanged value or row keeps its identity, also if the watch starts
- * over.
- */
-function applyBatch(before: unknown, batch: Batch, codec: Codec): unknown {
-  const format = (value: unknown): string => JSON.stringify(codec.encode(value))
-  const reuse = (old: unknown, value: unknown): unknown => (format(old) === format(value) ? old : value)
-  if (!hasRows(batch)) {
-    const last = batch.items.at(-1)
-    if (last === undefined) return before
-    return last.name === 'item' ? last.data : reuse(before, last.data)
-  }
-  const rows = before instanceof SortedRows ? before : SortedRows.empty
-  const changes = new Map<string, unknown>()
-  if (batch.isWhole) for (const key of rows.keys()) changes.set(key, undefined)
-  for (const { key, after } of batch.items.map(({ data }) => data as Change)) {
-    const old = rows.get(key)
-    changes.set(key, old === undefined || after === undefined ? after : reuse(old, after))
-  }
-  return rows.with(changes)
-}
-
-const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1)
-
-/** A reviver with which the order of an object's fields does not matter. */
-const sortFields = (_: string, value: unknown): unknown =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? Object.fromEntries(Object.entries(value).sort(byKey))
-    : value

@@ -1,4 +1,9 @@
-// Watches and events as their callers see them: whole commands, in order, across any number of connections.
+// Turns the raw events from nodes into the watches and event streams that applications iterate over.
+//
+// A node sends a number of items followed by a position, which identifies a log entry. Together they form a
+// batch. Because only complete batches are passed on, and a lost connection resumes from the last position,
+// the caller sees whole commands in order. A feed is a watch without positions, whose items come from the
+// operation's own code and are passed on one by one.
 
 import { checkSignalOption, throwIfAborted } from '../abort.ts'
 import type { Nodes } from '../nodes.ts'
@@ -9,12 +14,13 @@ import { type FollowOptions, follow } from './event-stream.ts'
 /** The values of a watch, or the events of a machine. It starts when it is first read. */
 export interface Stream<Value> extends AsyncIterableIterator<Value, void> {
   /**
-   * Starts the stream now. Once this has resolved, it reports each later command. Read it then, or call
-   * `return`.
+   * Starts the stream without waiting for the first read. Once this resolves, the stream reports every later
+   * command, and you must either read it or call `return`.
    *
-   * @throws {ServiceError} the service rejects the stream, or no node responds
+   * @throws {ServiceError} if the service rejects the stream, or no node responds
    */
   start(): Promise<void>
+
   /** Closes the stream, as leaving a loop does. */
   return(): Promise<IteratorResult<Value, void>>
 }
@@ -26,21 +32,22 @@ export interface StreamOptions {
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
   /**
-   * Called if the watch cannot continue from its position, or now selects other rows. It then yields the
-   * current state again. For rows, that list starts with the deletions that were missed, so a copy becomes
-   * right even without this function.
+   * Called if the watch cannot resume from its position, or now selects different rows. It then yields the
+   * full current state again. For rows, that list starts with the missed deletions, so a local copy ends up
+   * correct even without this callback.
    */
   onStartOver?(): void
+
   /**
-   * Returns the input with which a watch with a feed continues after a lost connection. Default: the first
-   * input. Watches of the state need none.
+   * Returns the input with which a feed resumes after a lost connection. By default, the original input is
+   * used again. Watches of the state do not need this.
    *
-   * @param last the value that was yielded last
+   * @param last the most recently yielded value
    */
   resume?(last: Value): Input
 }
 
-/** An entry of a table was added or changed. If it was deleted, `after` is `undefined`. */
+/** A table row that was added, changed or deleted. For a deletion, `after` is `undefined`. */
 export interface Change<Value = unknown> {
   readonly key: string
   readonly after: Value | undefined
@@ -55,63 +62,55 @@ export interface Item {
 /** The items that lead to a position, or one item of a feed. */
 export interface Batch {
   readonly items: readonly Item[]
+
   /** True if the items describe the whole state, and so replace all earlier ones. */
   readonly isWhole: boolean
+
   /** `undefined` in a feed. */
   readonly position: string | undefined
-  /** The URL that has sent the items. */
+
+  /** The URL that sent the items. */
   readonly url: string
 }
 
+/** Everything needed to open one particular watch or event stream. */
 export interface Source {
   readonly nodes: Nodes
   readonly codec: Codec
   request(input: unknown, position: string | undefined): Request
 }
 
-export const watch = (source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> =>
-  toStream(source, (signal) => readWatch(source, input, options, signal), options)
+export function openWatch(source: Source, input: unknown, options: WatchOptions = {}): Stream<unknown> {
+  return toStream(source, (signal) => readWatch(source, input, options, signal), options)
+}
 
-export const events = (source: Source, options: StreamOptions = {}): Stream<unknown> =>
-  toStream(source, (signal) => readEvents(source, signal), options)
+export function openEvents(source: Source, options: StreamOptions = {}): Stream<unknown> {
+  return toStream(source, (signal) => readEvents(source, signal), options)
+}
 
-/** @param read yields one extra value first, when the stream has started */
-function toStream<Value>(
-  { nodes }: Source,
-  read: (signal: AbortSignal) => AsyncGenerator<Value, void>,
-  options: StreamOptions,
-): Stream<Value> {
+/** Yields `startMarker` as soon as the stream has started, followed by the values for the caller. */
+type Reader = (signal: AbortSignal) => AsyncGenerator<unknown, void>
+
+const startMarker = Symbol('started')
+
+function toStream({ nodes }: Source, read: Reader, options: StreamOptions): Stream<unknown> {
   checkSignalOption(options)
-  const given = options.signal
-  // A generator queues `return` behind a pending `next`. So only an abort closes a quiet stream.
-  const stop = new AbortController()
-  const forward = (): void => stop.abort(given?.reason)
-  async function* readUntilClosed(): AsyncGenerator<Value, void> {
-    throwIfAborted(given)
-    given?.addEventListener('abort', forward)
-    try {
-      for await (const value of read(stop.signal)) {
-        // Values that have already arrived must not outlive their login.
-        throwIfAborted(nodes.closed)
-        yield value
-      }
-    } catch (error) {
-      if (given?.aborted || !stop.signal.aborted) throw error
-    } finally {
-      given?.removeEventListener('abort', forward)
-    }
-  }
-  const values = readUntilClosed()
+  const controller = new AbortController()
+  const values = readUntilClosed(nodes, read, controller, options.signal)
+
+  // Starting consumes the marker, so the caller never sees it.
   let started: Promise<void> | undefined
   const start = (): Promise<void> => {
     started ??= values.next().then(() => {})
     return started
   }
+
   return {
     start,
     next: () => start().then(() => values.next()),
     return() {
-      stop.abort()
+      // A generator queues `return` behind a pending `next`, so only an abort can close an idle stream.
+      controller.abort()
       return values.return()
     },
     [Symbol.asyncIterator]() {
@@ -120,13 +119,40 @@ function toStream<Value>(
   }
 }
 
+/** Runs a reader. Aborting `controller` stops it quietly, whereas `callerSignal` makes it throw. */
+async function* readUntilClosed(
+  nodes: Nodes,
+  read: Reader,
+  controller: AbortController,
+  callerSignal: AbortSignal | undefined,
+): AsyncGenerator<unknown, void> {
+  throwIfAborted(callerSignal)
+  const forwardAbort = (): void => controller.abort(callerSignal?.reason)
+  callerSignal?.addEventListener('abort', forwardAbort)
+
+  try {
+    for await (const value of read(controller.signal)) {
+      // Buffered values must not be delivered after their login has ended.
+      throwIfAborted(nodes.closed)
+      yield value
+    }
+  } catch (error) {
+    const isClosedByReturn = controller.signal.aborted && !callerSignal?.aborted
+    if (!isClosedByReturn) throw error
+  } finally {
+    callerSignal?.removeEventListener('abort', forwardAbort)
+  }
+}
+
 async function* readEvents(source: Source, signal: AbortSignal): AsyncGenerator<unknown, void> {
-  for await (const batch of readBatches(source, (position) => source.request(undefined, position), {
-    signal,
-  })) {
-    // Only with its first position can the stream resume after a lost connection.
-    if (batch?.isWhole) yield
-    for (const { data } of batch?.items ?? []) yield data
+  const request = (position: string | undefined): Request => source.request(undefined, position)
+
+  for await (const batch of readBatches(source, request, { signal })) {
+    if (batch === null) continue
+
+    // The stream counts as started only once it has a position from which it could resume.
+    if (batch.isWhole) yield startMarker
+    for (const { data } of batch.items) yield data
   }
 }
 
@@ -136,39 +162,58 @@ async function* readWatch(
   { onStartOver, resume }: WatchOptions,
   signal: AbortSignal,
 ): AsyncGenerator<unknown, void> {
-  /** Keys of the table, as far as the caller knows. */
-  const keys = new Set<string>()
-  let last: Batch | undefined
+  const knownKeys = new Set<string>()
+  let lastBatch: Batch | undefined
   let hasStarted = false
-  const request = (position: string | undefined): Request =>
-    source.request(resume && last?.items[0]?.name === 'item' ? resume(last.items[0].data) : input, position)
+
+  const request = (position: string | undefined): Request => {
+    const item = lastBatch?.items[0]
+    if (resume && item?.name === 'item') return source.request(resume(item.data), position)
+    return source.request(input, position)
+  }
+
   for await (const batch of readBatches(source, request, { signal })) {
-    if (!hasStarted) yield
+    if (!hasStarted) yield startMarker
     hasStarted = true
     if (batch === null) continue
-    if (batch.isWhole && last !== undefined) onStartOver?.()
-    last = batch
-    const values = batch.items.map(({ data }) => data)
-    yield* hasRows(batch) ? [trackKeys(keys, values as Change[], batch.isWhole)] : values
+
+    if (batch.isWhole && lastBatch !== undefined) onStartOver?.()
+    lastBatch = batch
+    yield* unpackBatch(batch, knownKeys)
   }
 }
 
-/** Only an empty table is described by no item. */
-export const hasRows = ({ items: [first], isWhole }: Batch): boolean =>
-  first === undefined ? isWhole : first.name === 'change'
+/** Returns whether a batch describes table rows. Only an empty table produces a whole batch without items. */
+export function isTableBatch({ items, isWhole }: Batch): boolean {
+  const [firstItem] = items
+  return firstItem === undefined ? isWhole : firstItem.name === 'change'
+}
 
 /**
- * Updates `keys`, and returns the changes. A whole table is preceded by the deletions that the caller has
- * missed.
+ * Returns the values to yield for a batch. All changes to a table form a single value.
+ *
+ * @param knownKeys the keys that exist as far as the caller knows. This function updates them
  */
-function trackKeys(keys: Set<string>, rows: readonly Change[], isWhole: boolean): readonly Change[] {
-  if (isWhole) for (const { key } of rows) keys.delete(key)
-  const changes = isWhole ? [...Array.from(keys, (key) => ({ key, after: undefined })), ...rows] : rows
-  for (const { key, after } of changes) {
-    if (after === undefined) keys.delete(key)
-    else keys.add(key)
+function unpackBatch(batch: Batch, knownKeys: Set<string>): unknown[] {
+  const values = batch.items.map(({ data }) => data)
+  if (!isTableBatch(batch)) return values
+
+  let changes = values as Change[]
+  if (batch.isWhole) {
+    // Any known key that is absent from the whole table was deleted without the caller being told.
+    for (const { key } of changes) knownKeys.delete(key)
+    const missedDeletions = Array.from(knownKeys, (key) => ({ key, after: undefined }))
+    changes = [...missedDeletions, ...changes]
   }
-  return changes
+
+  for (const { key, after } of changes) {
+    if (after === undefined) {
+      knownKeys.delete(key)
+    } else {
+      knownKeys.add(key)
+    }
+  }
+  return [changes]
 }
 
 /**
@@ -186,18 +231,34 @@ export async function* readBatches(
   let { position } = options
   const items: Item[] = []
   let isWhole = false
+
   for await (const { event, data, id, node } of follow(nodes, () => request(position), options)) {
     const { url } = node
-    if (event === 'open' || event === 'start-over') {
-      items.length = 0
-      isWhole = event === 'start-over' || position === undefined
-      if (event === 'open') yield null
-    } else if (event === 'position') {
-      position = id
-      yield { items: items.splice(0), isWhole, position, url }
-      isWhole = false
-    } else if (event === 'item') {
-      yield { items: [{ name: event, data: codec.decode(data) }], isWhole: false, position: undefined, url }
-    } else if (event !== 'missed') items.push({ name: event, data: codec.decode(data) })
+
+    switch (event) {
+      case 'open':
+      case 'start-over':
+        // Discard the incomplete batch.
+        items.length = 0
+        isWhole = event === 'start-over' || position === undefined
+        if (event === 'open') yield null
+        break
+
+      case 'position':
+        position = id
+        yield { items: items.splice(0), isWhole, position, url }
+        isWhole = false
+        break
+
+      case 'item':
+        yield { items: [{ name: event, data: codec.decode(data) }], isWhole: false, position: undefined, url }
+        break
+
+      case 'missed':
+        break
+
+      default:
+        items.push({ name: event, data: codec.decode(data) })
+    }
   }
 }
