@@ -10,22 +10,25 @@ export interface BackupOptions extends ClientOptions {
 }
 
 /**
- * Yields the bytes of a backup, from the first node that has a majority. It contains everything that was
- * confirmed before the first block was requested. Save the bytes with `writeBackup` of `@quorate/storage`,
- * which checks that they are complete.
+ * Streams a backup from the first node that has a majority. The backup contains everything that was confirmed
+ * before the first chunk was requested. Save it with `writeBackup` from `@quorate/storage`, which checks that
+ * it is complete.
  *
- * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator;
- * `unavailable`: no node can respond; `interrupted`: the node or its connection failed during the download
+ * @throws {ServiceError} `identity-needed` or `forbidden` if the client is not authenticated as an operator,
+ * `unavailable` if no node can respond, or `interrupted` if the node or the connection fails during the
+ * download
  */
 export async function* downloadBackup(options: BackupOptions): AsyncGenerator<Uint8Array> {
   checkSignalOption(options)
   const { urls, signal } = options
   const nodes = new Nodes(urls, options)
+
   try {
     const response = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })
     if (response.stream === undefined) throw errorOf(response)
+
     try {
-      // A backup always uses HTTP.
+      // A backup is always downloaded over HTTP, so its chunks are bytes and never strings.
       yield* response.stream as AsyncIterable<Uint8Array>
     } catch (cause) {
       throwIfAborted(signal)

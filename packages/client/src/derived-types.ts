@@ -1,8 +1,8 @@
-// Types that follow from the generated ones, but have no schema in the OpenAPI document.
+// Types that are derived from the generated ones, because the OpenAPI document has no schema for them.
 
 import type { Identity, RowList } from './types.ts'
 
-/** The rights of an identity. */
+/** An identity's role, and the name prefixes that it may access. */
 export type Permissions = Pick<Identity, 'role' | 'prefixes'>
 
 /** The first items that match a search in the machine's state. */

@@ -1,6 +1,11 @@
-/** Formats a size for people, such as `512 bytes` or `1.5 MiB`. */
-export function formatBytes(value: number): string {
-  const units = ['bytes', 'KiB', 'MiB', 'GiB']
-  const unit = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), units.length - 1)
-  return `${unit === 0 ? value : (value / 1024 ** unit).toFixed(1)} ${units[unit]}`
+const units = ['bytes', 'KiB', 'MiB', 'GiB']
+
+/** Formats a size for display, such as `512 bytes` or `1.5 MiB`. */
+export function formatBytes(bytes: number): string {
+  const powerOf1024 = Math.floor(Math.log2(Math.max(bytes, 1)) / Math.log2(1024))
+  const unitIndex = Math.min(powerOf1024, units.length - 1)
+  if (unitIndex === 0) return `${bytes} bytes`
+
+  const amount = bytes / 1024 ** unitIndex
+  return `${amount.toFixed(1)} ${units[unitIndex]}`
 }

@@ -1,4 +1,4 @@
-// Exports of `@quorate/client/internal`: what only our own packages need. Any release may change them.
+// Exports of `@quorate/client/internal`. They are meant for our own packages, and may change in any release.
 
 export { recognizeCopies, TransientMap } from '@quorate/util'
 export { type InputOf, type ResultOf, ServiceCalls } from './base/calls.ts'

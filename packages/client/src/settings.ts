@@ -1,8 +1,14 @@
 import type { Setting } from './types.ts'
 
-/** Says where a value comes from, as in `ann on node 2`. */
+/** Describes where a setting's value comes from, such as `ann on node 2`. */
 export function describeSource({ source, change }: Pick<Setting, 'source' | 'change'>): string {
   if (source === 'default') return source
-  const origin = { command: change?.by ?? 'a command', file: 'corosync.conf', map: 'CMAP' }[source]
+
+  const originBySource = {
+    command: change?.by ?? 'a command',
+    file: 'corosync.conf',
+    map: 'CMAP',
+  }
+  const origin = originBySource[source]
   return change === null ? origin : `${origin} on node ${change.node}`
 }

@@ -49,7 +49,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [
       {
         file: `${client}/base/streams/watches.ts`,
-        text: '...Array.from(keys, (key) => ({ key, after: undefined })), ',
+        text: '...missedDeletions, ',
       },
     ],
   },
@@ -57,13 +57,17 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     report: /The watch has other keys/,
     fault: 'After a compaction, the watch of the store does not report the keys that are gone.',
     changes: [
-      { file: `${client}/store/watch.ts`, text: 'new Map(known)', becomes: 'new Map<string, KeyName>()' },
+      {
+        file: `${client}/store/watch.ts`,
+        text: 'new Map(this.#knownKeys)',
+        becomes: 'new Map<string, KeyName>()',
+      },
     ],
   },
   'store-watch-repeats': {
     report: /The watch repeats/,
     fault: 'The watch of the store repeats changes after a reconnect.',
-    changes: [{ file: `${client}/store/watch.ts`, text: 'after = change.revision' }],
+    changes: [{ file: `${client}/store/watch.ts`, text: 'revision = change.revision' }],
   },
   'position-survives-recovery': {
     report: /other rows than the recovered|The events have reported/,
@@ -114,7 +118,9 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'live-value-survives-logout': {
     fault: "A live value keeps the previous user's rows until those of the next arrive.",
     report: /sees the letter/,
-    changes: [{ file: `${client}/base/streams/live.ts`, text: 'for (const value of values) value.clear()' }],
+    changes: [
+      { file: `${client}/base/streams/live-values.ts`, text: 'for (const value of values) value.clear()' },
+    ],
   },
   'command-changes-its-user': {
     fault: "An open command continues with the next user's token.",
@@ -122,7 +128,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [
       {
         file: `${client}/base/login.ts`,
-        text: 'previous.end(loginEnded())',
+        text: 'previous.end(loginEndedError())',
         becomes:
           'for (const node of previous.all) Object.assign(node, { credentials: this.#nodes.current.credentials })',
       },

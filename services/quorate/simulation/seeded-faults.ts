@@ -5,7 +5,9 @@
 export interface SourceEdit {
   /** Path below the root of the workspace. */
   readonly file: string
+
   readonly text: string
+
   /** Default: the text is removed. */
   readonly becomes?: string
 }
@@ -13,7 +15,9 @@ export interface SourceEdit {
 export interface SeededFault {
   /** Behaviour with the fault. */
   readonly fault: string
+
   readonly changes: readonly SourceEdit[]
+
   /** Start of the name of the scenario that notices it. */
   readonly scenario: string
 }
@@ -37,7 +41,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'reopens-session-after-close': {
     fault: 'A waiting call keeps trying to open a session after its lock client has closed.',
     scenario: 'a closed lock client',
-    changes: [{ file: 'packages/client/src/locks/client.ts', text: 'this.#own.stop()' }],
+    changes: [{ file: 'packages/client/src/locks/client.ts', text: 'this.#ownSession.stop()' }],
   },
   'overtakes-withdrawal': {
     fault: "A lock request does not wait for the withdrawal of the session's previous request.",
@@ -80,8 +84,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${base}/retry/exactly-once.ts`,
-        text: 'numbered ??= number()',
-        becomes: 'numbered = number()',
+        text: 'numbered ??= this.#assignNumber(',
+        becomes: 'numbered = this.#assignNumber(',
       },
     ],
   },
@@ -89,8 +93,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'Behind one address, a client keeps the connection to a node that cannot serve it.',
     scenario: 'behind one address, calls, a watch and a lock',
     changes: [
-      { file: `${base}/retry/loop.ts`, text: 'attempt.flight?.channel.retire()', becomes: 'void attempt' },
-      { file: `${base}/streams/event-stream.ts`, text: 'channel?.retire()\n    //', becomes: '//' },
+      { file: `${base}/retry/loop.ts`, text: 'attempt.inFlight?.channel.retire()', becomes: 'void attempt' },
+      { file: `${base}/streams/event-stream.ts`, text: 'channel?.retire()\n\n    //', becomes: '//' },
     ],
   },
   'trusts-a-hung-daemon': {
@@ -139,7 +143,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${base}/streams/event-stream.ts`,
-        text: 'channel?.retire()\n    //',
+        text: 'channel?.retire()\n\n    //',
         becomes: 'node.reconnect()\n    //',
       },
     ],
@@ -154,7 +158,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'overlooks-sleep': {
     fault: 'After a sleep of its host, a client sends a command that has already expired.',
     scenario: 'the first command after a sleep',
-    changes: [{ file: `${base}/retry/exactly-once.ts`, text: 'return hasSlept ||', becomes: 'return' }],
+    changes: [{ file: `${base}/retry/cluster-clock.ts`, text: 'return hasSlept ||', becomes: 'return' }],
   },
   'trusts-a-gateway': {
     fault: "A gateway's error counts as the response of a node if it is JSON.",
@@ -189,7 +193,9 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'waits-at-mistyped-url': {
     fault: 'A worker waits for ever at a URL that is not that of a node.',
     scenario: 'a URL that has never responded',
-    changes: [{ file: `${base}/retry/decide.ts`, text: '!hasMetNode && foreign.size > 0', becomes: 'false' }],
+    changes: [
+      { file: `${base}/retry/decide.ts`, text: '!hasMetNode && foreignResponses.size > 0', becomes: 'false' },
+    ],
   },
   'expires-during-stall': {
     fault: 'A command expires while its client still waits for a stall to end.',
@@ -271,7 +277,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'takes-late-response-of-another-request': {
     fault: 'A session counts its lease from a later request than the one that has opened it.',
     scenario: 'the late response to an earlier id',
-    changes: [{ file: `${base}/retry/loop.ts`, text: 'this.#late = null' }],
+    changes: [{ file: `${base}/retry/loop.ts`, text: 'this.#lateResults = null' }],
   },
   'borrows-outcome-of-signal': {
     fault: "An aborted command gets the outcome of the signal's reason, which is that of another command.",
@@ -374,7 +380,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'keeps-rows-after-start-over': {
     fault: 'A live value keeps its old rows when its watch starts over.',
     scenario: 'a watch follows a refreshed',
-    changes: [{ file: `${base}/streams/live.ts`, text: 'if (batch.isWhole) for', becomes: 'if (false) for' }],
+    changes: [{ file: `${base}/streams/apply-batch.ts`, text: 'if (batch.isWhole)', becomes: 'if (false)' }],
   },
   'syncs-with-earlier-request': {
     fault: 'A request that was sent before the call of `sync` counts for it.',
@@ -382,8 +388,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${base}/streams/live.ts`,
-        text: 'this.#waiting.push(resolve)',
-        becomes: ';(this.#served ?? this.#waiting).push(resolve)',
+        text: 'this.#queuedSyncs.push(resolve)',
+        becomes: ';(this.#activeSyncs ?? this.#queuedSyncs).push(resolve)',
       },
     ],
   },

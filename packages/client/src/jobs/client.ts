@@ -1,10 +1,10 @@
-// The client of the job service. It uses the service only through HTTP.
+// The client for the job service. A job defines what to run and when, and a run is one execution of a job.
 
 import { Lease } from '@quorate/lease'
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { type InputOf, ServiceCalls } from '../base/calls.ts'
-import { warnProcess } from '../base/channels/node.ts'
-import { type ChangeOptions, orNull } from '../base/conditions.ts'
+import { emitWarning } from '../base/channels/node.ts'
+import { type ChangeOptions, nullIfNotFound } from '../base/conditions.ts'
 import { encodeJson } from '../base/encode.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type {
@@ -25,7 +25,7 @@ export interface PutJobOptions extends ChangeOptions {
   readonly paused?: boolean | undefined
 }
 
-/** `text` is a string that the output or the message must contain. */
+/** Selects runs. `text` matches the runs whose output or message contains that string. */
 export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor' | 'limit'>
 
 /**
@@ -35,17 +35,16 @@ export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor
 export type ScheduleOptions = Omit<InputOf<JobsOperations['queries']['schedule']>, 'text'>
 
 /**
- * `output`: the next part of the output. `end`: the run has ended.
+ * An event from `JobClient.follow`: either the next part of a run's output, or the end of the run.
  *
- * The service keeps only the end of a long output. `missed` is the number of characters that are lost just
+ * The service keeps only the tail of a long output. `missed` is the number of characters that were lost just
  * before `text`.
  */
 export type RunEvent =
   | { readonly type: 'output'; readonly text: string; readonly missed: number }
   | { readonly type: 'end'; readonly run: RunInfo }
 
-/** A spec is stored as JSON. So a Date in its `input` becomes a string, and NaN is rejected. */
-const toStored = (spec: JobSpec): JobSpec => JSON.parse(encodeJson(spec) ?? 'null')
+const jobsPerPage = 1_000
 
 /**
  * A client of the job service. All its methods can throw a `ServiceError`. If a node fails, the client sends
@@ -61,10 +60,11 @@ const toStored = (spec: JobSpec): JobSpec => JSON.parse(encodeJson(spec) ?? 'nul
 export class JobClient implements AsyncDisposable {
   readonly #calls: JobCalls
   readonly #options: ClientOptions
-  /** Ends when the client is closed. */
-  readonly #open = new Lease({})
 
-  /** @throws {TypeError} an entry of `urls` is not a URL */
+  /** Ends when the client is closed, which stops all calls to `work`. */
+  readonly #openLease = new Lease({})
+
+  /** @throws {TypeError} if an entry of `urls` is not a URL */
   constructor(options: ClientOptions) {
     this.#calls = openCalls(options)
     this.#options = options
@@ -72,69 +72,84 @@ export class JobClient implements AsyncDisposable {
 
   /** Yields the jobs whose names start with `prefix`, ordered by name. */
   list(prefix = ''): AsyncGenerator<JobInfo> {
-    return this.#calls.list('list', { prefix, limit: 1_000 })
+    return this.#calls.list('list', { prefix, limit: jobsPerPage })
   }
 
-  /** Returns a job with its next times and its last runs, or `null` if it does not exist. */
+  /** Returns a job with its next due times and its recent runs, or `null` if it does not exist. */
   get(job: string): Promise<JobDetails | null> {
-    return orNull(() => this.#calls.query('get', { job }))
+    return nullIfNotFound(() => this.#calls.query('get', { job }))
   }
 
   /**
    * Creates or replaces a job.
    *
-   * @throws {ServiceError} `revision-mismatch`: the condition does not hold; `identity-needed`: the job has a
-   *   command or request, and the client has not proven who it is
+   * @throws {ServiceError} `revision-mismatch` if the condition does not hold, or `identity-needed` if the
+   * job has a command or request and the client is not authenticated
    */
   async put(job: string, spec: JobSpec, { condition, paused }: PutJobOptions = {}): Promise<JobChange> {
-    return await this.#calls.submit('put', { job, spec: toStored(spec), condition, paused })
+    return await this.#calls.submit('put', { job, spec: normalizeSpec(spec), condition, paused })
   }
 
   /**
-   * Makes those checks of `put` that do not depend on other jobs, and changes nothing. Without `spec`, it
-   * checks a deletion. Returns what the change means for each quota, so that the caller can add up several
+   * Runs the checks of `put` that do not depend on other jobs, without changing anything. Omit `spec` to
+   * check a deletion. Returns the change's effect on each quota, so that the caller can add up several
    * changes.
    *
-   * @throws {ServiceError} as `put`
+   * @throws {ServiceError} in the same cases as `put`
    */
   async checkChange(job: string, spec?: JobSpec): Promise<readonly QuotaUse[]> {
-    return await this.#calls.query('checkChange', { job, spec: spec && toStored(spec) })
+    return await this.#calls.query('checkChange', { job, spec: spec && normalizeSpec(spec) })
   }
 
   /**
    * Deletes a job with its history, and stops its runs. Returns false if it did not exist.
    *
-   * @throws {ServiceError} `revision-mismatch`: the condition does not hold
+   * @throws {ServiceError} `revision-mismatch` if the condition does not hold
    */
   async delete(job: string, { condition }: ChangeOptions = {}): Promise<boolean> {
-    return (await orNull(() => this.#calls.submit('delete', { job, condition }))) !== null
+    const result = await nullIfNotFound(() => this.#calls.submit('delete', { job, condition }))
+    return result !== null
   }
 
-  /** Pauses a job. Until `resume`, it starts only by hand. @throws {ServiceError} `not-found` */
+  /**
+   * Pauses a job, so that it can only be started manually until it is resumed.
+   *
+   * @throws {ServiceError} `not-found`
+   */
   async pause(job: string): Promise<void> {
     await this.#calls.submit('pause', { job, paused: true })
   }
 
-  /** Resumes a paused job. @throws {ServiceError} `not-found` */
+  /**
+   * Resumes a paused job.
+   *
+   * @throws {ServiceError} `not-found`
+   */
   async resume(job: string): Promise<void> {
     await this.#calls.submit('pause', { job, paused: false })
   }
 
   /** Lets a group that was restored from a backup run jobs. Returns false if they were not on hold. */
   async resumeRestored(): Promise<boolean> {
-    return (await this.#calls.submit('resumeRestored', undefined)).resumed
+    const { resumed } = await this.#calls.submit('resumeRestored', undefined)
+    return resumed
   }
 
   /**
    * Starts a job now. Returns the ids of its runs: several if it runs on every node.
    *
-   * @throws {ServiceError} `not-found`; `not-startable`: the message says why
+   * @throws {ServiceError} `not-found`, or `not-startable` with the reason in its message
    */
   async run(job: string): Promise<readonly number[]> {
-    return (await this.#calls.submit('run', { job })).runs
+    const { runs } = await this.#calls.submit('run', { job })
+    return runs
   }
 
-  /** Stops a run. Has no effect if it has ended already. @throws {ServiceError} `not-found` */
+  /**
+   * Stops a run. Has no effect if the run has already finished.
+   *
+   * @throws {ServiceError} `not-found`
+   */
   async stop(run: number): Promise<void> {
     await this.#calls.submit('stop', { run })
   }
@@ -146,10 +161,14 @@ export class JobClient implements AsyncDisposable {
 
   /** Returns a run with its attempts, or `null` if it does not exist or is no longer kept. */
   getRun(run: number): Promise<RunDetails | null> {
-    return orNull(() => this.#calls.query('getRun', { run }))
+    return nullIfNotFound(() => this.#calls.query('getRun', { run }))
   }
 
-  /** Returns the output so far. Only the end of a long output is kept. @throws {ServiceError} `not-found` */
+  /**
+   * Returns a run's output so far. Only the tail of a long output is kept.
+   *
+   * @throws {ServiceError} `not-found`
+   */
   output(run: number): Promise<string> {
     return this.#calls.query('output', { run })
   }
@@ -162,13 +181,16 @@ export class JobClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   async *follow(run: number, options: SignalOptions = {}): AsyncGenerator<RunEvent> {
+    // Offset of the next expected character, from which a new stream resumes.
     let from = 0
+
     for await (const { value } of this.#calls.stream('output', () => ({ run, from }), options)) {
       if (value === null) continue
       if (value.type === 'end') {
         yield value
         return
       }
+
       const { text, end } = value
       const missed = end - text.length - from
       from = end
@@ -188,11 +210,13 @@ export class JobClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   async *changes(options: SignalOptions = {}): AsyncGenerator<readonly string[]> {
-    for await (const { value } of this.#calls.stream('changes', () => undefined, options)) yield value ?? []
+    for await (const { value } of this.#calls.stream('changes', () => undefined, options)) {
+      yield value ?? []
+    }
   }
 
   /**
-   * Performs jobs with handlers in this process, until the signal fires or the client is closed. Then waits
+   * Runs jobs with handlers in this process, until the signal fires or the client is closed. Then waits
    * until the last run has finished.
    *
    * ```ts
@@ -200,16 +224,18 @@ export class JobClient implements AsyncDisposable {
    * ```
    *
    * The group gives each run to one of the applications that have its handler. If no node responds, the
-   * client tries again without a timeout.
+   * client retries indefinitely.
    */
   async work(handlers: Readonly<Record<string, Handler>>, options: SignalOptions = {}): Promise<void> {
     checkHandlers(handlers)
     checkSignalOption(options)
+
     // Separate connections, because `performWork` may have to switch to a node that permits handlers.
     const calls = openCalls(this.#options)
-    const working = new Lease({ within: [this.#open], signal: options.signal })
+    const working = new Lease({ within: [this.#openLease], signal: options.signal })
+
     try {
-      await performWork(calls, handlers, working.signal, this.#options.warn ?? warnProcess)
+      await performWork(calls, handlers, working.signal, this.#options.warn ?? emitWarning)
     } finally {
       working.dispose()
       calls.nodes.close()
@@ -217,7 +243,7 @@ export class JobClient implements AsyncDisposable {
   }
 
   async close(): Promise<void> {
-    this.#open.end()
+    this.#openLease.end()
     this.#calls.nodes.close()
   }
 
@@ -231,5 +257,11 @@ export class JobClient implements AsyncDisposable {
   }
 }
 
-const openCalls = (options: ClientOptions): JobCalls =>
-  new ServiceCalls(new Nodes(options.urls, options), 'jobs')
+function openCalls(options: ClientOptions): JobCalls {
+  return new ServiceCalls(new Nodes(options.urls, options), 'jobs')
+}
+
+/** Specs are stored as JSON, so a Date in the `input` becomes a string, and NaN is rejected. */
+function normalizeSpec(spec: JobSpec): JobSpec {
+  return JSON.parse(encodeJson(spec) ?? 'null')
+}

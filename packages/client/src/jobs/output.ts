@@ -1,10 +1,12 @@
-// The output of one attempt, until it is reported to the group.
+// Buffers the output of a running job until it is reported to the group. Like the group, the buffer keeps
+// only the tail of a long output, and it counts the characters that it drops.
 
-/** Maximum number of characters of a run's output. The start of a longer one is dropped. */
+/** Maximum number of characters that are kept of a run's output. */
 export const outputSizeMax: number = 64 * 1024
 
 export interface OutputPart {
   readonly text: string
+
   /**
    * Number of characters just before `text` that were never reported, because the group would drop them
    * anyway.
@@ -13,29 +15,35 @@ export interface OutputPart {
 }
 
 export class Output {
-  #waiting = ''
+  #buffer = ''
   #omitted = 0
 
-  /** Number of characters that wait to be reported. */
+  /** Number of characters waiting to be reported. */
   get length(): number {
-    return this.#waiting.length
+    return this.#buffer.length
   }
 
   /**
-   * @param omitted number of characters that are missing before `text`. Everything before them is omitted,
-   * too
+   * Appends text to the buffer.
+   *
+   * @param omitted number of characters that are missing before `text`. If there is such a gap, everything
+   * that was buffered before it is dropped too
    */
   add(text: string, omitted = 0): void {
     if (text === '') return
-    const length = this.#waiting.length + omitted + text.length
-    this.#waiting = (omitted > 0 ? text : this.#waiting + text).slice(-outputSizeMax)
-    this.#omitted += length - this.#waiting.length
+
+    const totalLength = this.#buffer.length + omitted + text.length
+    const contiguousText = omitted > 0 ? text : this.#buffer + text
+
+    this.#buffer = contiguousText.slice(-outputSizeMax)
+    this.#omitted += totalLength - this.#buffer.length
   }
 
-  /** Returns the next part of the output. */
+  /** Removes and returns up to `lengthMax` characters from the start of the buffer. */
   take(lengthMax: number): OutputPart {
-    const part = { text: this.#waiting.slice(0, lengthMax), omitted: this.#omitted }
-    this.#waiting = this.#waiting.slice(lengthMax)
+    const part = { text: this.#buffer.slice(0, lengthMax), omitted: this.#omitted }
+
+    this.#buffer = this.#buffer.slice(lengthMax)
     this.#omitted = 0
     return part
   }

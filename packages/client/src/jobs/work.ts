@@ -1,14 +1,15 @@
-// Runs jobs in the process of an application.
+// Runs job handlers inside an application's process.
 //
-// The node that hands a run over also gives the application a lease. The application starts the handler only
-// with a lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time,
-// even if the application or the node is cut off.
+// The node that assigns a run also grants the application a lease. The handler starts only once the
+// application holds that lease, and is aborted when the lease ends. This keeps a run from executing in two
+// places at the same time, even if the application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/lease'
 import { pause, reasonOf, stackOf } from '@quorate/util'
 import type { ServiceCalls } from '../base/calls.ts'
 import type { Node } from '../base/channels/node.ts'
-import { rejectField } from '../base/encode.ts'
+import { throwInvalidField } from '../base/encode.ts'
+import type { RetryOptions } from '../base/retry/loop.ts'
 import { policies } from '../base/retry/policies.ts'
 import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
 import { Output } from './output.ts'
@@ -20,11 +21,13 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
   /** The `input` of the job. */
   // biome-ignore lint/suspicious/noExplicitAny: only the author of the job knows its type.
   readonly input: any
+
   /**
    * Fires when the handler must stop immediately: the run was stopped, took too long, or may soon start
    * elsewhere.
    */
   readonly signal: AbortSignal
+
   /** Adds a line to the output of the run. */
   log(line: string): void
 }
@@ -36,31 +39,29 @@ export type Handler = (work: Work) => unknown
 
 type Warn = (message: string) => void
 
-/** A handler that still runs this long after its signal causes a warning, in milliseconds. */
-const stopMsMax = 5_000
+/** A handler that is still running this long after its signal fired causes a warning. */
+const stopWarningMs = 5_000
 
-/**
- * Time between two renewals, which also carry the output. A lease that is about to end gets a quarter of its
- * rest.
- */
-const renewalMs = { usual: 1_250, least: 250 }
+/** Renewals, which also carry the output, are sent after a quarter of the lease, within these bounds. */
+const renewalIntervalMsMin = 250
+const renewalIntervalMsMax = 1_250
 
-/**
- * How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the
- * run up.
- */
-const firstLeaseMs = 10_000
+/** How long to ask a silent node for the first lease. By then, it has normally given up on the run. */
+const firstLeaseTimeoutMs = 10_000
 
-/** Maximum number of characters of output in one request. */
-const outputMax = 10_000
+/** Maximum number of output characters in one request. */
+const outputPerRequestMax = 10_000
 
-/** @throws {ServiceError} `bad-request` */
+const errorMessageLengthMax = 1_000
+
+/** @throws {ServiceError} `bad-request` unless `handlers` is an object whose values are all functions */
 export function checkHandlers(handlers: Readonly<Record<string, Handler>>): void {
   if (typeof handlers !== 'object' || handlers === null) {
-    rejectField('handlers', 'be an object with a function for each name', handlers)
+    throwInvalidField('handlers', 'be an object with a function for each name', handlers)
   }
+
   for (const [name, handler] of Object.entries(handlers)) {
-    if (typeof handler !== 'function') rejectField(`handlers.${name}`, 'be a function', handler)
+    if (typeof handler !== 'function') throwInvalidField(`handlers.${name}`, 'be a function', handler)
   }
 }
 
@@ -74,20 +75,17 @@ export async function performWork(
   const input = { handlers: Object.keys(handlers) }
   const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
   const workers = new Map<RunWorker, Promise<unknown>>()
+
   try {
     for await (const { value, node } of calls.stream('attempts', () => input, retry)) {
       if (value?.type === 'stop') {
-        for (const worker of workers.keys()) {
-          if (worker.run.run === value.run) worker.abort(new Error('The run was stopped'))
-        }
+        stopRun(workers.keys(), value.run)
+      } else if (value?.type === 'run') {
+        const handler = handlers[value.run.handler] as Handler
+        const worker = new RunWorker(calls, node, value.run, warn)
+        const finished = worker.perform(handler).finally(() => workers.delete(worker))
+        workers.set(worker, finished)
       }
-      if (value?.type !== 'run') continue
-      const { run } = value
-      const worker = new RunWorker(calls, node, run, warn)
-      workers.set(
-        worker,
-        worker.perform(handlers[run.handler] as Handler).finally(() => workers.delete(worker)),
-      )
     }
   } catch (error) {
     if (!signal.aborted) throw error
@@ -96,49 +94,63 @@ export async function performWork(
   }
 }
 
-type Outcome = { readonly ok: boolean; readonly message?: string }
+function stopRun(workers: Iterable<RunWorker>, runId: number): void {
+  for (const worker of workers) {
+    if (worker.assignment.run === runId) worker.abort(runStoppedError())
+  }
+}
 
-const nodeLost = (): Error => new Error('The node that sent this run does not respond')
+interface Outcome {
+  readonly ok: boolean
+  readonly message?: string
+}
 
-/** Performs one run. It sends one request at a time, so that their parts of the output stay in order. */
+const runStoppedError = (): Error => new Error('The run was stopped')
+const nodeLostError = (): Error => new Error('The node that sent this run does not respond')
+
+/** Performs one run. It sends one request at a time, so that the output stays in order. */
 class RunWorker {
-  readonly run: HandlerRun
+  readonly assignment: HandlerRun
   readonly #calls: JobCalls
   readonly #node: Node
   readonly #warn: Warn
-  /**
-   * The lease that the node grants. Once it has ended, the node no longer waits for the outcome. `null` at
-   * first.
-   */
+
+  /** `null` until the node grants it. Once it has ended, the node no longer waits for the outcome. */
   #lease: RenewableLease | null = null
+
   /** Ends when the run is stopped. The node then still waits for the outcome. */
-  readonly #wanted = new Lease({})
+  readonly #untilStopped = new Lease({})
+
+  /** Duration of the most recent grant. */
   #leaseMs = 0
-  /** Output that was not sent. */
+
+  /** Output that has not been sent yet. */
   readonly #output = new Output()
 
-  /** @param node URL that has sent the run */
-  constructor(calls: JobCalls, node: Node, run: HandlerRun, warn: Warn) {
-    this.#warn = warn
-    this.run = run
+  /** @param node the node that assigned the run */
+  constructor(calls: JobCalls, node: Node, assignment: HandlerRun, warn: Warn) {
+    this.assignment = assignment
     this.#calls = calls
     this.#node = node
+    this.#warn = warn
   }
 
   abort(reason: Error): void {
-    this.#wanted.end(reason)
+    this.#untilStopped.end(reason)
   }
 
   async perform(handler: Handler): Promise<void> {
-    // The node grants a lease once the group knows that the run starts. A dead host can delay this for long.
-    while (this.#lease === null && !this.#wanted.signal.aborted) await this.#send()
+    // The node grants a lease once the group knows that the run is starting, which can take a long time if a
+    // host has died.
+    while (this.#lease === null && !this.#untilStopped.signal.aborted) await this.#renew()
     const lease = this.#lease
     if (lease === null) return
-    const work = new Lease({ within: [this.#wanted, lease] })
+
+    const handlerLease = new Lease({ within: [this.#untilStopped, lease] })
     try {
-      if (!work.signal.aborted) await this.#runWithin(lease, handler, work.signal)
+      if (!handlerLease.signal.aborted) await this.#runWithin(lease, handler, handlerLease.signal)
     } finally {
-      work.dispose()
+      handlerLease.dispose()
       lease.dispose()
     }
   }
@@ -147,83 +159,89 @@ class RunWorker {
   async #runWithin(lease: Lease, handler: Handler, signal: AbortSignal): Promise<void> {
     const finished = new AbortController()
     signal.addEventListener('abort', () => void this.#warnUnlessFinished(finished.signal))
-    const called = this.#call(handler, signal).finally(() => finished.abort())
+    const pendingOutcome = this.#callHandler(handler, signal).finally(() => finished.abort())
+
     while (!finished.signal.aborted && !lease.signal.aborted) {
-      await pause(Math.max(Math.min(this.#leaseMs / 4, renewalMs.usual), renewalMs.least), {
-        signal: finished.signal,
-      })
-      if (!finished.signal.aborted) await this.#send()
+      const intervalMs = Math.max(Math.min(this.#leaseMs / 4, renewalIntervalMsMax), renewalIntervalMsMin)
+      await pause(intervalMs, { signal: finished.signal })
+      if (!finished.signal.aborted) await this.#renew()
     }
-    const outcome = await called
-    // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest
-    // first.
-    while (this.#output.length > outputMax && !lease.signal.aborted) await this.#send()
+    const outcome = await pendingOutcome
+
+    // Use renewals to flush the output that does not fit into the final request.
+    while (this.#output.length > outputPerRequestMax && !lease.signal.aborted) await this.#renew()
+
     // If the lease was lost, the run counts as lost, even if the handler has succeeded.
-    await this.#send(outcome)
+    await this.#report(outcome)
   }
 
   async #warnUnlessFinished(finished: AbortSignal): Promise<void> {
-    await pause(stopMsMax, { signal: finished })
+    await pause(stopWarningMs, { signal: finished })
     if (finished.aborted) return
-    const { handler, run } = this.run
-    const message = `The handler '${handler}' of run ${run} still runs ${stopMsMax / 1000} seconds after its signal has fired, so the job may run twice at the same time. Pass the signal to everything that it awaits`
+
+    const { handler, run } = this.assignment
+    const message = `The handler '${handler}' of run ${run} still runs ${stopWarningMs / 1000} seconds after its signal has fired, so the job may run twice at the same time. Pass the signal to everything that it awaits`
     this.#output.add(`${message}\n`)
     this.#warn(message)
   }
 
-  async #call(handler: Handler, signal: AbortSignal): Promise<Outcome> {
+  async #callHandler(handler: Handler, signal: AbortSignal): Promise<Outcome> {
     const log = (line: string): void => this.#output.add(`${line}\n`)
+
     try {
-      await handler({ ...this.run, signal, log })
+      await handler({ ...this.assignment, signal, log })
       return { ok: true }
     } catch (error) {
-      // A handler that throws its signal's reason has only obeyed.
+      // A handler that throws the abort reason was cancelled, so its stack is not logged.
       if (!signal.aborted || error !== signal.reason) log(stackOf(error))
-      return { ok: false, message: reasonOf(error).slice(0, 1_000) }
+      return { ok: false, message: reasonOf(error).slice(0, errorMessageLengthMax) }
     }
   }
 
-  /** Reports the outcome, or renews the lease if there is none. Tries for as long as the lease lasts. */
-  async #send(outcome?: Outcome): Promise<void> {
+  #renew(): Promise<void> {
+    return this.#report(undefined)
+  }
+
+  /**
+   * Sends the next part of the output, with either the outcome or a lease renewal. It retries for as long as
+   * the lease lasts, and aborts the run if that fails.
+   */
+  async #report(outcome: Outcome | undefined): Promise<void> {
     const calls = this.#calls
-    const { run, token, node } = this.run
-    const { text: output, omitted } = this.#output.take(outputMax)
-    const request = calls.request('commands', outcome ? 'endAttempt' : 'renewAttempt', {
-      run,
-      token,
-      node,
-      output,
-      omitted,
-      ...outcome,
-    })
-    const limit =
-      this.#lease === null
-        ? { untilMs: performance.now() + firstLeaseMs }
-        : { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY }
-    // Only the node that has assigned an attempt knows it. Behind a balancer, another connection may reach
-    // that node.
-    const policy = policies.renewal(
-      'run-ended',
-      this.#lease?.expiresAtMs ?? Number.POSITIVE_INFINITY,
-      this.#node,
-    )
+    const { run, token, node } = this.assignment
+    const { text: output, omitted } = this.#output.take(outputPerRequestMax)
+    const command = outcome === undefined ? 'renewAttempt' : 'endAttempt'
+    const request = calls.request('commands', command, { run, token, node, output, omitted, ...outcome })
+
+    // The call is pinned to one URL, because only the node that assigned the attempt knows about it. Behind a
+    // load balancer, a new connection to that URL may reach the right node.
+    const leaseEndMs = this.#lease?.expiresAtMs ?? Number.POSITIVE_INFINITY
+    const policy = policies.renewal('run-ended', leaseEndMs, this.#node)
+
     try {
-      const response = await calls.nodes.ask(request, limit, policy)
+      const response = await calls.nodes.ask(request, this.#retryOptions(), policy)
       const granted = calls.read<RunLease | undefined>(response)
-      if (outcome === undefined) this.#extend(granted as RunLease, response.sentAtMs)
+      if (outcome === undefined) this.#extendLease(granted as RunLease, response.sentAtMs)
     } catch (error) {
       this.abort(error as Error)
       this.#lease?.end(error as Error)
     }
   }
 
-  #extend({ leaseMs, isStopped }: RunLease, sentAtMs: number): void {
-    if (isStopped) this.abort(new Error('The run was stopped'))
+  #retryOptions(): RetryOptions {
+    if (this.#lease === null) return { untilMs: performance.now() + firstLeaseTimeoutMs }
+    return { signal: this.#lease.signal, untilMs: Number.POSITIVE_INFINITY }
+  }
+
+  #extendLease({ leaseMs, isStopped }: RunLease, sentAtMs: number): void {
+    if (isStopped) this.abort(runStoppedError())
     const expiresAtMs = sentAtMs + leaseMs
-    // The lease has already ended if the response is late, for example because this process was suspended.
+
+    // The grant may have expired before it was read, for example if this process was suspended.
     if (expiresAtMs <= performance.now()) return
+
     this.#leaseMs = leaseMs
-    this.#lease ??= new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLost })
+    this.#lease ??= new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLostError })
     this.#lease.extend(expiresAtMs)
   }
 }

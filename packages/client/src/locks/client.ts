@@ -1,16 +1,16 @@
-// The client of the lock service. It acquires locks, opens sessions, and has the functions that need no
-// session.
+// The client for the lock service. Every lock is held by a session, which the client keeps alive. The client
+// has its own session for `acquire`, and applications that need different settings can open more.
 
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { ServiceCalls } from '../base/calls.ts'
-import { warnProcess } from '../base/channels/node.ts'
+import { emitWarning } from '../base/channels/node.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type { LockInfo, RequestInfo } from '../types.ts'
 import type { LockCalls } from './commands.ts'
 import type { AcquireOptions, Lock, Want } from './lock.ts'
-import { changes, watch } from './lock-info.ts'
+import { pollLock, watchLocks } from './lock-info.ts'
 import { OwnSession } from './own-session.ts'
-import { type CampaignOptions, Session, type SessionOptions, throwTimeout } from './session.ts'
+import { type CampaignOptions, Session, type SessionOptions, timeoutError } from './session.ts'
 
 /**
  * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all
@@ -38,19 +38,15 @@ import { type CampaignOptions, Session, type SessionOptions, throwTimeout } from
 export class LockClient implements AsyncDisposable {
   readonly #calls: LockCalls
   readonly #sessions = new Set<Session>()
-  readonly #own: OwnSession
+  readonly #ownSession: OwnSession
   readonly #warn: (message: string) => void
 
-  /** @throws {TypeError} an entry of `urls` is not a URL */
+  /** @throws {TypeError} if an entry of `urls` is not a URL */
   constructor({ urls, ...options }: ClientOptions) {
-    const { warn = warnProcess } = options
+    const { warn = emitWarning } = options
     this.#calls = new ServiceCalls(new Nodes(urls, options), 'locks')
-    this.#own = new OwnSession((signal) => this.openSession({ signal }), this.#calls.nodes)
-    let last = ''
-    this.#warn = (message) => {
-      if (message !== last) warn(message)
-      last = message
-    }
+    this.#ownSession = new OwnSession((signal) => this.openSession({ signal }), this.#calls.nodes)
+    this.#warn = suppressRepeats(warn)
   }
 
   /**
@@ -60,11 +56,14 @@ export class LockClient implements AsyncDisposable {
    * session ends, its locks are lost for good, and their signals fire. Waiting and later calls then use a new
    * session.
    *
-   * @throws as `Session.acquire` and `openSession`
+   * @throws in the same cases as `Session.acquire` and `openSession`
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
     checkSignalOption(options)
-    return (await this.#own.acquire(wants, options)) ?? throwTimeout(wants, options)
+
+    const lock = await this.#ownSession.acquire(wants, options)
+    if (lock === null) throw timeoutError(wants, options)
+    return lock
   }
 
   /** Like `acquire`, without waiting. Returns `null` if the locks cannot all be granted immediately. */
@@ -73,7 +72,7 @@ export class LockClient implements AsyncDisposable {
     options: Omit<AcquireOptions, 'waitMs'> = {},
   ): Promise<Lock | null> {
     checkSignalOption(options)
-    return this.#own.acquire(wants, { ...options, waitMs: 0 })
+    return this.#ownSession.acquire(wants, { ...options, waitMs: 0 })
   }
 
   /** Takes part in an election, as `Session.campaign` does, with the session of `acquire`. */
@@ -83,20 +82,22 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Opens a session, and keeps it alive until it is closed. Use it for another TTL, grace or lock delay than
-   * that of `acquire`. After an outage longer than its TTL, it has ended for good.
+   * Opens a session, and keeps it alive until it is closed. Use this if you need a different TTL, grace
+   * period or lock delay than `acquire` provides. An outage longer than the TTL ends the session permanently.
    *
-   * @throws {ServiceError} `too-many-sessions`; `bad-request`: `graceMs` is too long
+   * @throws {ServiceError} `too-many-sessions`, or `bad-request` if `graceMs` is too long
    */
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const session = await Session.open(this.#calls, options, this.#warn)
     const { signal } = session
+
     // The session may have expired before the response arrived.
     if (signal.aborted) return session
+
     this.#sessions.add(session)
     const forget = (): void => void this.#sessions.delete(session)
-    // The session stays in `#sessions` until it is closed, because the client's `close` waits for these
-    // sessions.
+
+    // Keep the session registered until it has finished closing, so that the client's `close` waits for it.
     signal.addEventListener('abort', () => void session.close().then(forget, forget))
     return session
   }
@@ -117,16 +118,17 @@ export class LockClient implements AsyncDisposable {
    */
   async *observe(election: string, options: SignalOptions = {}): AsyncGenerator<RequestInfo | null> {
     checkSignalOption(options)
-    let before: string | undefined
-    for await (const { holders } of changes(this.#calls, election, options.signal)) {
+    let previousJson: string | undefined
+
+    for await (const { holders } of pollLock(this.#calls, election, options.signal)) {
       const leader = holders[0] ?? null
-      const text = JSON.stringify(leader)
-      if (text !== before) yield leader
-      before = text
+      const leaderJson = JSON.stringify(leader)
+      if (leaderJson !== previousJson) yield leader
+      previousJson = leaderJson
     }
   }
 
-  /** Returns who holds a lock and who waits for it. Works also for a lock that nobody uses. */
+  /** Returns who holds a lock and who waits for it. This also works for an unused lock. */
   get(lock: string): Promise<LockInfo> {
     return this.#calls.query('get', { lock })
   }
@@ -140,23 +142,24 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the locks that `list` yields, and then each lock again when it has changed. If changes follow
-   * quickly, some are skipped, but never the last.
+   * Yields the same locks as `list`, and then yields a lock again whenever it changes. Rapid changes may be
+   * coalesced, but the latest state is always reported.
    *
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<LockInfo> {
     checkSignalOption(options)
-    return watch(this.#calls, prefix, options.signal)
+    return watchLocks(this.#calls, prefix, options.signal)
   }
 
   /**
-   * Takes a lock away from all who hold it. Returns how many requests held it. Needs the role `operator`.
+   * Takes a lock away from all of its holders. Returns how many requests held it. Needs the role `operator`.
    *
-   * @throws {ServiceError} `no-lock`: nobody holds it
+   * @throws {ServiceError} `no-lock` if nobody holds it
    */
   async forceRelease(lock: string): Promise<number> {
-    return (await this.#calls.submit('forceRelease', { lock })).requests
+    const { requests } = await this.#calls.submit('forceRelease', { lock })
+    return requests
   }
 
   /**
@@ -167,17 +170,25 @@ export class LockClient implements AsyncDisposable {
   async close(options: SignalOptions = {}): Promise<void> {
     checkSignalOption(options)
     const { signal } = options
-    const stop = (): void => this.#calls.nodes.close()
-    if (signal?.aborted) stop()
-    else signal?.addEventListener('abort', stop)
-    this.#own.stop()
-    const outcomes: PromiseSettledResult<void>[] = []
-    // Sessions may be opened while others are being closed.
-    while (this.#sessions.size > 0) {
-      outcomes.push(...(await Promise.allSettled([...this.#sessions].map((session) => session.close()))))
+
+    const disconnect = (): void => this.#calls.nodes.close()
+    if (signal?.aborted) {
+      disconnect()
+    } else {
+      signal?.addEventListener('abort', disconnect)
     }
-    this.#calls.nodes.close()
-    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
+    this.#ownSession.stop()
+
+    // This is a loop because new sessions may be opened while others are being closed.
+    const outcomes: PromiseSettledResult<void>[] = []
+    while (this.#sessions.size > 0) {
+      const settled = await Promise.allSettled([...this.#sessions].map((session) => session.close()))
+      outcomes.push(...settled)
+    }
+    disconnect()
+
+    const failure = outcomes.find((outcome) => outcome.status === 'rejected')
+    if (failure !== undefined) throw failure.reason
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -187,5 +198,15 @@ export class LockClient implements AsyncDisposable {
   /** Keeps Vue from wrapping this object in a proxy, which could not reach its private fields. */
   get [Symbol.toStringTag](): string {
     return 'LockClient'
+  }
+}
+
+/** Wraps `warn` so that it skips a message that is identical to the previous one. */
+function suppressRepeats(warn: (message: string) => void): (message: string) => void {
+  let lastMessage = ''
+
+  return (message) => {
+    if (message !== lastMessage) warn(message)
+    lastMessage = message
   }
 }

@@ -1,7 +1,10 @@
-// Sends a session's commands. If a node does not respond, the client sends the same command to another node.
-// The id of the lock request ensures that the command takes effect once. But the first node may apply its
-// copy late, after the lock was released. Therefore the session increases its generation after each missing
-// response. The service then rejects late commands with a lower generation.
+// Sends the commands of a lock session.
+//
+// When a node does not respond, the client sends the same command to another node, and the id of the lock
+// request ensures that it takes effect only once. However, the first node may still apply its copy much
+// later, after the lock was released. To prevent that, every command carries the session's generation, a
+// number that increases after each missing response, and the service rejects commands from an older
+// generation. Rule numbers refer to docs/internals/calls.md.
 
 import type { RenewableLease } from '@quorate/lease'
 import {
@@ -18,20 +21,27 @@ import type { LocksOperations, RequestStatus } from '../types.ts'
 
 export type LockCalls = ServiceCalls<LocksOperations>
 
-type All = LocksOperations['commands']
+type LockCommands = LocksOperations['commands']
 
 /** How long a node may delay its response while nothing changes. The client then asks again. */
-export const holdMs = 15_000
+export const longPollMs = 15_000
 
 export const isUnapplied = (error: unknown): boolean =>
   error instanceof ServiceError && error.outcome === 'unapplied'
+
+interface SendOptions extends RetryOptions, HoldOptions {
+  /** If true, the command is retried after any rejection, until the session ends. */
+  readonly insists?: true
+}
 
 export class Commands {
   readonly calls: LockCalls
   readonly lease: RenewableLease
   readonly session: string
+
   /** The requests that are being withdrawn, by id, each with the locks that it asked for. */
   readonly #withdrawals = new Map<string, readonly string[]>()
+
   #generation = 0
 
   constructor(calls: LockCalls, lease: RenewableLease, session: string) {
@@ -41,59 +51,60 @@ export class Commands {
   }
 
   /**
-   * Sends a command until a node responds to it.
+   * Sends a command, and retries until a node responds.
    *
-   * @param fields returns the input for each attempt
-   * @param options with `insists`, only the end of the session ends the attempts
-   * @throws {ServiceError} the service rejects it, or no node responds
+   * @param createInput returns the input for each attempt
+   * @throws {ServiceError} if the service rejects the command, or no node responds
    * @throws the signal's reason
    */
   async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
     name: Name,
-    fields: () => Omit<InputOf<All[Name]>, 'session' | 'generation'>,
-    options: RetryOptions & HoldOptions & { readonly insists?: true } = this.retryOptions(),
-  ): Promise<ResultOf<All[Name]>> {
+    createInput: () => Omit<InputOf<LockCommands[Name]>, 'session' | 'generation'>,
+    options: SendOptions = this.retryOptions(),
+  ): Promise<ResultOf<LockCommands[Name]>> {
     const { calls, session } = this
     const { holdMs, insists, ...retry } = options
+
+    // The generation of this command's latest attempt.
     let generation = this.#generation
-    const supersede = (): void => {
-      this.#generation = Math.max(this.#generation, generation + 1)
-    }
+
     const next: NextRequest = (previous) => {
+      // A `superseded` rejection contains the generation that the service expects.
       if (previous?.correction) {
-        const current = previous.correction['data'] as { readonly generation: number }
-        this.#generation = Math.max(this.#generation, current.generation)
+        const expected = previous.correction['data'] as { readonly generation: number }
+        this.#generation = Math.max(this.#generation, expected.generation)
       }
-      if (previous?.outcome === 'unknown') supersede()
+      if (previous?.outcome === 'unknown') this.#supersede(generation)
+
       generation = this.#generation
-      return calls.request('commands', name, { session, generation, ...fields() } as InputOf<All[Name]>, {
-        holdMs,
-      })
+      const input = { session, generation, ...createInput() } as InputOf<LockCommands[Name]>
+      return calls.request('commands', name, input, { holdMs })
     }
+
     const policy = policies.wait({
       superseded: 'repeat',
       'session-ended': 'return',
       otherwise: insists ? 'insist' : 'return',
     })
+
     try {
       return calls.read(await calls.nodes.ask(next, retry, policy))
     } catch (error) {
-      if (!isUnapplied(error)) supersede()
-      throw this.#noteEnd(error)
+      if (!isUnapplied(error)) this.#supersede(generation)
+      this.#endLeaseIfSessionEnded(error)
+      throw error
     }
   }
 
-  /** Returns what became of a lock request. */
+  /** Queries whether a lock request is waiting, granted or gone. */
   status(id: string, options: RetryOptions & HoldOptions = this.retryOptions()): Promise<RequestStatus> {
     return this.calls.query('request', { session: this.session, id }, options).catch((error) => {
-      throw this.#noteEnd(error)
+      this.#endLeaseIfSessionEnded(error)
+      throw error
     })
   }
 
-  /**
-   * Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to
-   * respond.
-   */
+  /** Returns retry options that allow `waitMs` for waiting, plus `deadlineMs` for a node to respond. */
   retryOptions(
     signal: AbortSignal = this.lease.signal,
     waitMs: number = Number.POSITIVE_INFINITY,
@@ -101,12 +112,12 @@ export class Commands {
     return { signal, untilMs: performance.now() + waitMs + this.calls.nodes.deadlineMs }
   }
 
-  /** Cancels a lock request, whether it waits or was granted. */
-  async cancel(id: string, insists?: true): Promise<void> {
+  /** Cancels a lock request, whether it is waiting or was granted. */
+  async cancel(id: string, options?: Pick<SendOptions, 'insists'>): Promise<void> {
     try {
-      await this.send('release', () => ({ id }), { ...this.retryOptions(), ...(insists && { insists }) })
+      await this.send('release', () => ({ id }), { ...this.retryOptions(), ...options })
     } catch (error) {
-      // The end of the session also ends its requests.
+      // If the session has ended, its requests are gone anyway.
       if (!this.lease.signal.aborted) throw error
     }
   }
@@ -118,9 +129,9 @@ export class Commands {
   withdraw(id: string, locks: readonly string[]): void {
     this.#withdrawals.set(id, locks)
 
-    // Only a closed client throws, and its session expires.
+    // This fails only if the client is closed, in which case the session expires anyway.
     const forget = (): void => void this.#withdrawals.delete(id)
-    this.cancel(id, true).then(forget, forget)
+    this.cancel(id, { insists: true }).then(forget, forget)
   }
 
   /** Returns the ids of the requests for any of these locks that are still being withdrawn. */
@@ -135,7 +146,7 @@ export class Commands {
    * Waits until these requests are withdrawn. It sends their releases again, which is harmless, so that the
    * ordinary rules for retries decide how long the caller waits, also during a stall (C3.7).
    *
-   * @throws as `send`
+   * @throws in the same cases as `send`
    */
   async finishWithdrawals(ids: readonly string[], options: RetryOptions): Promise<void> {
     for (const id of ids) {
@@ -144,9 +155,12 @@ export class Commands {
     }
   }
 
-  /** Ends the lease if the error says that the session has ended. Returns the error. */
-  #noteEnd(error: unknown): unknown {
+  /** Moves past a generation, so that the service will reject any delayed commands that carry it. */
+  #supersede(generation: number): void {
+    this.#generation = Math.max(this.#generation, generation + 1)
+  }
+
+  #endLeaseIfSessionEnded(error: unknown): void {
     if (error instanceof ServiceRejection && error.code === 'session-ended') this.lease.end(error)
-    return error
   }
 }

@@ -1,10 +1,10 @@
 // Protects a resource, such as a file store or a database, from former holders of a lock. A holder that was
-// paused may write after another process has got the lock. The late write has a lower token than the new
-// holder, so the resource can reject it.
+// paused may write after another process has acquired the lock. Because that late write carries a lower
+// fencing token than the new holder's, the resource can reject it.
 
 import { ServiceError } from '../base/errors.ts'
 
-/** A store for the highest tokens. A `Map` loses them when the process exits. */
+/** Stores the highest token seen for each lock. A `Map` works, but loses them when the process exits. */
 export interface Seen {
   get(lock: string): number | undefined
   set(lock: string, token: number): unknown
@@ -26,20 +26,23 @@ export interface Seen {
 export class Fence {
   readonly #seen: Seen
 
-  /** @param seen default: a new `Map` */
+  /** @param seen where to store the tokens. Default: a new `Map` */
   constructor(seen: Seen = new Map()) {
     this.#seen = seen
   }
 
   /**
-   * @throws {ServiceError} `stale-token`: someone else got the lock since; `bad-request`: `token` is not a
-   * whole number
+   * Accepts and records a token, unless a higher one has already been seen for this lock.
+   *
+   * @throws {ServiceError} `stale-token` if the lock has had a later holder, or `bad-request` if `token` is
+   * not an integer
    */
   check(lock: string, token: number): void {
     // NaN is not lower than anything, so it would always pass.
     if (!Number.isSafeInteger(token)) {
       throw new ServiceError('bad-request', `${token} is not a fencing token of '${lock}'`)
     }
+
     const highest = this.#seen.get(lock) ?? 0
     if (token < highest) {
       throw new ServiceError(
@@ -47,6 +50,7 @@ export class Fence {
         `Token ${token} of '${lock}' is outdated, because a later holder has used token ${highest}: stop your work`,
       )
     }
+
     if (token > highest) this.#seen.set(lock, token)
   }
 }

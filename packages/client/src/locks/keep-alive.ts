@@ -1,5 +1,5 @@
-// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it
-// does.
+// Keeps a session alive. The client tracks the session with a local lease, and extends that lease by the TTL
+// that the service reports in each confirmed renewal.
 
 import { pause } from '@quorate/util'
 import { policies } from '../base/retry/policies.ts'
@@ -10,13 +10,14 @@ import { renewalDelayMs } from './session-ttl.ts'
 export interface Opening {
   /** When the message that opened the session was sent, on the clock of `performance.now()`. */
   readonly sentAtMs: number
+
   readonly ttlMs: number
   readonly graceMs: number
 }
 
 /**
- * Renews a session until it ends. If a node does not respond soon, the client continues with the next one. A
- * late response still counts: a session must not expire because all nodes are slow.
+ * Renews a session until it ends. If a node does not respond quickly, the client tries the next one. A late
+ * response still counts, because a session must not expire just because all nodes are slow.
  *
  * @param onTtl receives the TTL of each renewal
  */
@@ -27,16 +28,24 @@ export async function keepAlive(
 ): Promise<void> {
   const { signal } = lease
   const request = calls.request('commands', 'keepAlive', { session })
+  let { sentAtMs, ttlMs } = opening
+
   try {
-    for (let { sentAtMs, ttlMs } = opening; ; onTtl(ttlMs)) {
+    for (;;) {
+      // The holder can rely on its locks only until the grace period starts.
       const safeMs = Math.max(1, ttlMs - opening.graceMs)
       await pause(renewalDelayMs(sentAtMs, safeMs, true), { signal })
-      // An ended lease is not renewed. Its locks would stay blocked for longer, although nobody uses them.
+
+      // Once the lease has ended, `ask` throws instead of renewing, which would only keep unused locks
+      // blocked.
       const policy = policies.renewal('session-ended', sentAtMs + safeMs)
       const response = await calls.nodes.ask(request, { signal, untilMs: Number.POSITIVE_INFINITY }, policy)
+
+      // Count from when the renewal was sent, because the service may have processed it at any time since.
       ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       sentAtMs = response.sentAtMs
       lease.extend(sentAtMs + ttlMs)
+      onTtl(ttlMs)
     }
   } catch (error) {
     lease.end(error as Error)

@@ -1,45 +1,47 @@
-// Follows who holds locks and who waits for them.
+// Follows the holders and waiters of locks. Rapid changes may be coalesced, but the latest state of a lock is
+// always reported.
 
 import { throwIfAborted } from '../base/abort.ts'
 import { readAhead } from '../base/streams/read-ahead.ts'
 import type { Change } from '../base/streams/watches.ts'
 import type { LockInfo } from '../types.ts'
-import { holdMs, type LockCalls } from './commands.ts'
+import { type LockCalls, longPollMs } from './commands.ts'
 
-/**
- * Yields a lock now, and again after each change. If changes follow quickly, some are skipped, but never the
- * last.
- */
-export async function* changes(
+/** Yields the state of one lock, first immediately and then after each change. */
+export async function* pollLock(
   calls: LockCalls,
   lock: string,
   signal?: AbortSignal,
 ): AsyncGenerator<LockInfo> {
-  const options = { signal, holdMs, untilMs: Number.POSITIVE_INFINITY }
-  for (let seen: string | undefined; ; ) {
-    const shown = await calls.query('get', { lock, seen }, options)
-    if (shown.tag !== seen) yield shown
-    seen = shown.tag
+  const options = { signal, holdMs: longPollMs, untilMs: Number.POSITIVE_INFINITY }
+  let seenTag: string | undefined
+
+  for (;;) {
+    // The node holds the query until the lock's tag differs from ours, or until `holdMs` has passed.
+    const info = await calls.query('get', { lock, seen: seenTag }, options)
+    if (info.tag !== seenTag) yield info
+    seenTag = info.tag
   }
 }
 
 /** Yields all locks whose names start with `prefix`, and then each one again when it has changed. */
-export async function* watch(
+export async function* watchLocks(
   calls: LockCalls,
   prefix: string,
   signal?: AbortSignal,
 ): AsyncGenerator<LockInfo> {
-  async function* readChanges(end: AbortSignal): AsyncGenerator<Change<LockInfo>> {
-    for await (const changes of calls.watch('locks', { prefix }, { signal: end })) yield* changes
+  async function* readChanges(readSignal: AbortSignal): AsyncGenerator<Change<LockInfo>> {
+    for await (const changes of calls.watch('locks', { prefix }, { signal: readSignal })) yield* changes
   }
+
   for await (const { key, after } of readAhead(readChanges, signal)) {
     throwIfAborted(calls.nodes.closed)
-    yield after ?? showUnused(key)
+    yield after ?? describeUnusedLock(key)
   }
 }
 
-/** The service stores nothing of an unused lock. */
-const showUnused = (lock: string): LockInfo => ({
+/** The service stores nothing for an unused lock, so a deleted row is reported as this empty state. */
+const describeUnusedLock = (lock: string): LockInfo => ({
   lock,
   permits: 0,
   used: 0,

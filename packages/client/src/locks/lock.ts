@@ -1,4 +1,5 @@
-// Requests for locks, and the lock that a session holds once its request is granted.
+// Acquires locks for a session. A request lists one or more wants, each of which names a lock and a mode. The
+// service grants them all together, and the resulting `Lock` lets the holder use and release them.
 
 import { type HeldLease, Lease } from '@quorate/lease'
 import { throwIfAborted } from '../base/abort.ts'
@@ -6,7 +7,7 @@ import { ServiceRejection } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
 import type { RequestStatus, WantedLock } from '../types.ts'
-import { type Commands, holdMs, isUnapplied } from './commands.ts'
+import { type Commands, isUnapplied, longPollMs } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
 export type Want = string | WantedLock
@@ -22,27 +23,32 @@ export const permits = (lock: string, count: number, of: number): Want => ({
   of,
 })
 
-/** Turns plain names into requests for exclusive locks. */
-export function wantsOf(given: Want | readonly Want[]): WantedLock[] {
-  const wants = Array.isArray(given) ? given : [given as Want]
-  return wants.map((want) => (typeof want === 'object' ? want : { mode: 'exclusive', lock: want }))
+/** Returns the wants as an array, with plain names expanded to exclusive locks. */
+export function normalizeWants(wants: Want | readonly Want[]): WantedLock[] {
+  const list = Array.isArray(wants) ? wants : [wants as Want]
+  return list.map((want) => (typeof want === 'object' ? want : { mode: 'exclusive', lock: want }))
 }
 
 export interface AcquireOptions {
   /** How long to wait, in milliseconds, up to a year. Default: `Infinity`. */
   readonly waitMs?: number
+
   /** Aborts the wait. The call then throws the signal's reason. */
   readonly signal?: AbortSignal
+
   /**
    * Name of the task that acquires the lock. If this owner would wait for itself, the call fails with
    * `deadlock` or `upgrade-rejected`. Default: each call has its own owner, so calls of one session wait for
    * each other.
    */
   readonly owner?: string
-  /** Whether an owner may acquire again what it already holds. Default: false. */
+
+  /** Whether an owner may reacquire a lock that it already holds. Default: false. */
   readonly reentrant?: boolean
+
   /** Whether the service rejects a request that would cause a deadlock. Default: true. */
   readonly detectDeadlock?: boolean
+
   /** Text that describes the holder to others, such as its address. */
   readonly value?: string
 }
@@ -50,16 +56,17 @@ export interface AcquireOptions {
 interface Grant {
   /** Id of the request. */
   readonly id: string
+
   /** Fencing tokens by lock. */
   readonly tokens: Readonly<Record<string, number>>
 }
 
 /**
  * Acquires locks with one request, which waits in the service's queue. After an error, the request is
- * withdrawn in the background (C4.9).
+ * withdrawn in the background (C4.9 in docs/internals/calls.md).
  *
  * @returns `null` if they were not granted within `waitMs`
- * @throws {ServiceError} the service rejects the request, or no node responds
+ * @throws {ServiceError} if the service rejects the request, or no node responds
  * @throws the signal's reason
  */
 export async function acquire(
@@ -68,20 +75,24 @@ export async function acquire(
   wants: Want | readonly Want[],
   options: AcquireOptions,
 ): Promise<Grant | null> {
-  const { signal, waitMs = Number.POSITIVE_INFINITY, owner = id, ...rest } = options
+  const { signal, waitMs = Number.POSITIVE_INFINITY, owner = id, ...requestOptions } = options
   checkDuration('waitMs', waitMs)
-  const isEndless = waitMs === Number.POSITIVE_INFINITY
+  const waitsForever = waitMs === Number.POSITIVE_INFINITY
   throwIfAborted(signal)
-  // The service rejects a malformed want, such as `null`.
-  const locks = wantsOf(wants).map((want) => want?.lock)
+
+  // A malformed want, such as `null`, is tolerated here and left for the service to reject.
+  const locks = normalizeWants(wants).map((want) => want?.lock)
   const endMs = performance.now() + waitMs
-  // `AbortSignal.any` would take memory until the session ends, which may be in years.
-  const wanted = signal && new Lease({ within: [commands.lease], signal })
-  const retry = commands.retryOptions(wanted?.signal, waitMs)
-  const hold = { ...retry, holdMs: waitMs === 0 ? 0 : holdMs }
-  const fields = () => {
-    const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))
-    return { id, owner, waitMs: leftMs, wants: wantsOf(wants), ...rest }
+
+  // Combine the signals with a lease, because `AbortSignal.any` would hold on to memory until the session
+  // ends, which may take years.
+  const waitLease = signal && new Lease({ within: [commands.lease], signal })
+  const retry = commands.retryOptions(waitLease?.signal, waitMs)
+  const longPoll = { ...retry, holdMs: waitMs === 0 ? 0 : longPollMs }
+
+  const createInput = () => {
+    const remainingMs = waitsForever ? null : Math.max(0, Math.round(endMs - performance.now()))
+    return { id, owner, waitMs: remainingMs, wants: normalizeWants(wants), ...requestOptions }
   }
 
   let isSent = false
@@ -93,37 +104,51 @@ export async function acquire(
     if (withdrawals.length > 0) await commands.finishWithdrawals(withdrawals, retry)
 
     isSent = true
-    response = await commands.send('acquire', fields, hold)
+    response = await commands.send('acquire', createInput, longPoll)
     isAccepted = true
-    while (response.status === 'waiting') response = await commands.status(id, hold)
+    while (response.status === 'waiting') response = await commands.status(id, longPoll)
   } catch (error) {
-    if (isAccepted || (isSent && !isUnapplied(error))) commands.withdraw(id, locks)
-    // The node reports a deadlock after a command that has only counted the work of its search.
-    if (error instanceof ServiceRejection && error.code === 'deadlock') {
-      throw new ServiceRejection(error.code, error.message, error.data, 'unapplied')
-    }
-    throw error
+    const mayExistAtService = isAccepted || (isSent && !isUnapplied(error))
+    if (mayExistAtService) commands.withdraw(id, locks)
+    throw withDeadlockUnapplied(error)
   } finally {
-    wanted?.dispose()
+    waitLease?.dispose()
   }
-  // If this process was paused before it could read the response, others may have got the locks since.
+
+  // If this process was paused before it could read the response, others may hold the locks by now.
   throwIfAborted(commands.lease.signal)
-  if (response.status === 'none' && isEndless) {
+
+  if (response.status === 'none' && waitsForever) {
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
   }
   return response.status === 'granted' ? { id, tokens: response.tokens } : null
+}
+
+/**
+ * A node reports a deadlock after applying a command, but that command only accounted for the cost of the
+ * search. The lock request itself had no effect.
+ */
+function withDeadlockUnapplied(error: unknown): unknown {
+  if (error instanceof ServiceRejection && error.code === 'deadlock') {
+    return new ServiceRejection(error.code, error.message, error.data, 'unapplied')
+  }
+  return error
 }
 
 /** A lock that a session holds, or several locks that it acquired with one request. */
 export class Lock implements HeldLease, AsyncDisposable, Disposable {
   /** The fencing token of each lock, by name. */
   readonly tokens: Readonly<Record<string, number>>
+
   readonly #commands: Commands
   readonly #id: string
-  readonly #first: string
+  readonly #firstLock: string
   readonly #onRelease: () => void
-  /** Created when it is first needed. Most callers never read `signal`. */
+
+  /** Backs `signal`. It is created lazily, because most callers never read that property. */
   #lease: Lease | undefined
+
+  /** Set when `release` is called, and cleared again if the release fails. */
   #releasing: Promise<void> | undefined
 
   /**
@@ -134,7 +159,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
     this.tokens = tokens
     this.#commands = commands
     this.#id = id
-    this.#first = first
+    this.#firstLock = first
     this.#onRelease = onRelease
   }
 
@@ -143,19 +168,23 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * see `Fence`.
    */
   get token(): number {
-    return this.tokens[this.#first] as number
+    return this.tokens[this.#firstLock] as number
   }
 
   /**
    * Fires when the lock is lost, or may be lost soon because no node has confirmed the session for too long.
-   * Stop what you do under the lock. The reason is a `ServiceError`. It does not fire after `release`.
+   * Stop all work under the lock then. The reason is a `ServiceError`. It does not fire after `release`.
    */
   get signal(): AbortSignal {
-    return this.#ownLease.signal
+    return this.#getOrCreateLease().signal
   }
 
-  get #ownLease(): Lease {
-    this.#lease ??= new Lease({ within: this.#releasing === undefined ? [this.#commands.lease] : [] })
+  #getOrCreateLease(): Lease {
+    if (this.#lease === undefined) {
+      // A released lock is no longer tied to its session, so its signal never fires.
+      const within = this.#releasing === undefined ? [this.#commands.lease] : []
+      this.#lease = new Lease({ within })
+    }
     return this.#lease
   }
 
@@ -179,12 +208,12 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
   }
 
   /**
-   * Sets a named value of the lock, which stays after the release. `null` removes it.
+   * Sets a named value of the lock, which persists after the lock is released. `null` removes it.
    *
    * @param lock default: the first lock in the request
    * @throws {ServiceError} `not-holder`, `session-ended`, `too-many-values`
    */
-  async setValue(name: string, value: string | null, lock: string = this.#first): Promise<void> {
+  async setValue(name: string, value: string | null, lock: string = this.#firstLock): Promise<void> {
     await this.#commands.send('setValue', () => ({ id: this.#id, lock, name, value }))
   }
 
@@ -193,18 +222,20 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * that was lost before causes no error. After an error, the client keeps trying until the session ends.
    */
   release(): Promise<void> {
-    if (this.#releasing === undefined) {
-      this.#onRelease()
-      // A holder may ask afterwards whether it had the lock until the end.
-      const { signal } = this.#commands.lease
-      if (signal.aborted) this.lose(signal.reason)
-      this.#lease?.dispose()
-      this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
-        this.#releasing = undefined
-        this.#commands.withdraw(this.#id, Object.keys(this.tokens))
-        throw inDoubt(error)
-      })
-    }
+    if (this.#releasing !== undefined) return this.#releasing
+    this.#onRelease()
+
+    // Record a loss now, because the holder may check `signal` later to see whether it held the lock
+    // throughout.
+    const { signal } = this.#commands.lease
+    if (signal.aborted) this.lose(signal.reason)
+    this.#lease?.dispose()
+
+    this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
+      this.#releasing = undefined
+      this.#commands.withdraw(this.#id, Object.keys(this.tokens))
+      throw inDoubt(error)
+    })
     return this.#releasing
   }
 
@@ -224,7 +255,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
 
   /** Records why the lock was lost. Called by the session. */
   lose(reason: Error): void {
-    if (this.#releasing === undefined) this.#ownLease.end(reason)
+    if (this.#releasing === undefined) this.#getOrCreateLease().end(reason)
   }
 
   /** Keeps Vue from wrapping this object in a proxy, which could not reach its private fields. */

@@ -1,72 +1,90 @@
-// Notices when an operator ends a session, or takes one of its locks away. An event stream reports what
-// operators do. It may miss events, so all locks are checked whenever a stream starts, and every few seconds
-// while there is no stream.
+// Detects when an operator closes a session or takes one of its locks away.
+//
+// The service reports both on an event stream. Because events can be missed, the watcher also checks every
+// lock whenever a stream starts, and every few seconds while no stream can be opened.
 
 import { pause } from '@quorate/util'
 import { ServiceError } from '../base/errors.ts'
 import type { Commands } from './commands.ts'
 import type { Lock } from './lock.ts'
 
-const retryMs = 5_000
+const retryDelayMs = 5_000
 
 export class LossWatcher {
   readonly #commands: Commands
-  readonly #locks = new Map<string, Lock>()
+  readonly #locksByRequest = new Map<string, Lock>()
+
   /** Requests that were reported as lost before this client knew that they had been granted. */
-  readonly #early = new Set<string>()
-  #isFollowed = false
+  readonly #earlyLosses = new Set<string>()
+
+  #hasStarted = false
 
   constructor(commands: Commands) {
     this.#commands = commands
   }
 
+  /** Watches the lock that was granted for a request. The first lock opens the event stream. */
   add(id: string, lock: Lock): void {
-    this.#locks.set(id, lock)
-    if (this.#early.delete(id)) this.#lose(id)
-    if (this.#isFollowed) return
-    this.#isFollowed = true
-    void this.#follow()
+    this.#locksByRequest.set(id, lock)
+
+    const wasAlreadyLost = this.#earlyLosses.delete(id)
+    if (wasAlreadyLost) this.#reportLoss(id)
+
+    if (!this.#hasStarted) {
+      this.#hasStarted = true
+      void this.#follow()
+    }
   }
 
   delete(id: string): void {
-    this.#locks.delete(id)
+    this.#locksByRequest.delete(id)
   }
 
   /** Follows the service's events until the session ends. */
   async #follow(): Promise<void> {
     const { calls, lease, session } = this.#commands
-    for (let hasFailed = false; !lease.signal.aborted; ) {
+    let hasFailed = false
+
+    while (!lease.signal.aborted) {
       try {
-        if (hasFailed) await this.#look()
+        if (hasFailed) await this.#checkAllLocks()
+
         for await (const { value } of calls.stream('losses', () => ({ session }), { signal: lease.signal })) {
-          if (value?.type === 'lost') this.#lose(value.id)
-          else if (value?.type === 'session-ended') {
+          if (value?.type === 'lost') {
+            this.#reportLoss(value.id)
+          } else if (value?.type === 'session-ended') {
             lease.end(new ServiceError('session-ended', `The group has closed the session: ${value.reason}`))
           } else {
-            await this.#look()
+            await this.#checkAllLocks()
           }
         }
       } catch (error) {
         if (!(error instanceof ServiceError)) throw error
-        // For example, the nodes serve too many streams already, or a proxy lets none through.
+
+        // The nodes may already be serving too many streams, for example, or a proxy may block streams.
         hasFailed = true
-        await pause(retryMs, { signal: lease.signal })
+        await pause(retryDelayMs, { signal: lease.signal })
       }
     }
   }
 
   /** Checks all locks, because some events may have been missed. */
-  async #look(): Promise<void> {
-    for (const id of [...this.#locks.keys()]) {
+  async #checkAllLocks(): Promise<void> {
+    for (const id of [...this.#locksByRequest.keys()]) {
       const { status } = await this.#commands.status(id)
+
       // The client may have released the lock meanwhile.
-      if (status === 'none' && this.#locks.has(id)) this.#lose(id)
+      if (status === 'none' && this.#locksByRequest.has(id)) this.#reportLoss(id)
     }
   }
 
-  #lose(id: string): void {
-    const lock = this.#locks.get(id)
-    if (lock === undefined) this.#early.add(id)
-    else lock.lose(new ServiceError('released-by-operator', 'An operator has taken the lock away'))
+  #reportLoss(id: string): void {
+    const lock = this.#locksByRequest.get(id)
+
+    if (lock === undefined) {
+      this.#earlyLosses.add(id)
+    } else {
+      lock.lose(new ServiceError('released-by-operator', 'An operator has taken the lock away'))
+    }
   }
 }

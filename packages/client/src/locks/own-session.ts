@@ -1,6 +1,5 @@
-// The session with which a `LockClient` acquires locks itself. It is opened when it is first needed, and
-// again after it has ended. The locks of an ended session stay lost: only requests that were not granted move
-// to the next one.
+// Manages the session behind `LockClient.acquire`. The session is opened on first use, and replaced after it
+// ends. Its locks are then lost for good, and only requests that were still waiting move to the new session.
 
 import { pause } from '@quorate/util'
 import { throwIfAborted } from '../base/abort.ts'
@@ -16,8 +15,13 @@ export class OwnSession {
   readonly #open: (signal: AbortSignal) => Promise<Session>
   readonly #nodes: Nodes
   readonly #stopping = new AbortController()
+
+  /** The most recently opened session, which may have ended since. */
   #session: Session | undefined
-  /** Concurrent calls share this, so none of their signals may abort it. */
+
+  /**
+   * Set while a session is being opened. Concurrent calls share it, so none of their signals may abort it.
+   */
   #opening: Promise<Session> | undefined
 
   constructor(open: (signal: AbortSignal) => Promise<Session>, nodes: Nodes) {
@@ -25,48 +29,55 @@ export class OwnSession {
     this.#nodes = nodes
   }
 
-  /** Returns `null` if the locks were not granted within `waitMs`. */
+  /**
+   * Acquires locks, with a new session if necessary. Returns `null` if they were not granted within `waitMs`.
+   */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions): Promise<Lock | null> {
     const { signal, waitMs = Number.POSITIVE_INFINITY } = options
     checkDuration('waitMs', waitMs)
-    const endMs = performance.now() + waitMs
-    const untilMs = endMs + this.#nodes.deadlineMs
+    const waitEndMs = performance.now() + waitMs
+    const untilMs = waitEndMs + this.#nodes.deadlineMs
 
-    for (let failures = 1; ; failures++) {
+    for (let attempt = 1; ; attempt++) {
       throwIfAborted(signal)
+
       try {
-        // Opening a session has its own deadline, which a stall extends (C3.7). A retry gets only the
-        // remaining time.
-        const limits = failures === 1 ? { signal } : { signal, untilMs }
-        const session = await waitWithin(this.#get(), limits, this.#nodes)
-        const leftMs = Math.max(0, Math.ceil(endMs - performance.now()))
-        return await session.acquire(wants, { ...options, waitMs: Math.min(leftMs, waitMs) })
+        // The first attempt relies on the normal deadline for opening a session, which a stall extends (C3.7
+        // in docs/internals/calls.md). A retry gets only the remaining time.
+        const limits = attempt === 1 ? { signal } : { signal, untilMs }
+        const session = await waitWithin(this.#getOrOpenSession(), limits, this.#nodes)
+
+        const remainingMs = Math.max(0, Math.ceil(waitEndMs - performance.now()))
+        return await session.acquire(wants, { ...options, waitMs: Math.min(remainingMs, waitMs) })
       } catch (error) {
         // The signal's reason may have any code, for example if it is the signal of a lost lock.
         if (signal?.aborted || !(error instanceof ServiceError)) throw error
         if (error.code === 'timeout') return null
         if (!this.#mayRetry(error) || performance.now() >= untilMs) throw error
-        await pause(withJitter(backoffMs(backoffs.failing, failures)), { signal })
+
+        await pause(withJitter(backoffMs(backoffs.failing, attempt)), { signal })
       }
     }
   }
 
-  /**
-   * Until a first session was opened, the URLs may be mistyped. A call without `waitMs` would then hang in
-   * silence.
-   */
   #mayRetry({ code }: ServiceError): boolean {
     if (this.#stopping.signal.aborted) return false
-    return code === 'session-ended' || (code === 'unavailable' && this.#session !== undefined)
+    if (code === 'session-ended') return true
+
+    // Until a session has been opened, the URLs may be mistyped, and a call without `waitMs` would hang
+    // silently.
+    const hasEverOpened = this.#session !== undefined
+    return code === 'unavailable' && hasEverOpened
   }
 
-  /** Opens no further session. The client closes the current one, together with its others. */
+  /** Stops opening sessions. The client closes the current one along with all of its other sessions. */
   stop(): void {
     this.#stopping.abort(new ServiceError('unavailable', 'The client was closed'))
   }
 
-  async #get(): Promise<Session> {
-    if (this.#session?.signal.aborted === false) return this.#session
+  async #getOrOpenSession(): Promise<Session> {
+    if (this.#session !== undefined && !this.#session.signal.aborted) return this.#session
+
     this.#opening ??= this.#open(this.#stopping.signal)
       .then((session) => {
         this.#session = session

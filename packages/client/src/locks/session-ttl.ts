@@ -1,42 +1,63 @@
-// How the holders of sessions divide their TTL: the client, the shell, and a node for its own jobs.
+// Timing rules for lock sessions, shared by the client, the shell, and nodes that hold locks for their jobs.
+//
+// A session's TTL is divided into the safe time, during which the holder can rely on its locks, and a final
+// grace period, in which it must stop its work before the group may expire the session.
+
+const defaultGraceMsMax = 5_000
+const renewalsPerSafeTime = 3
+const retriesPerSafeTime = 20
+const retryIntervalMsMax = 500
+
+/** Returns the grace period for a holder that has not chosen one. */
+export function defaultGraceMs(ttlMs: number): number {
+  return Math.min(ttlMs / 3, defaultGraceMsMax)
+}
 
 /**
- * Returns how long before the end of a session its holder stops, unless the holder has asked for another
- * time.
- */
-export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
-
-/**
- * Returns the time until the next renewal. Like the lease, it counts from when the last renewal was sent. So
- * a slow response takes nothing from the time that is left for an outage.
+ * Returns the time until the next renewal. Like the lease, it counts from when the last renewal was sent, so
+ * that a slow response does not reduce the time available for surviving an outage.
  *
  * @param sentAtMs on the clock of `performance.now()`
- * @param safeMs the TTL without the grace
+ * @param isConfirmed whether the last renewal succeeded. A failed one is retried sooner
  */
-export const renewalDelayMs = (sentAtMs: number, safeMs: number, isConfirmed: boolean): number =>
-  sentAtMs + (isConfirmed ? safeMs / 3 : Math.min(safeMs / 20, 500)) - performance.now()
+export function renewalDelayMs(sentAtMs: number, safeMs: number, isConfirmed: boolean): number {
+  const retryIntervalMs = Math.min(safeMs / retriesPerSafeTime, retryIntervalMsMax)
+  const intervalMs = isConfirmed ? safeMs / renewalsPerSafeTime : retryIntervalMs
+  return sentAtMs + intervalMs - performance.now()
+}
 
-/** The cost of a dead host. The group knows it from the timeouts of Corosync. */
+/** How a host failure affects sessions. The group derives this from Corosync's timeouts. */
 export interface Outage {
-  /** How long nobody can renew a session when a host dies; 0 if that is unknown. */
+  /** How long sessions cannot be renewed after a host dies; 0 if unknown. */
   readonly failureDetectionMs: number
-  /** TTL of a session whose client names none. It survives a dead host. */
+
+  /** The TTL for clients that do not specify one, which is long enough to survive a host failure. */
   readonly defaultTtlMs: number
 }
 
-/** Returns a warning if a session leaves its holder less time than the defaults do; otherwise `null`. */
+/**
+ * Returns a warning if a session has less safe time than it would with the defaults, and otherwise `null`.
+ */
 export function shortSessionWarning(
   { failureDetectionMs, defaultTtlMs }: Outage,
   ttlMs: number,
   graceMs: number = defaultGraceMs(ttlMs),
 ): string | null {
+  const isOutageKnown = failureDetectionMs > 0
   const defaultSafeMs = defaultTtlMs - defaultGraceMs(defaultTtlMs)
-  if (!(failureDetectionMs > 0) || ttlMs - graceMs >= defaultSafeMs) return null
-  const grace = graceMs === defaultGraceMs(ttlMs) ? '' : ` and a grace of ${seconds(graceMs)}`
+  if (!isOutageKnown || ttlMs - graceMs >= defaultSafeMs) return null
+
+  let settings = `a ttl of ${formatSeconds(ttlMs)}`
+  if (graceMs !== defaultGraceMs(ttlMs)) settings += ` and a grace of ${formatSeconds(graceMs)}`
+
   return (
-    `With a ttl of ${seconds(ttlMs)}${grace}, the death of any host can expire this session and its locks: nobody can ` +
-    `renew a session for about ${seconds(failureDetectionMs)} then. The default ttl of ${seconds(defaultTtlMs)} survives that`
+    `With ${settings}, the death of any host can expire this session and its locks: ` +
+    `nobody can renew a session for about ${formatSeconds(failureDetectionMs)} then. ` +
+    `The default ttl of ${formatSeconds(defaultTtlMs)} survives that`
   )
 }
 
-const seconds = (ms: number): string => `${Math.ceil(ms / 100) / 10} s`
+/** Rounds up to a tenth of a second. */
+function formatSeconds(ms: number): string {
+  return `${Math.ceil(ms / 100) / 10} s`
+}

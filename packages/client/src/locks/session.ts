@@ -1,4 +1,6 @@
-// A session holds locks, and waits for others. The client keeps the session alive until it is closed.
+// A session owns a client's locks and its pending lock requests. The client renews it until it is closed, and
+// the group expires it if no renewal arrives within the TTL. The session's signal fires a grace period before
+// that can happen, which gives the holder time to stop.
 
 import { RenewableLease } from '@quorate/lease'
 import { describeApplication } from '#transport'
@@ -10,7 +12,7 @@ import { randomId } from '../base/random-id.ts'
 import type { LocksOperations } from '../types.ts'
 import { Commands, type LockCalls } from './commands.ts'
 import { keepAlive, type Opening } from './keep-alive.ts'
-import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
+import { type AcquireOptions, acquire, Lock, normalizeWants, type Want } from './lock.ts'
 import { LossWatcher } from './loss-watcher.ts'
 import { defaultGraceMs, shortSessionWarning } from './session-ttl.ts'
 
@@ -21,21 +23,25 @@ export interface SessionOptions {
    * causes a warning.
    */
   readonly ttlMs?: number | undefined
+
   /**
    * The signals of the session and its locks fire this long before the group may expire the session, in
    * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
    */
   readonly graceMs?: number | undefined
+
   /**
    * How long the locks stay blocked if the session expires or an operator closes it, in milliseconds.
    * Default: 0.
    */
   readonly lockDelayMs?: number
+
   /**
-   * Names the holder to people, in at most 200 characters. Default: the script, host and process id, as in
-   * `backup.js on web1 (pid 42)`. In a browser, there is no default.
+   * A readable name for the holder, of at most 200 characters. Default: the script, host and process id, as
+   * in `backup.js on web1 (pid 42)`. In a browser, there is no default.
    */
   readonly application?: string | undefined
+
   /**
    * Aborts the attempts to open the session. The call then throws the signal's reason. Has no effect on an
    * open session.
@@ -45,37 +51,57 @@ export interface SessionOptions {
 
 export type CampaignOptions = Pick<AcquireOptions, 'waitMs' | 'signal'>
 
-/** A process that notices the end of its lease more than this many milliseconds late was not running. */
+/** If a process notices the end of its lease later than this, we assume that it was paused. */
 const pauseMsMin = 1_000
 
-/** @param lateMs how long after the end of the lease this process has noticed it */
+/** Stands in for the default TTL, which is unknown until the service responds. */
+const assumedTtlMs = 15_000
+
+const idReuseMsMax = 10_000
+
+/** Explains why a session's lease ended, which this process noticed `lateMs` after the fact. */
 function describeLoss(problems: string, lateMs: number): string {
-  // After a pause, the problems of the nodes are old, or caused by the pause.
+  // After a pause, any problems recorded for the nodes are either outdated or caused by the pause.
   const isPaused = lateMs > pauseMsMin || problems === ''
   const cause = isPaused ? 'This process was probably paused or overloaded' : problems
   return `No node has confirmed the session in time, so others may get its locks. ${cause}`
 }
 
 /**
- * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id
- * open only one session. With a new id each time, every unanswered attempt could leave a session behind. But
- * an old id could return a session that is about to expire, so the id is replaced in time. The same id is
- * used for at most 10 s.
+ * Returns how long the attempts to open a session reuse the same id.
+ *
+ * Attempts with the same id open only one session, whereas with a new id each time, every lost response could
+ * leave a session behind. The id is still replaced after a while, because an old id could return a session
+ * that is about to expire.
  */
-const sameIdMs = ({ ttlMs = 15_000, graceMs = defaultGraceMs(ttlMs) }: SessionOptions): number =>
-  Math.min((ttlMs - graceMs) / 3, 10_000)
+function idReuseMs(options: SessionOptions): number {
+  const { ttlMs = assumedTtlMs, graceMs = defaultGraceMs(ttlMs) } = options
+  return Math.min((ttlMs - graceMs) / 3, idReuseMsMax)
+}
 
-type Opened = ResultOf<LocksOperations['commands']['openSession']>
+function checkGrace(graceMs: number, ttlMs: number): void {
+  if (graceMs < ttlMs) return
+
+  throw new ServiceError(
+    'bad-request',
+    `The service lets a session live for ${ttlMs} ms, so a grace of ${graceMs} ms is too long: give a shorter one`,
+  )
+}
+
+type OpenSessionResult = ResultOf<LocksOperations['commands']['openSession']>
 
 export class Session implements AsyncDisposable {
   /** The session's name at the service. */
   readonly id: string
+
   /** The `graceMs` of the options, or its default. */
   readonly graceMs: number
+
   readonly #commands: Commands
   readonly #lossWatcher: LossWatcher
   #ttlMs: number
-  #lastId = 0
+  #lastRequestId = 0
+
   /** Settles when `close` has ended the session at the service. */
   #closed = Promise.resolve()
 
@@ -86,43 +112,47 @@ export class Session implements AsyncDisposable {
     warn: (message: string) => void,
   ): Promise<Session> {
     checkSignalOption(options)
-    const { graceMs: _, signal, application = describeApplication(), ...body } = options
-    checkDuration('graceMs', options.graceMs ?? 0)
+    const { graceMs: requestedGraceMs, signal, application = describeApplication(), ...body } = options
+    checkDuration('graceMs', requestedGraceMs ?? 0)
+
     let id = ''
-    let openedAtMs = Number.NEGATIVE_INFINITY
-    const response = await calls.nodes.ask(
-      () => {
-        const nowMs = performance.now()
-        if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomId(), nowMs]
-        return calls.request('commands', 'openSession', { ...body, application, id })
-      },
-      { signal },
-    )
-    const opened = calls.read<Opened>(response)
+    let idCreatedAtMs = Number.NEGATIVE_INFINITY
+    const nextRequest = () => {
+      const nowMs = performance.now()
+      if (nowMs - idCreatedAtMs > idReuseMs(options)) {
+        id = randomId()
+        idCreatedAtMs = nowMs
+      }
+      return calls.request('commands', 'openSession', { ...body, application, id })
+    }
+
+    const response = await calls.nodes.ask(nextRequest, { signal })
+    const opened = calls.read<OpenSessionResult>(response)
     const { session, ttlMs } = opened
     const { graceMs = defaultGraceMs(ttlMs) } = options
-    if (!(graceMs < ttlMs)) {
-      throw new ServiceError(
-        'bad-request',
-        `The service lets a session live for ${ttlMs} ms, so a grace of ${graceMs} ms is too long: give a shorter one`,
-      )
-    }
+    checkGrace(graceMs, ttlMs)
+
     const warning = shortSessionWarning(opened, ttlMs, graceMs)
     if (warning !== null) warn(warning)
-    return new Session(calls, session, { sentAtMs: openedAtMs, ttlMs, graceMs })
+
+    // The lease counts from the first attempt with this id, which may be the one that opened the session.
+    return new Session(calls, session, { sentAtMs: idCreatedAtMs, ttlMs, graceMs })
   }
 
   private constructor(calls: LockCalls, id: string, opening: Opening) {
     const { sentAtMs, ttlMs, graceMs } = opening
     const reason = (lateMs: number) =>
       new ServiceError('session-ended', describeLoss(calls.nodes.problems, lateMs))
+    const lease = new RenewableLease(sentAtMs + ttlMs, { graceMs, reason })
+
     this.id = id
     this.graceMs = graceMs
-    this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
+    this.#commands = new Commands(calls, lease, id)
     this.#lossWatcher = new LossWatcher(this.#commands)
     this.#ttlMs = ttlMs
-    void keepAlive(this.#commands, opening, (renewedMs) => {
-      this.#ttlMs = renewedMs
+
+    void keepAlive(this.#commands, opening, (renewedTtlMs) => {
+      this.#ttlMs = renewedTtlMs
     })
   }
 
@@ -157,7 +187,10 @@ export class Session implements AsyncDisposable {
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
     checkSignalOption(options)
-    return (await this.#acquire(wants, options)) ?? throwTimeout(wants, options)
+
+    const lock = await this.#acquire(wants, options)
+    if (lock === null) throw timeoutError(wants, options)
+    return lock
   }
 
   /** Acquires locks without waiting. Returns `null` if they cannot all be granted immediately. */
@@ -170,12 +203,12 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Takes part in an election, which is a lock whose holder leads. Resolves when this session leads. It leads
-   * until the lock is released or its signal fires. Use `Lock.proclaim` to change the value, and
-   * `LockClient.observe` to follow the election.
+   * Takes part in an election, which is a lock whose holder is the leader. Resolves when this session becomes
+   * the leader, which it remains until the lock is released or its signal fires. Use `Lock.proclaim` to
+   * change the value, and `LockClient.observe` to follow the election.
    *
-   * @param value what observers see, for example the leader's address
-   * @throws as `acquire`
+   * @param value the value that observers see, such as the leader's address
+   * @throws in the same cases as `acquire`
    */
   async campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
     checkSignalOption(options)
@@ -187,9 +220,10 @@ export class Session implements AsyncDisposable {
     const { lease } = this.#commands
     if (!lease.signal.aborted) {
       // Set before the signals fire, because their listeners may call `close`, too.
-      this.#closed = this.#delete()
+      this.#closed = this.#closeAtService()
       lease.end(new ServiceError('session-ended', 'The session was closed'))
     }
+
     await this.#closed
   }
 
@@ -197,22 +231,27 @@ export class Session implements AsyncDisposable {
     return this.close()
   }
 
-  async #delete(): Promise<void> {
+  async #closeAtService(): Promise<void> {
     const { calls, session } = this.#commands
+
     try {
-      calls.read(await calls.nodes.ask(() => calls.request('commands', 'closeSession', { session })))
+      const response = await calls.nodes.ask(() => calls.request('commands', 'closeSession', { session }))
+      calls.read(response)
     } catch (error) {
-      // The session is not kept alive any more, so it ends automatically.
+      // If no node responds, the session expires anyway, because it is no longer renewed.
       if (!(error instanceof ServiceError && error.code === 'unavailable')) throw error
     }
   }
 
   async #acquire(wants: Want | readonly Want[], options: AcquireOptions): Promise<Lock | null> {
-    const id = `${++this.#lastId}`
+    this.#lastRequestId += 1
+    const id = `${this.#lastRequestId}`
+
     const grant = await acquire(this.#commands, id, wants, options)
     if (grant === null) return null
-    const [{ lock: first } = { lock: '' }] = wantsOf(wants)
-    const lock = new Lock(this.#commands, grant, first, () => this.#lossWatcher.delete(id))
+
+    const firstLock = normalizeWants(wants)[0]?.lock ?? ''
+    const lock = new Lock(this.#commands, grant, firstLock, () => this.#lossWatcher.delete(id))
     this.#lossWatcher.add(id, lock)
     return lock
   }
@@ -223,9 +262,8 @@ export class Session implements AsyncDisposable {
   }
 }
 
-export function throwTimeout(wants: Want | readonly Want[], { waitMs }: AcquireOptions): never {
-  const names = wantsOf(wants).map(({ lock }) => `'${lock}'`)
-  throw new ServiceError('timeout', `${names.join(', ')} could not be acquired within ${waitMs} ms`, {
-    outcome: 'unapplied',
-  })
+export function timeoutError(wants: Want | readonly Want[], { waitMs }: AcquireOptions): ServiceError {
+  const names = normalizeWants(wants).map(({ lock }) => `'${lock}'`)
+  const message = `${names.join(', ')} could not be acquired within ${waitMs} ms`
+  return new ServiceError('timeout', message, { outcome: 'unapplied' })
 }

@@ -6,7 +6,7 @@ import type { RetryOptions } from '../base/retry/loop.ts'
  * Waits for work that several calls share, within the limits of one call. The work continues if the call
  * gives up.
  *
- * @throws {ServiceError} `unavailable`: `untilMs` has passed
+ * @throws {ServiceError} `unavailable` if `untilMs` has passed
  * @throws the signal's reason
  */
 export function waitWithin<T>(
@@ -19,16 +19,21 @@ export function waitWithin<T>(
       clearTimeout(timer)
       signal?.removeEventListener('abort', giveUp)
     }
+
     const giveUp = (): void => {
       cleanUp()
-      const message = `No node could respond. ${nodes.problems}`
-      reject(
-        signal?.aborted ? signal.reason : new ServiceError('unavailable', message, { outcome: 'unapplied' }),
-      )
+
+      if (signal?.aborted) {
+        reject(signal.reason)
+      } else {
+        const message = `No node could respond. ${nodes.problems}`
+        reject(new ServiceError('unavailable', message, { outcome: 'unapplied' }))
+      }
     }
 
-    const leftMs = Math.max(0, Math.ceil(untilMs - performance.now()))
-    const timer = leftMs <= timerMsMax ? setTimeout(giveUp, leftMs) : undefined
+    // A delay beyond the timer's maximum would fire immediately, so it is treated as no deadline.
+    const remainingMs = Math.max(0, Math.ceil(untilMs - performance.now()))
+    const timer = remainingMs <= timerMsMax ? setTimeout(giveUp, remainingMs) : undefined
     void work.then(resolve, reject).then(cleanUp)
 
     if (signal === undefined) return

@@ -1,8 +1,9 @@
-// The client of the configuration store. It uses the store only through HTTP.
+// The client for the configuration store. Every change to the store gets a new revision number, and older
+// revisions remain available as history until they are compacted.
 
 import { checkSignalOption, type SignalOptions } from '../base/abort.ts'
 import { type InputOf, type QueryOptions, ServiceCalls } from '../base/calls.ts'
-import { type ChangeOptions, orNull } from '../base/conditions.ts'
+import { type ChangeOptions, nullIfNotFound } from '../base/conditions.ts'
 import { inDoubt, ServiceError } from '../base/errors.ts'
 import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import { plainJson } from '../base/values.ts'
@@ -12,14 +13,15 @@ import { type TrackedChanges, type TrackedKeys, trackKeys } from './track.ts'
 import { keysPerPage, watchKeys } from './watch.ts'
 
 export interface PutOptions extends ChangeOptions {
-  /** Time until the key expires, in milliseconds. Default: it does not. */
+  /** Time until the key expires, in milliseconds. By default, it never expires. */
   readonly ttlMs?: number | undefined
-  /** True: the key stays attached to its current lease. It excludes `ttlMs`. */
+
+  /** If true, the key stays attached to its current lease. Cannot be combined with `ttlMs`. */
   readonly keepLease?: boolean | undefined
 }
 
 export interface DryRunOptions {
-  /** True: the store makes the same checks, but changes nothing. */
+  /** If true, the store runs the same checks, but changes nothing. */
   readonly dryRun?: boolean | undefined
 }
 
@@ -36,14 +38,16 @@ export interface DryRunOptions {
 export class StoreClient implements AsyncDisposable {
   /** Separates the levels of a key, for `liveConfig`. */
   readonly separator = '/'
+
   readonly #nodes: Nodes
   readonly #calls: ServiceCalls<StoreOperations>
   readonly #closing = new AbortController()
 
-  /** @throws {TypeError} an entry of `urls` is not a URL */
+  /** @throws {TypeError} if an entry of `urls` is not a URL */
   constructor({ urls, ...options }: ClientOptions) {
     this.#nodes = new Nodes(urls, options)
-    // Typed JSON would add each field that is `undefined` to each key of `putAll`.
+
+    // Use plain JSON, because typed JSON would spell out every `undefined` field of every key in `putAll`.
     this.#calls = new ServiceCalls(this.#nodes, 'store', { codec: plainJson })
   }
 
@@ -56,13 +60,13 @@ export class StoreClient implements AsyncDisposable {
    * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the
    * store.
    *
-   * @throws {ServiceError} `compacted`: this revision was compacted before the last page was read
+   * @throws {ServiceError} `compacted` if this revision was compacted before the last page was read
    */
   list(prefix = ''): AsyncGenerator<KeyValue, void> {
     return this.#calls.list('list', { prefix, limit: keysPerPage })
   }
 
-  /** Yields the changes of a key that were not compacted, the newest first. */
+  /** Yields a key's changes since the last compaction, newest first. */
   history(key: string): AsyncGenerator<KeyRevision, void> {
     return this.#calls.list('history', { key })
   }
@@ -70,36 +74,41 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Sets the value of a key to a string or to bytes. Returns its new revision.
    *
-   * @throws {ServiceError} `revision-mismatch`: the condition does not hold. `full`: the store is full
+   * @throws {ServiceError} `revision-mismatch` if the condition does not hold, or `full` if the store is full
    */
   async put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<number> {
     const { condition, ttlMs, keepLease } = options
-    return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs, keepLease }))
-      .revision
+    const input = { key, ...encodeValue(value), condition, ttlMs, keepLease }
+
+    const { revision } = await this.#calls.submit('put', input)
+    return revision
   }
 
   /**
    * Sets the values of several keys in one transaction, without a TTL. Returns their new revision.
    *
-   * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is
-   * full
+   * @throws {ServiceError} `too-large` if there are too many keys or bytes for one request, or `full` if the
+   * store is full
    */
   async putAll(contents: readonly KeyContent[], { dryRun }: DryRunOptions = {}): Promise<number> {
     const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
-    return (await this.#calls.submit('putAll', { keys, dryRun })).revision
+
+    const { revision } = await this.#calls.submit('putAll', { keys, dryRun })
+    return revision
   }
 
   /**
-   * Adds keys and leases of an etcd, with their revisions and ids. Returns the store's new revision, which is
-   * above the etcd's. All history counts as compacted afterwards. Only an operator without restrictions may
-   * do this.
+   * Imports keys and leases from etcd, preserving their revisions and ids. Returns the store's new revision,
+   * which is higher than etcd's. Afterwards, all history counts as compacted. Only an unrestricted operator
+   * may do this.
    *
-   * @param part its `leases` must include the new leases of its `keys`
-   * @throws {ServiceError} `revision-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`,
-   * `full`
+   * @param part its `leases` must include any new leases that its `keys` refer to
+   * @throws {ServiceError} `revision-mismatch` if a key already exists, `bad-request` if the owner does not
+   * exist, `too-large`, or `full`
    */
   async import(part: Parameters<StoreOperations['commands']['import']>[0]): Promise<number> {
-    return (await this.#calls.submit('import', part)).revision
+    const { revision } = await this.#calls.submit('import', part)
+    return revision
   }
 
   /**
@@ -114,7 +123,7 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Checks that there is room for keys that will take several requests. It reserves nothing.
    *
-   * @throws {ServiceError} `full`: they would exceed a quota, or the memory of the group
+   * @throws {ServiceError} `full` if they would exceed a quota, or the memory of the group
    */
   async checkRoom(growth: InputOf<StoreOperations['queries']['checkRoom']>): Promise<void> {
     await this.#calls.query('checkRoom', growth)
@@ -123,24 +132,29 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Deletes a key. Returns false if it did not exist.
    *
-   * @throws {ServiceError} `revision-mismatch`: the condition does not hold
+   * @throws {ServiceError} `revision-mismatch` if the condition does not hold
    */
   async delete(key: string, { condition, dryRun }: ChangeOptions & DryRunOptions = {}): Promise<boolean> {
-    return (await orNull(() => this.#calls.submit('delete', { key, condition, dryRun }))) !== null
+    const result = await nullIfNotFound(() => this.#calls.submit('delete', { key, condition, dryRun }))
+    return result !== null
   }
 
   /**
-   * Deletes the keys that start with `prefix`. Returns their number. If there are more than one request may
-   * change (by default 10,000), this takes several transactions.
+   * Deletes the keys that start with `prefix`, and returns how many there were. This takes several
+   * transactions if there are more keys than one request may change (10,000 by default).
    *
-   * @param prefix must not be empty. `null` selects all keys
+   * @param prefix must not be empty. Pass `null` to delete all keys
    */
   async deletePrefix(prefix: string | null, { dryRun }: DryRunOptions = {}): Promise<number> {
     let count = 0
+
+    // Once some keys are gone, the call as a whole can no longer be reported as unapplied.
     const fail = (error: unknown) => Promise.reject(count > 0 ? inDoubt(error) : error)
+
     for (;;) {
       const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix, dryRun }).catch(fail)
       if (dryRun) return remaining
+
       count += deleted
       if (remaining === 0) return count
     }
@@ -148,20 +162,24 @@ export class StoreClient implements AsyncDisposable {
 
   /** Returns the current revision of the store. */
   async revision(): Promise<number> {
-    return (await this.#calls.query('list', { limit: 1 })).revision
+    const { revision } = await this.#calls.query('list', { limit: 1 })
+    return revision
   }
 
   /**
-   * Drops the history of all keys before a revision. Only an operator without restrictions may do this.
+   * Drops the history of all keys before a revision. Only an unrestricted operator may do this.
    *
    * @param revision default: the current one
    * @returns the oldest revision that the store still has
    */
   async compact(revision?: number, { dryRun }: DryRunOptions = {}): Promise<number> {
     const input = { revision: revision ?? (await this.revision()), dryRun }
+
     try {
-      return (await this.#calls.submit('compact', input)).compacted
+      const { compacted } = await this.#calls.submit('compact', input)
+      return compacted
     } catch (error) {
+      // It is not an error if the history was already compacted this far.
       if (error instanceof ServiceError && error.code === 'compacted') {
         return error.details['compacted'] as number
       }
@@ -170,16 +188,16 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that start with `prefix`, and then each of their changes once, in order. If its node
-   * fails, the watch continues on another one without a gap. Once it has started, it waits for a node without
-   * a timeout.
+   * Yields the keys that start with `prefix`, and then every change to them, exactly once and in order. If
+   * its node fails, the watch continues on another one without a gap. Once it has started, it waits
+   * indefinitely for a node.
    *
-   * If a compaction has dropped changes that the watch still needs, it starts over: it yields all keys again,
-   * and a deletion for each key that is gone. So a `Map` that follows the changes equals the store at each
-   * `current`.
+   * If a compaction drops changes that the watch still needs, it starts over by yielding all keys again, plus
+   * a deletion for each key that is gone. A `Map` that follows the changes therefore matches the store at
+   * every `current` event.
    *
-   * @throws {ServiceError} `unavailable`: no node could respond at the start, or the client was closed.
-   *   `too-many-streams`: no node has room for another watch at the start
+   * @throws {ServiceError} `unavailable` if no node responds initially or the client is closed, or
+   * `too-many-streams` if no node initially has capacity for another watch
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, options: SignalOptions = {}): AsyncGenerator<KeyChange> {

@@ -1,15 +1,19 @@
-// Keys and values are bytes, and appear as strings if they are UTF-8.
+// The store's keys and values are bytes. Its API sends them as strings if they are valid UTF-8, and as Base64
+// otherwise.
 
 import { fromBase64, toBase64 } from '../base/values.ts'
 import type { KeyContent } from '../types.ts'
 
+/** Identifies a key. `keyBase64` is present if the key is not valid UTF-8. */
 export type KeyName = Pick<KeyContent, 'key' | 'keyBase64'>
 
-/** The reverse of `decodeValue`. */
-export const encodeValue = (value: string | Uint8Array): Pick<KeyContent, 'value' | 'encoding'> =>
-  ArrayBuffer.isView(value) ? { value: toBase64(value), encoding: 'base64' } : { value }
+/** Encodes a value for the API. This is the inverse of `decodeValue`. */
+export function encodeValue(value: string | Uint8Array): Pick<KeyContent, 'value' | 'encoding'> {
+  if (ArrayBuffer.isView(value)) return { value: toBase64(value), encoding: 'base64' }
+  return { value }
+}
 
-/** Returns a value as `put` takes it: as text, or as bytes if it is not UTF-8. */
+/** Returns a value in the form that `put` accepts: a string, or bytes if it is not valid UTF-8. */
 export function decodeValue({
   value,
   encoding,

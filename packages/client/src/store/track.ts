@@ -1,4 +1,5 @@
-// Turns a watch into the keys at its start, and sets of changes that belong together.
+// Adapts a store watch to the interface that `liveConfig` needs: the initial keys, followed by a callback for
+// each batch of changes. A batch never contains only part of a transaction.
 
 import { Lease } from '@quorate/lease'
 import type { KeyChange } from '../types.ts'
@@ -6,6 +7,7 @@ import { decodeValue } from './contents.ts'
 
 export interface TrackedKey {
   readonly key: string
+
   /** Bytes if the value is not UTF-8. */
   readonly value: string | Uint8Array
 }
@@ -13,6 +15,7 @@ export interface TrackedKey {
 /** One transaction, or several that have arrived together. Each key appears once. */
 export interface TrackedChanges {
   readonly cause: 'set'
+
   /** `value` is `undefined` if the key was deleted. */
   readonly differences: readonly { readonly key: string; readonly value: TrackedKey | undefined }[]
 }
@@ -20,47 +23,59 @@ export interface TrackedChanges {
 export interface TrackedKeys {
   /** The keys at the start. The handler receives every change after that. */
   readonly entries: readonly TrackedKey[]
+
   stop(): void
 }
 
-/** See `StoreClient.track`. */
+type Batch = TrackedChanges['differences']
+
+/** Implements `StoreClient.track`. Tracking stops when `closing` fires. */
 export async function trackKeys(
   watch: (signal: AbortSignal) => AsyncIterable<KeyChange>,
   closing: AbortSignal,
   handler: (changes: TrackedChanges) => void,
-  failed: (error: Error) => void,
+  onError: (error: Error) => void,
 ): Promise<TrackedKeys> {
   const tracking = new Lease({ signal: closing })
   const { signal } = tracking
-  const sets = joinChanges(watch(signal))
-  const { value: first = [] } = await sets.next().catch((error) => {
+  const batches = batchChanges(watch(signal))
+
+  const { value: initialBatch = [] } = await batches.next().catch((error) => {
     tracking.end()
     throw error
   })
-  const report = async (): Promise<void> => {
-    for await (const differences of sets) if (differences.length > 0) handler({ cause: 'set', differences })
-  }
-  // The caller receives the entries before the first change.
-  setTimeout(() =>
-    report()
-      .catch((error) => signal.aborted || failed(error))
-      .finally(() => tracking.end()),
-  )
-  return { entries: first.flatMap(({ value }) => value ?? []), stop: () => tracking.end() }
+
+  // Wait for a timer, so that the caller receives the initial entries before the first change.
+  setTimeout(() => {
+    void deliverBatches(batches, handler)
+      .catch((error) => (signal.aborted ? undefined : onError(error)))
+      .finally(() => tracking.end())
+  })
+
+  const entries = initialBatch.map(({ value }) => value).filter((entry) => entry !== undefined)
+  return { entries, stop: () => tracking.end() }
 }
 
-/** Yields the changes up to each `current`. */
-async function* joinChanges(
-  changes: AsyncIterable<KeyChange>,
-): AsyncGenerator<TrackedChanges['differences'], undefined> {
-  const changed = new Map<string, TrackedKey | undefined>()
+async function deliverBatches(
+  batches: AsyncIterable<Batch>,
+  handler: (changes: TrackedChanges) => void,
+): Promise<void> {
+  for await (const differences of batches) {
+    if (differences.length > 0) handler({ cause: 'set', differences })
+  }
+}
+
+/** Yields a batch at each `current` event, where the watch has caught up. Skips keys that are not UTF-8. */
+async function* batchChanges(changes: AsyncIterable<KeyChange>): AsyncGenerator<Batch, undefined> {
+  const pending = new Map<string, TrackedKey | undefined>()
+
   for await (const change of changes) {
     if (change.type === 'current') {
-      yield [...changed].map(([key, value]) => ({ key, value }))
-      changed.clear()
+      yield [...pending].map(([key, value]) => ({ key, value }))
+      pending.clear()
     } else if (change.keyBase64 === undefined) {
       const { key } = change
-      changed.set(key, change.type === 'put' ? { key, value: decodeValue(change) } : undefined)
+      pending.set(key, change.type === 'put' ? { key, value: decodeValue(change) } : undefined)
     }
   }
 }

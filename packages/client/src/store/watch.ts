@@ -1,5 +1,6 @@
-// A watch lists the keys at one revision, and then follows the changes after it. Both can continue at any
-// node.
+// Watches the keys under a prefix. The watch lists the keys at one revision and then follows the changes
+// after it, and both steps can resume at any node. If the store no longer has the revision that the watch
+// needs, the watch starts over with a new list.
 
 import { throwIfAborted } from '../base/abort.ts'
 import type { ServiceCalls } from '../base/calls.ts'
@@ -10,62 +11,98 @@ import type { KeyName } from './contents.ts'
 /** Number of keys that the client requests for each page. */
 export const keysPerPage = 1_000
 
-/**
- * Rejections after which a watch must start over. A revision lies in the future if the group has lost all its
- * data.
- */
-const lostRevision = ['compacted', 'future-revision']
-
-/** Distinguishes keys that are not UTF-8. No other key starts with half of a surrogate pair. */
-const identify = ({ key, keyBase64 }: KeyName): string =>
-  keyBase64 === undefined ? key : `\ud800${keyBase64}`
-
-/** See `StoreClient.watch`. */
-export async function* watchKeys(
+/** Implements `StoreClient.watch`. */
+export function watchKeys(
   calls: ServiceCalls<StoreOperations>,
   prefix: string,
   signal?: AbortSignal,
 ): AsyncGenerator<KeyChange> {
-  /** The keys that exist, as far as the caller knows. */
-  const known = new Map<string, KeyName>()
-  const retry: { signal: AbortSignal | undefined; untilMs?: number; hasStarted?: boolean } = { signal }
+  return new KeyWatch(calls, prefix, signal).run()
+}
 
-  async function* startOver(): AsyncGenerator<KeyChange> {
-    const gone = new Map(known)
-    let after = 0
-    for await (const { revision, items } of calls.pages('list', { prefix, limit: keysPerPage }, retry)) {
-      retry.untilMs = Number.POSITIVE_INFINITY
-      after = revision
-      for (const { expiresAtMs: _, ...found } of items) {
-        gone.delete(identify(found))
-        yield { type: 'put', ...found }
-      }
-    }
-    for (const name of gone.values()) yield { type: 'delete', ...name, revision: after }
-    // A value has only whole transactions, so the next stream can start exactly after its last change.
-    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), retry)) {
-      for (const change of value ?? []) {
-        retry.hasStarted = true
-        after = change.revision
-        yield change
-      }
-    }
+class KeyWatch {
+  readonly #calls: ServiceCalls<StoreOperations>
+  readonly #prefix: string
+
+  /** Updated in place as the watch progresses, so that it also affects the later pages of a list. */
+  readonly #retry: { signal: AbortSignal | undefined; untilMs?: number; hasStarted?: boolean }
+
+  /** The keys that exist as far as the caller knows, by `keyId`. */
+  readonly #knownKeys = new Map<string, KeyName>()
+
+  constructor(calls: ServiceCalls<StoreOperations>, prefix: string, signal: AbortSignal | undefined) {
+    this.#calls = calls
+    this.#prefix = prefix
+    this.#retry = { signal }
   }
 
-  for (;;) {
-    try {
-      for await (const change of startOver()) {
-        throwIfAborted(signal)
-        if (change.type === 'delete') known.delete(identify(change))
-        if (change.type === 'put') {
-          const { key, keyBase64 } = change
-          known.set(identify(change), keyBase64 === undefined ? { key } : { key, keyBase64 })
+  async *run(): AsyncGenerator<KeyChange> {
+    const { signal } = this.#retry
+
+    for (;;) {
+      try {
+        for await (const change of this.#listAndFollow()) {
+          throwIfAborted(signal)
+          this.#record(change)
+          yield change
         }
-        yield change
+      } catch (error) {
+        throwIfAborted(signal)
+        if (!isRevisionLost(error)) throw error
       }
-    } catch (error) {
-      throwIfAborted(signal)
-      if (!(error instanceof ServiceError && lostRevision.includes(error.code))) throw error
     }
   }
+
+  async *#listAndFollow(): AsyncGenerator<KeyChange> {
+    const prefix = this.#prefix
+    const unlistedKeys = new Map(this.#knownKeys)
+    let revision = 0
+
+    for await (const page of this.#calls.pages('list', { prefix, limit: keysPerPage }, this.#retry)) {
+      // After the first response, the watch waits out any outage.
+      this.#retry.untilMs = Number.POSITIVE_INFINITY
+      revision = page.revision
+
+      for (const { expiresAtMs: _, ...entry } of page.items) {
+        unlistedKeys.delete(keyId(entry))
+        yield { type: 'put', ...entry }
+      }
+    }
+
+    // These keys were deleted by changes that the watch missed.
+    for (const name of unlistedKeys.values()) yield { type: 'delete', ...name, revision }
+
+    // Each value contains only whole transactions, so a new stream can resume right after the last change.
+    const stream = this.#calls.stream('changes', () => ({ prefix, after: revision }), this.#retry)
+    for await (const { value } of stream) {
+      for (const change of value ?? []) {
+        this.#retry.hasStarted = true
+        revision = change.revision
+        yield change
+      }
+    }
+  }
+
+  #record(change: KeyChange): void {
+    if (change.type === 'delete') {
+      this.#knownKeys.delete(keyId(change))
+    } else if (change.type === 'put') {
+      const { key, keyBase64 } = change
+      this.#knownKeys.set(keyId(change), keyBase64 === undefined ? { key } : { key, keyBase64 })
+    }
+  }
+}
+
+/**
+ * A revision is lost if it was compacted, or if it lies in the future because the group lost all its data.
+ */
+function isRevisionLost(error: unknown): boolean {
+  return error instanceof ServiceError && (error.code === 'compacted' || error.code === 'future-revision')
+}
+
+/**
+ * Returns a unique id for a key. Binary keys get a lone surrogate as a prefix, which no UTF-8 key can have.
+ */
+function keyId({ key, keyBase64 }: KeyName): string {
+  return keyBase64 === undefined ? key : `\ud800${keyBase64}`
 }
