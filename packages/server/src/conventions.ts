@@ -1,5 +1,5 @@
-// Exports of `@quorate/server/conventions`: optional helpers, with which a service behaves like locks, jobs
-// and the store.
+// Exports of `@quorate/server/conventions`: optional helpers that make a service behave consistently with the
+// built-in locks, jobs and store.
 
 export { checkUnrestricted } from './access/prefixes.ts'
 export { condition } from './adapters/http/conditions.ts'

@@ -1,14 +1,19 @@
-// The errors with which any layer of the server rejects a request.
+// The errors that any layer of the server can throw to reject a request.
 
 import { recognizeCopies } from '@quorate/client/internal'
 
-/** A request that must be rejected, with its HTTP status. */
+/** Responses with these statuses tell the client when to retry, unless the error brings its own headers. */
+const retryableStatuses = [429, 503, 504]
+const retryHeaders = { 'retry-after': '1' }
+
+/** Rejects a request with an HTTP status and a machine-readable code. */
 export class RequestError extends Error {
   override readonly name = 'RequestError'
   readonly status: number
   readonly code: string
   readonly headers: Readonly<Record<string, string>>
-  /** Further fields of the error. */
+
+  /** Additional fields for the error object in the response. */
   readonly details: object
 
   constructor(
@@ -20,19 +25,17 @@ export class RequestError extends Error {
     super(message)
     this.status = status
     this.code = code
-    this.headers = headers ?? ([429, 503, 504].includes(status) ? retry : {})
+    this.headers = headers ?? (retryableStatuses.includes(status) ? retryHeaders : {})
     this.details = details
   }
 }
 
 recognizeCopies(RequestError, 'RequestError')
 
-/** The code of a service has failed. The log gets `cause`, and clients `message`. */
+/** Reports a bug in a service. Clients see `message`, while `cause` goes to the log. */
 export class ServiceBug extends RequestError {
   constructor(status: 500, code: string, message: string, cause: unknown) {
     super(status, code, message)
     this.cause = cause
   }
 }
-
-const retry = { 'retry-after': '1' }

@@ -1,5 +1,5 @@
-// The types of other packages that a user can infer from this one. Under pnpm, a user's declarations cannot
-// import our dependencies. So the compiler names these types through this module.
+// Re-exports the types of other packages that can appear in a user's inferred types. Under pnpm, the user's
+// declaration files cannot import our dependencies, so the compiler needs this module to refer to them.
 
 import type { FastifyInstance } from 'fastify'
 
@@ -8,7 +8,7 @@ export type * from '@quorate/client'
 export type { Registry } from 'prom-client'
 
 /**
- * The Fastify application of a node. The compiler finds no re-export of `FastifyInstance`, so this is a new
- * name.
+ * The Fastify application of a node. It needs its own name because the compiler would not find a plain
+ * re-export of `FastifyInstance`.
  */
 export interface App extends FastifyInstance {}

@@ -1,4 +1,4 @@
-// Public exports of `@quorate/server/http`: what hand-written routes need.
+// Exports of `@quorate/server/http`: helpers for hand-written HTTP routes.
 
 export { allow } from './adapters/http/access.ts'
 export type {} from './adapters/http/bound-clients.ts'

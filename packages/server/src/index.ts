@@ -1,11 +1,11 @@
-// What the author of a service needs. Hand-written routes have `@quorate/server/http`.
+// The public API for defining and running a service. Helpers for hand-written routes are in
+// `@quorate/server/http`.
 
 export type { Identity } from '@quorate/client'
 export { Scope } from './access/prefixes.ts'
 export type { Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
-// The modules with an empty export add fields to other types, which the published declarations would
-// otherwise lack.
+// These modules augment other types. The empty exports pull them into the published declarations.
 export type {} from './adapters/http/access.ts'
 export type {} from './adapters/http/hand-written.ts'
 export { type ServiceCli, serve } from './cli/serve.ts'

@@ -1,4 +1,5 @@
-// Exports of `@quorate/server/internal`: what only our own packages need. Any release may change them.
+// Exports of `@quorate/server/internal`. They are meant for Quorate's own packages, and may change in any
+// release.
 
 export type { TokenOptions } from './access/identities.ts'
 export {

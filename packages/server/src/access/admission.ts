@@ -1,22 +1,26 @@
-// Gives each request an identity, or rejects it. Ends the responses whose credential is revoked or expires
-// meanwhile.
+// Authenticates requests for all protocols. To admit a request means to give it an identity, which comes from
+// the first of these that applies:
+//
+// 1. the operator's socket, which needs no credential;
+// 2. a token that a service recognizes as belonging to one of its users;
+// 3. a token or client certificate that the group issued;
+// 4. on an insecure node, the identity `anybody`.
+//
+// A response can stay open for a long time, so it is also aborted if its credential is revoked or expires.
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Identity } from '@quorate/client'
 import { TransientMap } from '@quorate/client/internal'
-import type { Replica } from '@quorate/core'
-import { QuorateError } from '@quorate/core'
+import { QuorateError, type Replica } from '@quorate/core'
 import { RequestError } from '../errors.ts'
 import { nameAdmitted } from '../overload/clients.ts'
 import type { FairScheduler } from '../overload/fair-scheduler.ts'
 import type { Log } from '../overload/log-limits.ts'
-import type { Identities } from './identities.ts'
-import { allPermissions, type Credential, hasExpired } from './identities.ts'
-import { authenticateAgain, takeDue, UserLogin } from './logins.ts'
+import { allPermissions, type Credential, hasExpired, type Identities } from './identities.ts'
+import { claimDueBatches, reauthenticate, UserLogin } from './logins.ts'
 import { hashCertificate, hashToken, tokenPrefix } from './tokens.ts'
-import type { UserSource } from './users.ts'
-import { findUser } from './users.ts'
+import { findUser, type UserSource } from './users.ts'
 
 /** Identity of everybody who uses the operator's socket. */
 export const operator: Identity = { name: 'operator', ...allPermissions, isProven: true }
@@ -29,7 +33,7 @@ export const anonymous: Identity = { ...anybody, role: 'reader', prefixes: {} }
 
 const operatorConnections = new WeakSet<Socket>()
 
-/** Lets everybody who sends requests on this connection act as an operator. */
+/** Treats every request on this connection as coming from an operator. */
 export const trust = (connection: Socket): unknown => operatorConnections.add(connection)
 
 const admittedConnections = new WeakSet<Socket>()
@@ -42,12 +46,14 @@ export const findAddress = (socket: Socket): string =>
   operatorConnections.has(socket) ? 'socket' : (socket.remoteAddress ?? 'unknown')
 
 /**
- * @param action what the client asks for, such as `read a backup`
+ * Denies clients that were only admitted because the node is insecure or the route needs no credential.
  *
+ * @param action completes the error message, such as `read a backup`
  * @throws {RequestError} `identity-needed`
  */
 export function checkProven({ isProven }: Identity, action: string): void {
   if (isProven) return
+
   const advice =
     'Run the command as root on a host of the group, or use the access token of an operator. With --dev, set QUORATE_TOKEN to the token in the address of the playground'
   throw new RequestError(
@@ -57,29 +63,32 @@ export function checkProven({ isProven }: Identity, action: string): void {
   )
 }
 
-/** A credential that a client has presented. */
-type Presented = Pick<Credential, 'kind' | 'sha256'>
+type PresentedCredential = Pick<Credential, 'kind' | 'sha256'>
 
 /** The result of `Admission.admit`. */
 export interface Admitted {
   readonly identity: Identity
+
   /** SHA-256 of the group's token or certificate, if the client has presented one. */
   readonly credential?: string
+
   /** False if a browser may have sent the request without its user's consent. */
   readonly isDeliberate: boolean
+
   /** Returns the rejection if the credential has been revoked or has expired since. */
   checkAgain(): RequestError | undefined
+
   /**
-   * Calls `end` if the credential is revoked or expires. Returns a function that stops this. Missing if there
-   * is no credential.
+   * Calls `abort` if the credential is revoked or expires, and returns a function that stops watching. Absent
+   * if the identity does not depend on a credential.
    */
-  watch?(end: (denial: RequestError) => void): () => void
+  watch?(abort: (denial: RequestError) => void): () => void
 }
 
-/** For an identity that depends on no credential. */
-const lasting: Pick<Admitted, 'checkAgain'> = { checkAgain: () => undefined }
+/** The `checkAgain` of an identity that does not depend on a credential. */
+const alwaysValid = (): undefined => undefined
 
-/** Time between two searches for responses whose credential has expired, in milliseconds. */
+/** How often open responses are checked for expired credentials. */
 const expiryCheckMs = 500
 
 /** The node that admits clients. */
@@ -92,13 +101,16 @@ interface AdmissionHost {
 interface AdmissionOptions {
   /** True if requests without a valid credential count as those of an operator. */
   readonly insecure: boolean
+
   /**
    * True if a service has users. Their tokens then never count as an operator's, even if the node is
    * insecure.
    */
   readonly hasUsers: boolean
+
   readonly scheduler: FairScheduler
-  /** Gets the errors of `authenticate` that reach no client. */
+
+  /** Receives the errors of background calls to `authenticate`, which no client sees. */
   readonly log: Log
 }
 
@@ -107,25 +119,27 @@ interface OpenResponse extends Pick<Admitted, 'checkAgain'> {
   readonly login: UserLogin | undefined
 }
 
-/** Decides who a client is, for all protocols of a node. */
 export class Admission {
   readonly close: () => void
   readonly #node: AdmissionHost
   readonly #options: AdmissionOptions
+
   /**
-   * The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch
-   * up.
+   * Streams, long polls, and reads that are waiting for this node to catch up, keyed by the function that
+   * aborts them.
    */
-  readonly #open = new TransientMap<(denial: RequestError) => void, OpenResponse>()
+  readonly #openResponses = new TransientMap<(denial: RequestError) => void, OpenResponse>()
 
   constructor(node: AdmissionHost, options: AdmissionOptions) {
     this.#node = node
     this.#options = options
+
     const timer = setInterval(() => {
-      this.#endInvalid()
-      this.#authenticateDue()
+      this.#abortInvalid()
+      this.#reauthenticateUsers()
     }, expiryCheckMs).unref()
-    const stopListening = node.replica.on('metadata', () => this.#endInvalid())
+    const stopListening = node.replica.on('metadata', () => this.#abortInvalid())
+
     this.close = () => {
       clearInterval(timer)
       stopListening()
@@ -133,6 +147,9 @@ export class Admission {
   }
 
   /**
+   * Determines who sent a request.
+   *
+   * @param mayChange whether the request may change the group's state
    * @param findUserSources returns the services whose users may make the request
    * @throws {RequestError} `unauthorized`, `no-quorum`
    */
@@ -142,28 +159,35 @@ export class Admission {
     mayChange: boolean,
     findUserSources: () => readonly UserSource[] = () => [],
   ): Promise<Admitted> {
+    if (operatorConnections.has(socket)) {
+      return { identity: operator, isDeliberate: true, checkAgain: alwaysValid }
+    }
+
     const node = this.#node
-    if (operatorConnections.has(socket)) return { identity: operator, isDeliberate: true, ...lasting }
-    const presented: Presented | null =
-      token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
     const { insecure, hasUsers } = this.#options
+    const presented = readCredential(socket, token)
+
     const mayBeUser = hasUsers && token !== undefined && !isGroupToken(node, token)
-    const user = mayBeUser && (await this.#admitUser(findUserSources(), token))
-    if (user) return note(socket, user)
-    const isCurrent =
-      presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
-    const identity = presented === null ? undefined : identify(node, presented)
-    if (presented !== null && identity !== undefined) {
-      const checkAgain = () =>
-        identify(node, presented) === undefined ? deny(node, presented, true) : undefined
-      // A foreign web page has no token. But a browser sends its client certificate automatically.
-      const isDeliberate = presented.kind === 'token'
-      return note(socket, this.#watched({ identity, credential: presented.sha256, isDeliberate, checkAgain }))
+    if (mayBeUser) {
+      const admitted = await this.#admitUser(findUserSources(), token)
+      if (admitted !== null) return markAdmitted(socket, admitted)
     }
-    if (insecure && !mayBeUser && (isCurrent || !mayHaveMissed(node, token))) {
-      return note(socket, { identity: anybody, isDeliberate: false, ...lasting })
+
+    let isUpToDate = false
+    if (presented !== null) {
+      if (mustCatchUp(node, presented, mayChange)) isUpToDate = await tryCatchUp(node)
+
+      const admitted = this.#admitCredential(presented)
+      if (admitted !== null) return markAdmitted(socket, admitted)
     }
-    if (presented !== null) throw deny(node, presented, isCurrent)
+
+    // A node that is behind may not know a valid token yet. It must not admit the holder as `anybody`,
+    // because the holder would lose its sessions.
+    if (insecure && !mayBeUser && (isUpToDate || !isUnknownGroupToken(node, token))) {
+      return markAdmitted(socket, { identity: anybody, isDeliberate: false, checkAgain: alwaysValid })
+    }
+
+    if (presented !== null) throw explainDenial(node, presented, { isUpToDate })
     throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
   }
 
@@ -171,93 +195,137 @@ export class Admission {
   async #admitUser(sources: readonly UserSource[], token: string): Promise<Admitted | null> {
     const identity = await findUser(sources, token)
     if (identity === null) return null
+
     const login = new UserLogin(token, identity)
     const checkAgain = () => (login.problem === undefined ? undefined : unauthorized(login.problem))
-    return this.#watched({ identity, isDeliberate: true, checkAgain }, login)
+    return this.#withWatch({ identity, isDeliberate: true, checkAgain }, login)
   }
 
-  #watched(admitted: Omit<Admitted, 'watch'>, login?: UserLogin): Admitted {
-    const watch: Admitted['watch'] = (end) => {
-      this.#open.set(end, { checkAgain: admitted.checkAgain, login })
-      return () => void this.#open.delete(end)
+  /** Returns `null` unless the credential is valid for one of the group's identities. */
+  #admitCredential(presented: PresentedCredential): Admitted | null {
+    const node = this.#node
+    const identity = identify(node, presented)
+    if (identity === undefined) return null
+
+    const checkAgain = (): RequestError | undefined => {
+      const isValid = identify(node, presented) !== undefined
+      return isValid ? undefined : explainDenial(node, presented, { isUpToDate: true })
+    }
+
+    // A third-party web page does not know the token, but a browser sends its client certificate
+    // automatically.
+    const isDeliberate = presented.kind === 'token'
+    return this.#withWatch({ identity, credential: presented.sha256, isDeliberate, checkAgain })
+  }
+
+  #withWatch(admitted: Omit<Admitted, 'watch'>, login?: UserLogin): Admitted {
+    const watch: Admitted['watch'] = (abort) => {
+      this.#openResponses.set(abort, { checkAgain: admitted.checkAgain, login })
+      return () => void this.#openResponses.delete(abort)
     }
     return { ...admitted, watch }
   }
 
-  #authenticateDue(): void {
+  #reauthenticateUsers(): void {
     const { scheduler, log } = this.#options
-    // This stage comes first, so that a user's own backlog cannot delay a ban.
-    for (const group of takeDue([...this.#open.values()].flatMap(({ login }) => login ?? []))) {
-      scheduler.run(nameAdmitted(group[0].identity, undefined), 'send', () => {
-        authenticateAgain(group).catch((bug) => log.error(bug))
+    const logins = [...this.#openResponses.values()].flatMap(({ login }) => login ?? [])
+
+    for (const batch of claimDueBatches(logins)) {
+      const client = nameAdmitted(batch[0].identity, undefined)
+
+      // `send` has the highest priority, so a user's own backlog cannot delay a ban.
+      scheduler.run(client, 'send', () => {
+        reauthenticate(batch).catch((error) => log.error(error))
       })
     }
   }
 
-  #endInvalid(): void {
-    for (const [end, { checkAgain }] of this.#open) {
+  #abortInvalid(): void {
+    for (const [abort, { checkAgain }] of this.#openResponses) {
       const denial = checkAgain()
       if (denial === undefined) continue
-      this.#open.delete(end)
-      end(denial)
+
+      this.#openResponses.delete(abort)
+      abort(denial)
     }
   }
 }
 
-function note(socket: Socket, admitted: Admitted): Admitted {
+function markAdmitted(socket: Socket, admitted: Admitted): Admitted {
   admittedConnections.add(socket)
   return admitted
 }
 
-/** A node that is cut off does not know the newest tokens, and no node knows those that were revoked. */
-const isGroupToken = ({ identities }: AdmissionHost, token: string): boolean =>
-  token.startsWith(tokenPrefix) || identities.find('token', hashToken(token)) !== undefined
+/**
+ * A lookup alone is not enough, because it misses revoked tokens and, on a node that is cut off, the newest
+ * ones.
+ */
+function isGroupToken({ identities }: AdmissionHost, token: string): boolean {
+  return token.startsWith(tokenPrefix) || identities.find('token', hashToken(token)) !== undefined
+}
 
-/** A node that is behind may not know a valid token yet. As `anybody`, its holder would lose its sessions. */
-const mayHaveMissed = ({ identities }: AdmissionHost, token = ''): boolean =>
-  token.startsWith(tokenPrefix) && identities.find('token', hashToken(token)) === undefined
+function isUnknownGroupToken({ identities }: AdmissionHost, token = ''): boolean {
+  return token.startsWith(tokenPrefix) && identities.find('token', hashToken(token)) === undefined
+}
 
-/** Reads the header `Authorization`. etcd's clients leave out the word `Bearer`. */
-export const readToken = (header: string | undefined): string | undefined =>
-  /^(?:Bearer )?(\S+)$/i.exec(header ?? '')?.[1]
+/** Extracts the token from an `Authorization` header. `Bearer` is optional because etcd's clients omit it. */
+export function readToken(header: string | undefined): string | undefined {
+  return /^(?:Bearer )?(\S+)$/i.exec(header ?? '')?.[1]
+}
 
-const certificates = new WeakMap<Socket, Presented | null>()
+function readCredential(socket: Socket, token: string | undefined): PresentedCredential | null {
+  return token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
+}
+
+const certificateCache = new WeakMap<Socket, PresentedCredential | null>()
 
 /**
- * The handshake has proven that the client has the key of its certificate. The signature of the CA does not
- * matter, because the group knows each certificate that it has issued.
+ * Returns the client's certificate, whose key the TLS handshake proved the client to have. The CA's signature
+ * does not matter, because the group knows every certificate that it issued.
  */
-function readCertificate(socket: Socket): Presented | null {
+function readCertificate(socket: Socket): PresentedCredential | null {
   if (!(socket instanceof TLSSocket)) return null
-  if (!certificates.has(socket)) {
-    const certificate = socket.getPeerX509Certificate()
-    certificates.set(
-      socket,
-      certificate ? { kind: 'certificate', sha256: hashCertificate(certificate) } : null,
-    )
-  }
-  return certificates.get(socket) ?? null
+
+  const cached = certificateCache.get(socket)
+  if (cached !== undefined) return cached
+
+  const certificate = socket.getPeerX509Certificate()
+  const presented: PresentedCredential | null = certificate
+    ? { kind: 'certificate', sha256: hashCertificate(certificate) }
+    : null
+  certificateCache.set(socket, presented)
+  return presented
 }
 
 /** Returns `undefined` unless the credential is valid, as far as this replica knows. */
-function identify({ identities }: AdmissionHost, { kind, sha256 }: Presented): Identity | undefined {
+function identify(
+  { identities }: AdmissionHost,
+  { kind, sha256 }: PresentedCredential,
+): Identity | undefined {
   const holder = identities.find(kind, sha256)
   if (holder === undefined || hasExpired(holder)) return undefined
+
   return { name: holder.name, role: holder.role, prefixes: holder.prefixes, isProven: true }
 }
 
-/**
- * An unknown credential may have been created a moment ago, at another node. And a node that is about to
- * rejoin may have missed a revocation. It would keep the client's command, and submit it as soon as it has a
- * majority.
- */
-function needsCurrentState(node: AdmissionHost, mayChange: boolean, { kind, sha256 }: Presented): boolean {
+/** Returns whether the replica must catch up with the group before it can decide on a credential. */
+function mustCatchUp(
+  node: AdmissionHost,
+  { kind, sha256 }: PresentedCredential,
+  mayChange: boolean,
+): boolean {
+  // An unknown credential may have been created at another node a moment ago.
   if (node.identities.find(kind, sha256) === undefined) return node.replica.hasQuorum
+
+  // A node that is about to rejoin may have missed a revocation. It would hold on to the client's command and
+  // submit it as soon as it has a majority.
   return mayChange && !node.replica.hasQuorum
 }
 
-/** Returns whether this replica now has all that the group confirmed before the call. */
-async function catchUp(node: AdmissionHost): Promise<boolean> {
+/**
+ * Waits until the replica has everything that the group has confirmed so far. Returns false if that fails.
+ */
+async function tryCatchUp(node: AdmissionHost): Promise<boolean> {
   try {
     await node.barrier()
     return true
@@ -267,14 +335,18 @@ async function catchUp(node: AdmissionHost): Promise<boolean> {
   }
 }
 
-/** @param isCurrent whether this replica has just caught up */
-function deny({ identities }: AdmissionHost, { kind, sha256 }: Presented, isCurrent: boolean): RequestError {
-  const { expiresAtMs = null } = identities.find(kind, sha256) ?? {}
+function explainDenial(
+  { identities }: AdmissionHost,
+  { kind, sha256 }: PresentedCredential,
+  { isUpToDate }: { readonly isUpToDate: boolean },
+): RequestError {
+  const expiresAtMs = identities.find(kind, sha256)?.expiresAtMs ?? null
   if (expiresAtMs !== null) {
     return unauthorized(`The ${kind} expired at ${new Date(expiresAtMs).toISOString()}`)
   }
-  if (isCurrent) return unauthorized(`The ${kind} is unknown, or was revoked`)
-  // With the status 401, a client would give up, although another node may know the credential.
+  if (isUpToDate) return unauthorized(`The ${kind} is unknown, or was revoked`)
+
+  // A 401 would make the client give up, even though another node may know the credential.
   const message = `This node does not know the ${kind}, and has no majority to ask. Ask another node`
   return new RequestError(503, 'no-quorum', message, { details: { outcome: 'unapplied' } })
 }

@@ -1,18 +1,19 @@
-// A user's stream or wait can last for days. So the node keeps asking the service whether its token still
-// counts.
+// Reauthenticates users. A stream or a long poll can stay open for days, so the node periodically asks the
+// service whether the token behind it is still valid.
 
 import { isDeepStrictEqual } from 'node:util'
-import { askService, callerOf, type UserIdentity } from './users.ts'
+import { authenticateUser, callerOf, type UserIdentity } from './users.ts'
 
-/** Time after which the token of an open call is authenticated again, in milliseconds. */
-const intervalMs = 10_000
+const recheckIntervalMs = 10_000
 
-/** The authentication on which a user's call rests. */
+/** Tracks whether the token that a user presented for one call is still valid. */
 export class UserLogin {
   readonly token: string
   readonly identity: UserIdentity
+
   /** Time of the next authentication, on the clock of `performance.now()`. */
-  dueMs: number = performance.now() + intervalMs
+  dueMs: number = performance.now() + recheckIntervalMs
+
   #expiresAtMs: number | undefined
   #isOutdated = false
 
@@ -25,47 +26,59 @@ export class UserLogin {
   /** The reason why the call must not continue; `undefined` while it may. */
   get problem(): string | undefined {
     if (this.#isOutdated) return 'The token was revoked, or its user has changed'
-    return Date.now() < (this.#expiresAtMs ?? Number.POSITIVE_INFINITY) ? undefined : 'The token has expired'
+
+    const hasExpired = this.#expiresAtMs !== undefined && this.#expiresAtMs <= Date.now()
+    return hasExpired ? 'The token has expired' : undefined
   }
 
-  /** Takes a later result of `authenticate`. */
-  update(found: UserIdentity | null): void {
-    if (found === null || !isDeepStrictEqual(callerOf(found), callerOf(this.identity))) {
-      this.#isOutdated = true
+  /** Applies a newer result of `authenticate`. Once a login is outdated, it never becomes valid again. */
+  update(latest: UserIdentity | null): void {
+    const isSameUser = latest !== null && isDeepStrictEqual(callerOf(latest), callerOf(this.identity))
+    if (isSameUser) {
+      this.#expiresAtMs = latest.user.expiresAtMs
     } else {
-      this.#expiresAtMs = found.user.expiresAtMs
+      this.#isOutdated = true
     }
   }
 }
 
-/** The logins that have the same token for the same service. One call of `authenticate` serves them all. */
-type Group = [UserLogin, ...UserLogin[]]
+/** Logins with the same token for the same service, which a single call of `authenticate` covers. */
+type LoginBatch = [UserLogin, ...UserLogin[]]
 
 /**
- * Returns the groups in which a login is due, and starts their next interval. So a hanging `authenticate` is
- * called again.
+ * Returns the batches whose token is due for a check, and schedules their next check. That happens now rather
+ * than after the check, so that an `authenticate` that hangs is still called again.
  */
-export function takeDue(logins: readonly UserLogin[]): Group[] {
+export function claimDueBatches(logins: readonly UserLogin[]): LoginBatch[] {
   const nowMs = performance.now()
-  const isDue = ({ dueMs }: UserLogin): boolean => dueMs <= nowMs
-  const byToken = new Map<string, Group[]>(logins.filter(isDue).map(({ token }) => [token, []]))
+  const dueLogins = logins.filter(({ dueMs }) => dueMs <= nowMs)
+  const batchesByToken = new Map<string, LoginBatch[]>(dueLogins.map(({ token }) => [token, []]))
+
   for (const login of logins) {
-    const groups = byToken.get(login.token)
-    if (groups === undefined) continue
-    login.dueMs = nowMs + intervalMs
-    const group = groups.find(([{ identity }]) => identity.source === login.identity.source)
-    if (group === undefined) groups.push([login])
-    else group.push(login)
+    const batches = batchesByToken.get(login.token)
+    if (batches === undefined) continue
+
+    login.dueMs = nowMs + recheckIntervalMs
+
+    const batch = batches.find(([first]) => first.identity.source === login.identity.source)
+    if (batch === undefined) {
+      batches.push([login])
+    } else {
+      batch.push(login)
+    }
   }
-  return [...byToken.values()].flat()
+  return [...batchesByToken.values()].flat()
 }
 
 /**
- * @throws {ServiceBug} `authenticate-failed`. The logins stay valid, because an outage of the login service
- * is no ban
+ * Checks a batch's token again and updates its logins. If the check fails, they stay valid, because an outage
+ * of the login service must not act as a ban.
+ *
+ * @throws {ServiceBug} `authenticate-failed`
  */
-export async function authenticateAgain(group: Group): Promise<void> {
-  const [{ identity, token }] = group
-  const found = await askService(identity.source, token)
-  for (const login of group) login.update(found)
+export async function reauthenticate(batch: LoginBatch): Promise<void> {
+  const { identity, token } = batch[0]
+  const latest = await authenticateUser(identity.source, token)
+
+  for (const login of batch) login.update(latest)
 }

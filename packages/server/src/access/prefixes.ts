@@ -1,30 +1,31 @@
-// Permissions by prefix. Each route says how it treats identities that have prefixes. A route that says
-// nothing rejects them all.
+// Permissions by prefix. An identity can be restricted to names (such as keys or locks) that start with
+// certain prefixes. Each route declares how it treats restricted identities, and denies them if it declares
+// nothing.
 
 import type { Identity } from '@quorate/client'
 import type { TableRange } from '@quorate/core'
 import { RequestError } from '../errors.ts'
 
 /**
- * How a route treats identities that have prefixes:
+ * How a route treats restricted identities:
  *
- * - `{ KIND: PARAMETER }`: this parameter of the path is a name of this kind, and must start with one of the
+ * - `{ KIND: PARAMETER }`: the path parameter is a name of this kind, and must start with one of the
  *   prefixes.
- * - `scoped`: the handler checks all names of the request, and leaves foreign ones out of its response: see
- *   `Scope`.
- * - `nameless`: neither the request nor the response concerns a name.
- * - `unrestricted`: the route rejects them.
+ * - `scoped`: the handler uses a `Scope` to check the names in the request and to filter the response.
+ * - `nameless`: neither the request nor the response involves a name.
+ * - `unrestricted`: the route denies them.
  */
 export type PrefixRule = Readonly<Record<string, string>> | 'scoped' | 'nameless' | 'unrestricted'
 
 /**
- * Rejects an identity that has prefixes.
+ * Denies an identity that is restricted to prefixes.
  *
  * @param subject starts the message, such as `A job with a command`
  * @throws {RequestError} `forbidden`
  */
 export function checkUnrestricted({ name, prefixes }: Identity, subject: string): void {
   if (prefixes === null) return
+
   throw new RequestError(
     403,
     'forbidden',
@@ -36,15 +37,13 @@ export function checkUnrestricted({ name, prefixes }: Identity, subject: string)
 export class Scope {
   /** Sorted, and none starts with another. `['']` if the identity may use all names. */
   readonly prefixes: readonly string[]
-  readonly #client: string
+
+  readonly #identityName: string
   readonly #kind: string
 
   constructor({ name, prefixes }: Pick<Identity, 'name' | 'prefixes'>, kind: string) {
-    const given = prefixes === null ? [''] : Object.hasOwn(prefixes, kind) ? (prefixes[kind] ?? []) : []
-    this.prefixes = [...new Set(given)]
-      .filter((prefix) => !given.some((other) => other !== prefix && prefix.startsWith(other)))
-      .sort()
-    this.#client = name
+    this.prefixes = removeRedundant(findGranted(prefixes, kind)).sort()
+    this.#identityName = name
     this.#kind = kind
   }
 
@@ -52,28 +51,53 @@ export class Scope {
     return this.prefixes.some((prefix) => name.startsWith(prefix))
   }
 
-  /** @throws {RequestError} `forbidden`: the identity may not use this name, whether it exists or not */
+  /** @throws {RequestError} `forbidden` if the identity may not use this name, whether it exists or not */
   check(name: string): void {
     if (this.has(name)) return
+
     const prefixes = this.prefixes.map((prefix) => `'${prefix}'`).join(' or ')
     const permitted = prefixes === '' ? `no ${this.#kind}` : `only ${this.#kind} that start with ${prefixes}`
-    throw new RequestError(403, 'forbidden', `'${this.#client}' may use ${permitted} (got '${name}')`)
+    throw new RequestError(403, 'forbidden', `'${this.#identityName}' may use ${permitted} (got '${name}')`)
   }
 
   /**
-   * Yields the entries of a table whose keys the identity may use, in order. Other entries cost no time.
-   *
-   * @param part only keys that start with `prefix`, and come after the key `cursor`
+   * Yields the table's entries whose keys the identity may use, in key order and without scanning the others.
+   * The options narrow the result to keys that start with `prefix` and come after `cursor`.
    */
   *list<Entry extends readonly [key: string, value: unknown]>(
     table: { range(range: TableRange): Iterable<Entry> },
     { prefix = '', cursor: after }: { readonly prefix?: string; readonly cursor?: string | undefined } = {},
   ): Generator<Entry, void> {
-    for (const own of this.has(prefix) ? [prefix] : this.prefixes.filter((each) => each.startsWith(prefix))) {
-      for (const entry of table.range({ from: after !== undefined && after >= own ? `${after}\0` : own })) {
-        if (!entry[0].startsWith(own)) break
+    const scannedPrefixes = this.has(prefix)
+      ? [prefix]
+      : this.prefixes.filter((granted) => granted.startsWith(prefix))
+
+    for (const scanned of scannedPrefixes) {
+      const from = after !== undefined && after >= scanned ? keyAfter(after) : scanned
+
+      for (const entry of table.range({ from })) {
+        const key = entry[0]
+        if (!key.startsWith(scanned)) break
         yield entry
       }
     }
   }
+}
+
+function findGranted(prefixesByKind: Identity['prefixes'], kind: string): readonly string[] {
+  if (prefixesByKind === null) return ['']
+  if (!Object.hasOwn(prefixesByKind, kind)) return []
+  return prefixesByKind[kind] ?? []
+}
+
+/** Drops duplicates, and prefixes that a shorter one already covers. */
+function removeRedundant(prefixes: readonly string[]): string[] {
+  const isCovered = (prefix: string): boolean =>
+    prefixes.some((other) => other !== prefix && prefix.startsWith(other))
+  return [...new Set(prefixes)].filter((prefix) => !isCovered(prefix))
+}
+
+/** Returns the smallest string that sorts after `key`. */
+function keyAfter(key: string): string {
+  return `${key}\0`
 }

@@ -1,20 +1,24 @@
-// Roles, and the rule with which each operation or route says who may use it.
+// Role-based access control. Every operation and route has a rule, which names the role that a caller needs
+// and says how to treat callers that are restricted to prefixes.
 
 import type { Identity } from '@quorate/client'
 import { RequestError } from '../errors.ts'
-import type { PrefixRule } from './prefixes.ts'
-import { checkUnrestricted } from './prefixes.ts'
+import { checkUnrestricted, type PrefixRule } from './prefixes.ts'
 
-/** The lowest role comes first. Each role may do everything that the lower ones may do. */
+/** The hierarchy of roles, lowest first. Each role includes the permissions of those before it. */
 export const roles = ['reader', 'client', 'operator'] as const satisfies Role[]
+
 export type Role = Identity['role']
 
-/** `fencer` stands beside the others. It includes none of them, and only `operator` includes it. */
+/**
+ * All roles. `fencer` is outside the hierarchy: it includes no other role, and only `operator` includes it.
+ */
 export const identityRoles = [...roles, 'fencer'] as const satisfies Role[]
 
 export interface Rule {
   /** `null` if no token is needed. */
   readonly role: Role | null
+
   readonly prefixes: PrefixRule | undefined
 }
 
@@ -26,12 +30,14 @@ const includedRoles: Readonly<Record<Role, readonly Role[]>> = {
 }
 
 /**
- * The one check of roles, for all protocols. The names in a request are checked once it is parsed.
+ * Checks an identity against a rule. All protocols use this function. The names in a request are checked
+ * separately, after it has been parsed.
  *
  * @throws {RequestError} `forbidden`
  */
 export function checkRule(identity: Identity, { role, prefixes = 'unrestricted' }: Rule): void {
   if (role === null) return
+
   if (!includedRoles[identity.role].includes(role)) {
     throw new RequestError(
       403,
@@ -39,5 +45,6 @@ export function checkRule(identity: Identity, { role, prefixes = 'unrestricted' 
       `This request needs the role ${role}, but the token has the role ${identity.role}`,
     )
   }
+
   if (prefixes === 'unrestricted') checkUnrestricted(identity, 'This request')
 }

@@ -1,16 +1,24 @@
-// Access tokens. The group keeps only their hashes. Tokens are long and random, so a plain hash is safe to
-// store.
+// Generates and hashes credentials. The group stores only hashes, and because tokens are long and random, a
+// plain SHA-256 is safe to store.
 
 import { hash, randomBytes, type X509Certificate } from 'node:crypto'
 
 /**
- * Marks the group's tokens: for scanners that look for leaks, and so that no service's `authenticate` gets
- * one.
+ * Marks the group's tokens, so that secret scanners can detect leaks and the node never passes one to a
+ * service's `authenticate`.
  */
 export const tokenPrefix = 'quorate_'
 
-export const generateToken = (): string => `${tokenPrefix}${randomBytes(20).toString('hex')}`
+const tokenRandomBytes = 20
 
-export const hashToken = (token: string): string => hash('sha256', token)
+export function generateToken(): string {
+  return tokenPrefix + randomBytes(tokenRandomBytes).toString('hex')
+}
 
-export const hashCertificate = ({ raw }: X509Certificate): string => hash('sha256', raw)
+export function hashToken(token: string): string {
+  return hash('sha256', token)
+}
+
+export function hashCertificate(certificate: X509Certificate): string {
+  return hash('sha256', certificate.raw)
+}

@@ -1,5 +1,5 @@
-// The users of a service: clients that the service's own `authenticate` function admits, without a token of
-// the group.
+// Authenticates the users of a service. Unlike the identities that the group manages, users bring tokens from
+// elsewhere, which only the service's own `authenticate` function can verify.
 
 import { inspect } from 'node:util'
 import type { Identity } from '@quorate/client'
@@ -11,19 +11,20 @@ import { ServiceBug } from '../errors.ts'
 export interface User {
   /** Identifies the user, in 1 to 200 characters. As a caller, the user has the name `user:NAME`. */
   readonly name: string
+
   /** Facts that reducers and queries get as `caller.claims`. `Claims` says how to declare their type. */
   readonly claims?: Claims | undefined
-  /**
-   * When the user's token expires, in milliseconds since 1970. Open watches are closed then. Default: never.
-   */
+
+  /** When the token expires and the user's open watches are closed, in Unix milliseconds. Default: never. */
   readonly expiresAtMs?: number | undefined
 }
 
 /**
- * Checks a bearer token that is not one of the group's. Returns `null` if the token is not valid.
+ * Verifies a bearer token that the group did not issue. Returns `null` if the token is invalid.
  *
- * While a token has open streams or waits, their node checks it again every 10 s. `null` closes them, and
- * another name or other claims restart them. If the function throws, they continue until `expiresAtMs`.
+ * While a token has open streams or long polls, the node checks it again every 10 s. A result of `null`
+ * closes them, and a different name or different claims restart them. If the function throws, they continue
+ * until `expiresAtMs`.
  */
 export type Authenticate = (token: string) => User | null | Promise<User | null>
 
@@ -33,13 +34,16 @@ export interface UserSource {
   readonly authenticate: Authenticate
 }
 
-/** Its name has the namespace, so that the users of two services share no idempotency keys or limits. */
+/**
+ * The identity of a user. Its name includes the service's namespace, so that users of different services
+ * never share idempotency keys or limits.
+ */
 export interface UserIdentity extends Identity {
   readonly user: User
   readonly source: UserSource
 }
 
-const result = z
+const authenticateResult = z
   .object({
     name: z.string().min(1).max(200),
     claims: z.record(z.string(), z.json().optional()).optional(),
@@ -54,48 +58,63 @@ const result = z
  * @throws {ServiceBug} `authenticate-failed`
  */
 export async function findUser(sources: readonly UserSource[], token: string): Promise<UserIdentity | null> {
-  const bugs: unknown[] = []
+  const errors: unknown[] = []
+
   for (const source of sources) {
-    const user = await askService(source, token).catch((bug) => void bugs.push(bug))
-    if (user) return user
+    const user = await authenticateUser(source, token).catch((error) => {
+      errors.push(error)
+      return null
+    })
+    if (user !== null) return user
   }
-  if (bugs.length > 0) throw bugs[0]
+
+  if (errors.length > 0) throw errors[0]
   return null
 }
 
-/** @throws {ServiceBug} `authenticate-failed` */
-export async function askService(source: UserSource, token: string): Promise<UserIdentity | null> {
-  const { namespace, authenticate } = source
+/**
+ * Asks one service about a token, and returns `null` if the service does not accept it.
+ *
+ * @throws {ServiceBug} `authenticate-failed`
+ */
+export async function authenticateUser(source: UserSource, token: string): Promise<UserIdentity | null> {
+  const { authenticate } = source
+
   try {
-    const found = await authenticate(token)
-    const { data: user, error } = result.safeParse(found)
-    if (error !== undefined) {
-      throw new TypeError(
-        `authenticate must return a user or null (got ${inspect(found)}): ${z.prettifyError(error)}`,
-      )
-    }
-    // The names of the group's identities cannot contain a colon, so no user shares their keys or limits.
-    return (
-      user && {
-        name: namespace === undefined ? `user:${user.name}` : `user:${namespace}:${user.name}`,
-        role: 'client',
-        prefixes: null,
-        isProven: true,
-        user: user as User,
-        source,
-      }
-    )
+    const user = parseUser(await authenticate(token))
+    return user === null ? null : createIdentity(user, source)
   } catch (cause) {
     throw new ServiceBug(500, 'authenticate-failed', "The service's function authenticate has failed", cause)
   }
 }
 
-export const isUser = (identity: Identity): identity is UserIdentity => 'user' in identity
+function parseUser(value: unknown): User | null {
+  const { data, error } = authenticateResult.safeParse(value)
+  if (error !== undefined) {
+    throw new TypeError(
+      `authenticate must return a user or null (got ${inspect(value)}): ${z.prettifyError(error)}`,
+    )
+  }
+  return data as User | null
+}
 
-/** Returns what reducers, queries and watches learn about a client. */
+function createIdentity(user: User, source: UserSource): UserIdentity {
+  const { namespace } = source
+
+  // The names of the group's identities cannot contain a colon, so no user shares their keys or limits.
+  const name = namespace === undefined ? `user:${user.name}` : `user:${namespace}:${user.name}`
+  return { name, role: 'client', prefixes: null, isProven: true, user, source }
+}
+
+export function isUser(identity: Identity): identity is UserIdentity {
+  return 'user' in identity
+}
+
+/** Returns a client as reducers, queries and watches see it. A user's name has no namespace there. */
 export function callerOf(identity: Identity): Caller {
   const { role } = identity
   if (!isUser(identity)) return { name: identity.name, role }
+
   const name = `user:${identity.user.name}`
   const { claims } = identity.user
   return claims === undefined ? { name, role } : { name, role, claims }
