@@ -1,5 +1,6 @@
-// Estimates and counts what a call keeps alive, apart from its response. A limit for the number of calls is
-// not enough: 64 kB of JSON can take 3 MB, and a backup can keep a whole state.
+// Estimates the memory that a call keeps alive apart from its response, and charges it to `CallMemory`.
+// Limiting the number of calls would not be enough, because 64 kB of JSON can take up 3 MB, and a backup can
+// hold on to an entire state.
 
 import type { Replica } from '@quorate/core'
 import type { CallMemory, Holder } from './call-memory.ts'
@@ -8,61 +9,73 @@ import { type JsonSize, jsonValueBytes } from './json-values.ts'
 
 /** The client of a call, as any adapter knows it. */
 export interface CountedPeer {
-  /** The client in whose turns the call runs: see `FairScheduler`. */
+  /** The client that the `FairScheduler` charges for the call. */
   readonly client: Requester
+
   /** Estimated memory of the call, apart from its input and its response. */
   readonly bytes: number
+
   readonly isClosed: boolean
-  /** Calls the listener once `isClosed`. Returns a function that removes it. */
+
+  /** Calls the listener when the call closes. Returns a function that removes it. */
   onClose(listener: () => void): () => void
 }
 
 /**
- * A smaller input takes no more than its call does anyway. It counts only in a wait, so renewals and releases
- * always pass (C6.3).
+ * An input below this size takes no more memory than the call itself. It only counts if the call stays open,
+ * so renewals and releases always get through (C6.3).
  */
-const smallBytes = 8 * 1024
+const smallInputBytes = 8 * 1024
+
+/** Overhead of a long poll or a stream: its timers, its signal, and its subscription to changes. */
+const openCallOverheadBytes = 4 * 1024
+
+const webSocketCallOverheadBytes = 8 * 1024
+
+/** The input of a WebSocket call exists three times: as text, as parsed JSON, and as the schema's output. */
+const webSocketBytesPerCharacter = 8
+
+/** Estimates the memory of a decoded input, in which a character takes up to two bytes. */
+export function estimateInputBytes({ bytes, values }: JsonSize): number {
+  return jsonValueBytes * values + 2 * bytes
+}
+
+/** Estimates the memory of a call on a WebSocket, including its input. */
+export function estimateCallBytes(message: string, body: JsonSize): number {
+  const inputBytes = Math.max(webSocketBytesPerCharacter * message.length, jsonValueBytes * body.values)
+  return webSocketCallOverheadBytes + inputBytes
+}
 
 /**
- * Memory of a wait or a stream, apart from its request: its timers, its signal, and its place among the
- * readers.
- */
-const waitBytes = 4 * 1024
-
-/** Returns the memory of a decoded input. A character takes up to two bytes. */
-export const estimateInputBytes = ({ bytes, values }: JsonSize): number => jsonValueBytes * values + 2 * bytes
-
-/**
- * Returns the memory of a call on a WebSocket. Its input exists as text, as JSON, and as its schema has
- * parsed it.
- */
-export const estimateCallBytes = (message: string, body: JsonSize): number =>
-  8 * 1024 + Math.max(8 * message.length, jsonValueBytes * body.values)
-
-/**
- * Reserves the memory of a call until it is closed, and the returned function has been called. Returns `null`
- * if the call does not count.
+ * Reserves memory for a call, or returns `null` if the call is too small to count. The memory is released
+ * once the returned function has been called and the call has closed.
  *
- * @param waits true if the call can stay open for any time
+ * @param staysOpen true for a long poll or a stream
  * @throws {QuorateError} `Overloaded`
  */
 export function reserveCall(
   memory: CallMemory,
   peer: CountedPeer,
   inputBytes: number,
-  waits: boolean,
+  staysOpen: boolean,
 ): (() => void) | null {
-  if (!waits && inputBytes < smallBytes) return null
-  const giveBack = memory.reserve(clientName(peer.client), inputBytes + (waits ? peer.bytes + waitBytes : 0))
+  if (!staysOpen && inputBytes < smallInputBytes) return null
+
+  const overheadBytes = staysOpen ? peer.bytes + openCallOverheadBytes : 0
+  const release = memory.reserve(clientName(peer.client), inputBytes + overheadBytes)
+
   return () => {
-    if (peer.isClosed) giveBack()
-    else peer.onClose(giveBack)
+    if (peer.isClosed) {
+      release()
+    } else {
+      peer.onClose(release)
+    }
   }
 }
 
 /**
- * Counts the current state for a call that keeps it, until the call is closed. States share their unchanged
- * parts, so only the later writes count.
+ * Charges a call for holding on to the current state until the call closes. Successive states share their
+ * unchanged parts, so the cost starts at zero and grows with each later write.
  */
 export function countOldState(
   memory: CallMemory,
@@ -70,14 +83,18 @@ export function countOldState(
   peer: CountedPeer & Pick<Holder, 'disconnect'>,
 ): void {
   if (peer.isClosed) return
+
   const holder = { client: clientName(peer.client), disconnect: () => peer.disconnect() }
   const stateBytes = status.memory.bytes
   const writtenBefore = history.writtenBytes
-  const stop = history.follow(() =>
-    memory.pin(holder, Math.min(stateBytes, history.writtenBytes - writtenBefore)),
-  )
+
+  const stopFollowing = history.follow(() => {
+    const writtenSince = history.writtenBytes - writtenBefore
+    memory.pin(holder, Math.min(stateBytes, writtenSince))
+  })
+
   peer.onClose(() => {
-    stop()
+    stopFollowing()
     memory.delete(holder)
   })
 }

@@ -1,21 +1,22 @@
-// Limits the work that clients have in the log ahead of a renewal. The replicas apply all commands in one
-// order. So if a node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Further
-// commands wait here instead. Their clients get equal shares of the applying time, by deficit round robin
-// (C6.6).
+// Limits how much client work can be in the log ahead of a lease renewal (C6.6). Replicas apply commands in
+// order, so if a node submitted 500 commands of 25 ms each, no lease could be renewed for 12 s. Excess
+// commands are queued here instead, and deficit round robin gives their clients equal shares of the apply
+// time.
 //
-// A command's cost is known only afterwards, so it is estimated from the client's last commands of the same
-// name. The estimate may be wrong, because the cost also depends on the input. So the number of open commands
-// is limited, too.
+// A command is open from its submission until its outcome is known. Its cost, the time needed to apply it, is
+// only known afterwards, so it is estimated from its flow: the same client's recent commands with the same
+// name. Because the cost also depends on the input, the estimate can be wrong, and the number of open
+// commands is limited as well.
 
 import { QuorateError } from '@quorate/core'
 
-/** The open commands of a node should take no longer to apply than this, in milliseconds. */
+/** The open commands of a node should take no longer to apply than this. */
 const workMsMax = 250
 
-/** Applying time that a waiting client gets in each round, in milliseconds. */
-const turnMs = 25
+/** Apply time that a waiting client gets in each round. */
+const quantumMs = 25
 
-/** No command counts for less than this, so that each turn ends. In milliseconds. */
+/** Every command costs at least this much, which guarantees that a client's credit runs out. */
 const costMsMin = 0.01
 
 /**
@@ -25,10 +26,10 @@ const costMsMin = 0.01
 const samplesMax = { rising: 4, falling: 16 }
 
 /**
- * Number of commands that a quiet node or client may have open. Their cost is not known, and all nodes may do
- * so concurrently.
+ * Number of open commands that a previously idle node or flow starts with. It is small because their cost is
+ * unknown, and all nodes may start at the same time.
  */
-const firstSize = 4
+const initialSize = 4
 
 /**
  * Maximum numbers of open commands, however cheap they seem. If a client's command suddenly costs 25 ms, a
@@ -36,8 +37,11 @@ const firstSize = 4
  */
 const sizeMax = { client: 128, node: 512 }
 
-/** The use of the window is measured once in this many milliseconds. */
+/** Interval at which unused slots are taken away. */
 const periodMs = 1_000
+
+/** Errors that mean that the node cannot commit at the moment, whatever the command. */
+const stallCodes: readonly QuorateError['code'][] = ['DeadlineExceeded', 'NoQuorum', 'Closed', 'Stopped']
 
 /** The call that waits for a command. */
 export interface Sender {
@@ -46,7 +50,7 @@ export interface Sender {
   onClose(listener: () => void): () => void
 }
 
-/** Ends the wait of a command: with an error, or else with its admission. */
+/** Removes a command from the queue. The command fails if there is an error, and is submitted otherwise. */
 type Waiter = (error?: QuorateError) => void
 
 interface Estimate {
@@ -54,11 +58,14 @@ interface Estimate {
   samples: number
 }
 
-/** Limits a number of open commands. It grows as TCP's window does, and shrinks while it is not used. */
+/**
+ * An adaptive limit on open commands. Like TCP's congestion window, it grows under load and shrinks while
+ * unused.
+ */
 class Slots {
   open = 0
-  #size = firstSize
-  #openMax = 0
+  #size = initialSize
+  #peakOpen = 0
   readonly #sizeMax: number
 
   constructor(sizeMax: number) {
@@ -69,22 +76,26 @@ class Slots {
     return this.open >= this.#size
   }
 
-  take(): void {
+  acquire(): void {
     this.open += 1
-    this.#openMax = Math.max(this.#openMax, this.open)
+    this.#peakOpen = Math.max(this.#peakOpen, this.open)
   }
 
-  release(isWanted: boolean): void {
-    if (isWanted && this.isFull && this.#size < this.#sizeMax) this.#size += 1
+  release(hasBacklog: boolean): void {
+    if (hasBacklog && this.isFull && this.#size < this.#sizeMax) this.#size += 1
     this.open -= 1
   }
 
-  /** Returns the highest number of open commands in the period. */
-  endPeriod(isLongAgo: boolean): number {
-    const used = isLongAgo ? this.open : this.#openMax
-    this.#size = Math.max(firstSize, Math.min(this.#size, 2 * used))
-    this.#openMax = this.open
-    return used
+  /**
+   * Shrinks the limit to at most twice the peak usage of the period, and returns that peak.
+   *
+   * @param wasIdle true if a whole further period has passed, which makes the recorded peak obsolete
+   */
+  endPeriod(wasIdle: boolean): number {
+    const peak = wasIdle ? this.open : this.#peakOpen
+    this.#size = Math.max(initialSize, Math.min(this.#size, 2 * peak))
+    this.#peakOpen = this.open
+    return peak
   }
 }
 
@@ -96,9 +107,11 @@ interface Flow extends Estimate {
 /** A client that has commands, or had some in the last period. */
 interface Client {
   readonly waiters: Map<Waiter, Flow>
+
   /** By the name of the command. */
   readonly flows: Map<string, Flow>
-  /** Applying time that is left of its turn. It is negative after a command that took more. */
+
+  /** Apply time that the client has left in this round. Negative if its commands took more than that. */
   creditMs: number
 }
 
@@ -111,17 +124,22 @@ function isAtLimit({ flows }: Client, flow: Flow): boolean {
 
 export class CommandWindow {
   readonly #clients = new Map<string, Client>()
-  /** The clients with waiting commands. The first is next. */
-  readonly #line = new Set<Client>()
-  /** The cost of all clients' commands. It is the first estimate for a new flow. */
-  readonly #usual: Estimate = { costMs: costMsMin, samples: 0 }
+
+  /** The clients with queued commands, in round-robin order. */
+  readonly #backlog = new Set<Client>()
+
+  /** The average cost across all clients, which serves as the initial estimate for a new flow. */
+  readonly #overallEstimate: Estimate = { costMs: costMsMin, samples: 0 }
+
   readonly #slots = new Slots(sizeMax.node)
+
   /** Estimated cost of the open commands. */
   #workMs = 0
+
   #periodEndMs = 0
 
   /**
-   * Submits a command when it has a place. All protocols submit the commands of their clients through this.
+   * Submits a command as soon as the window has room for it. All protocols submit client commands this way.
    *
    * @param submit receives the option `onApplied` for its command
    * @throws the errors of `enter`, in which case `submit` was not called
@@ -131,8 +149,9 @@ export class CommandWindow {
     command: string,
     submit: (onApplied: (costMs: number) => void) => Promise<Result>,
   ): Promise<Result> {
-    const turn = this.enter(sender, command)
-    if (turn !== null) await turn
+    const admission = this.enter(sender, command)
+    if (admission !== null) await admission
+
     try {
       const result = await submit((costMs) => this.measure(sender, command, costMs))
       this.leave(sender, command)
@@ -144,44 +163,61 @@ export class CommandWindow {
   }
 
   /**
-   * Takes a place for a command. Call `leave` when it has its outcome.
+   * Acquires a slot for a command. Call `leave` once its outcome is known.
    *
-   * @returns `null` if there is room now. Otherwise a promise. It rejects with a `QuorateError` if the group
-   * stalls, or if the sender closes. The command then has no place
+   * @returns `null` if there is room now, and otherwise a promise for the slot. If the group stalls or the
+   * sender disconnects, the promise rejects with a `QuorateError` and no slot is held
    */
   enter(sender: Sender, command: string): Promise<void> | null {
     this.#shrinkIfUnused()
     const { client, flow } = this.#findOrAdd(sender, command)
-    if (this.#line.size === 0 && !isAtLimit(client, flow) && this.#hasRoomFor(flow)) return this.#admit(flow)
-    const turn = this.#wait(client, flow, sender)
+
+    if (this.#backlog.size === 0 && !isAtLimit(client, flow)) {
+      this.#seedEstimate(flow)
+      if (this.#hasRoomFor(flow)) {
+        this.#admit(flow)
+        return null
+      }
+    }
+
+    const admission = this.#enqueue(client, flow, sender)
     this.#admitWaiting()
-    return turn
+    return admission
   }
 
-  /** Notes how long a replica took to apply a command of this sender, in milliseconds. */
+  /** Records how long a replica took to apply a command of this sender. */
   measure(sender: Sender, command: string, costMs: number): void {
-    addSample(this.#usual, costMs)
+    addSample(this.#overallEstimate, costMs)
     const { client, flow } = this.#findOrAdd(sender, command)
-    const correctionMs = flow.slots.open * addSample(flow, costMs)
+    const changeMs = addSample(flow, costMs)
+
+    // The flow's open commands were charged at the old estimate.
+    const correctionMs = flow.slots.open * changeMs
     this.#workMs += correctionMs
     client.creditMs -= correctionMs
   }
 
-  /** @param error the reason if the command has failed */
+  /** Releases a command's slot. Pass the error if the command failed. */
   leave(sender: Sender, command: string, error?: unknown): void {
     const { client, flow } = this.#findOrAdd(sender, command)
     flow.slots.release(client.waiters.size > 0)
-    this.#slots.release(this.#line.size > 0)
+    this.#slots.release(this.#backlog.size > 0)
     this.#workMs = this.#slots.open === 0 ? 0 : this.#workMs - flow.costMs
-    // The waiting commands would fail one window after the other. Their clients can ask another node instead.
-    if (
-      error instanceof QuorateError &&
-      ['DeadlineExceeded', 'NoQuorum', 'Closed', 'Stopped'].includes(error.code)
-    ) {
-      const failure = unsent(error.code, error.message)
-      for (const { waiters } of this.#line) for (const waiter of waiters.keys()) waiter(failure)
-    }
+
+    if (error instanceof QuorateError && stallCodes.includes(error.code)) this.#failWaiting(error)
     this.#admitWaiting()
+  }
+
+  /**
+   * Fails all queued commands so that their clients can try another node, instead of failing one window at a
+   * time.
+   */
+  #failWaiting({ code, message }: QuorateError): void {
+    const failure = unappliedError(code, message)
+
+    for (const { waiters } of this.#backlog) {
+      for (const waiter of waiters.keys()) waiter(failure)
+    }
   }
 
   #findOrAdd({ identity }: Sender, command: string): { readonly client: Client; readonly flow: Flow } {
@@ -190,6 +226,7 @@ export class CommandWindow {
       client = { waiters: new Map(), flows: new Map(), creditMs: 0 }
       this.#clients.set(identity.name, client)
     }
+
     let flow = client.flows.get(command)
     if (flow === undefined) {
       flow = { slots: new Slots(sizeMax.client), costMs: costMsMin, samples: 0 }
@@ -198,75 +235,103 @@ export class CommandWindow {
     return { client, flow }
   }
 
-  #hasRoomFor(flow: Flow): boolean {
-    if (flow.samples === 0 && flow.slots.open === 0) flow.costMs = this.#usual.costMs
-    return this.#slots.open === 0 || (!this.#slots.isFull && this.#workMs + flow.costMs <= workMsMax)
+  /**
+   * Gives an unmeasured flow the overall estimate, unless it has open commands that were charged at another
+   * one.
+   */
+  #seedEstimate(flow: Flow): void {
+    if (flow.samples === 0 && flow.slots.open === 0) flow.costMs = this.#overallEstimate.costMs
   }
 
-  #wait(client: Client, flow: Flow, sender: Sender): Promise<void> {
+  #hasRoomFor(flow: Flow): boolean {
+    // An empty window accepts any command, however expensive.
+    if (this.#slots.open === 0) return true
+    return !this.#slots.isFull && this.#workMs + flow.costMs <= workMsMax
+  }
+
+  #enqueue(client: Client, flow: Flow, sender: Sender): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = (error) => {
         stopListening()
         client.waiters.delete(waiter)
-        if (client.waiters.size === 0) this.#line.delete(client)
-        if (error === undefined) resolve()
-        else reject(error)
+        if (client.waiters.size === 0) this.#backlog.delete(client)
+
+        if (error === undefined) {
+          resolve()
+        } else {
+          reject(error)
+        }
       }
-      const abort = (): void => waiter(unsent('Aborted', 'The client has disconnected'))
+
+      const abort = (): void => waiter(unappliedError('Aborted', 'The client has disconnected'))
       const stopListening = sender.onClose(abort)
-      if (client.waiters.size === 0) client.creditMs = turnMs
+
+      if (client.waiters.size === 0) client.creditMs = quantumMs
       client.waiters.set(waiter, flow)
-      this.#line.add(client)
+      this.#backlog.add(client)
+
       if (sender.isClosed) abort()
     })
   }
 
   #admitWaiting(): void {
-    for (const client of this.#line) {
+    for (const client of this.#backlog) {
       for (const [waiter, flow] of client.waiters) {
         if (client.creditMs <= 0 || isAtLimit(client, flow)) break
+
+        this.#seedEstimate(flow)
         if (!this.#hasRoomFor(flow)) return
+
         client.creditMs -= flow.costMs
         this.#admit(flow)
         waiter()
       }
-      // A client that waits only for its own commands keeps its place.
-      if (client.creditMs > 0 || !this.#line.delete(client)) continue
-      client.creditMs += turnMs
-      this.#line.add(client)
+
+      // A client with credit left is only waiting for its own commands, and keeps its place.
+      if (client.creditMs > 0 || !this.#backlog.has(client)) continue
+
+      // Move the client to the back with fresh credit. This loop will reach it again there.
+      client.creditMs += quantumMs
+      this.#backlog.delete(client)
+      this.#backlog.add(client)
     }
   }
 
-  #admit(flow: Flow): null {
-    flow.slots.take()
-    this.#slots.take()
+  #admit(flow: Flow): void {
+    flow.slots.acquire()
+    this.#slots.acquire()
     this.#workMs += flow.costMs
-    return null
   }
 
   #shrinkIfUnused(): void {
     const nowMs = performance.now()
     if (nowMs < this.#periodEndMs) return
-    const isLongAgo = nowMs >= this.#periodEndMs + periodMs
+
+    const wasIdle = nowMs >= this.#periodEndMs + periodMs
     this.#periodEndMs = nowMs + periodMs
-    this.#slots.endPeriod(isLongAgo)
+    this.#slots.endPeriod(wasIdle)
+
     for (const [name, { flows, waiters }] of this.#clients) {
       for (const [command, { slots }] of flows) {
-        if (slots.endPeriod(isLongAgo) === 0 && waiters.size === 0) flows.delete(command)
+        const peak = slots.endPeriod(wasIdle)
+        if (peak === 0 && waiters.size === 0) flows.delete(command)
       }
       if (flows.size === 0) this.#clients.delete(name)
     }
   }
 }
 
-/** Returns by how much the estimate has changed. */
+/** Updates a moving average, and returns by how much it changed. */
 function addSample(estimate: Estimate, costMs: number): number {
   estimate.samples += 1
+
   const errorMs = Math.max(costMs, costMsMin) - estimate.costMs
-  const changeMs = errorMs / Math.min(estimate.samples, errorMs > 0 ? samplesMax.rising : samplesMax.falling)
+  const horizon = errorMs > 0 ? samplesMax.rising : samplesMax.falling
+  const changeMs = errorMs / Math.min(estimate.samples, horizon)
+
   estimate.costMs += changeMs
   return changeMs
 }
 
-const unsent = (code: QuorateError['code'], message: string): QuorateError =>
+const unappliedError = (code: QuorateError['code'], message: string): QuorateError =>
   new QuorateError(code, message, { outcome: 'unapplied' })

@@ -1,24 +1,23 @@
-// Shares the CPU among clients. In each turn of the event loop, a node works for its clients for `turnMs`.
-// The remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take
-// turns. While the node is not busy, nothing waits for a later turn (C6.1).
+// Shares the CPU fairly among clients (C6.1). In each turn of the event loop, the node works for its clients
+// for `turnMs` and queues the rest, so that the replica, timers and the watchdog keep running. Queued work is
+// served round-robin, first by kind of client and then by client. A node that is not busy postpones nothing
+// to a later turn.
 //
-// A task continues in promises, whose time must count, too. Suppose that one read confirms 200 queries, each
-// of which works for 50 ms after an `await`. If they all started now, each would find the turn unused, and
-// together they would block the node for 10 s. So the task of another call starts only after the promises of
-// the last one have run.
+// The time that a task spends in promise continuations has to count as well. Suppose that one read confirms
+// 200 queries, each of which computes for 50 ms after an `await`. If they all started now, each would find
+// the turn unused, and together they would block the node for 10 s. The scheduler therefore lets the
+// microtasks of one call finish before it starts a task of another.
 
 import { RequestError } from '../errors.ts'
 import { type ClientKind, findKind } from './clients.ts'
 
-/**
- * A node starts no further work for clients once a turn of the event loop has taken this many milliseconds.
- */
+/** Time budget for client work in one turn of the event loop. */
 export const turnMs = 10
 
 /**
- * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it
- * starts new ones. Otherwise, half-made responses would fill its memory. For this reason, the work that has
- * paused last resumes first.
+ * The stages of a request, from the highest priority to the lowest. A node finishes a client's requests
+ * before it starts new ones, because half-built responses would otherwise fill its memory. For the same
+ * reason, `resume` is a stack: the work that paused last resumes first.
  */
 const stages = ['send', 'encode', 'resume', 'handle', 'begin'] as const
 export type Stage = (typeof stages)[number]
@@ -26,46 +25,49 @@ export type Stage = (typeof stages)[number]
 type Task = () => void
 type Queues = Readonly<Record<Stage, Task[]>>
 
-/** The client of all work for which no client is known. */
+/** The queued work for one kind of client, by client name and in round-robin order. */
+type Lane = Map<string, Queues>
+
+/** Stands in for the client when it is not known. */
 export const nobody = ''
 
 /**
- * The connection or the call for which a task runs. A client's name alone stands for one that never closes.
+ * The connection or call that a task belongs to. A bare client name acts as a requester that never closes.
  */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
 
 export const clientName = (requester: Requester): string =>
   typeof requester === 'string' ? requester : requester.client
 
-/** @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked */
-export function stopIfLeft(requester: Requester): void {
+/** @throws {RequestError} `cancelled` if the client has disconnected, or its credential was revoked */
+export function throwIfDisconnected(requester: Requester): void {
   if (typeof requester !== 'string' && !requester.isOpen) {
     throw new RequestError(499, 'cancelled', 'The client has disconnected')
   }
 }
 
 export class FairScheduler {
-  /** Waiting work by client. The first client is next. */
-  readonly #lines: Readonly<Record<ClientKind, Map<string, Queues>>> = {
+  readonly #lanes: Readonly<Record<ClientKind, Lane>> = {
     identities: new Map(),
     users: new Map(),
     strangers: new Map(),
   }
-  /**
-   * The kinds of clients go first in turn. Otherwise, each further user or address would delay the group's
-   * own identities.
-   */
-  readonly #order = new Set(Object.values(this.#lines))
+
+  /** The lanes rotate, so that additional users or addresses do not delay the group's own identities. */
+  readonly #laneOrder = new Set(Object.values(this.#lanes))
+
   /** End of this turn; `null` until work is done in it. */
-  #endMs: number | null = null
+  #turnEndMs: number | null = null
+
   #client: Requester = nobody
-  /**
-   * The requester of the last task, until the promises of that task have run. Waiting work continues then.
-   */
-  #active: Requester | null = null
+
+  /** The requester of the last task, until that task's microtasks have run and queued work can continue. */
+  #microtaskOwner: Requester | null = null
+
   /** True if the node has accepted a connection in this turn of the event loop. */
-  #hasAccepted = false
-  /** Waiting work gives way to new connections until this time; `null` if it does not give way now. */
+  #hasNewConnection = false
+
+  /** Queued work yields to new connections until this time; `null` while it is not yielding. */
   #acceptUntilMs: number | null = null
 
   /** The client whose task runs now. After the task's first `await`, this is `nobody`. */
@@ -75,33 +77,38 @@ export class FairScheduler {
 
   /** Returns whether this turn has time for more work. The first call in a turn starts its clock. */
   hasTime(): boolean {
-    if (this.#endMs !== null) return performance.now() < this.#endMs
+    if (this.#turnEndMs !== null) return performance.now() < this.#turnEndMs
+
     this.#startTurn()
     return true
   }
 
-  /**
-   * Runs a task immediately if the node is not busy, and otherwise in the client's turn. It must not throw.
-   */
+  /** Runs a task immediately if the node is not busy, and queues it otherwise. The task must not throw. */
   run(client: Requester, stage: Stage, task: Task): void {
-    if (this.isFree()) this.runFor(client, task)
-    else this.#enqueue(client, stage, task)
+    if (this.isFree()) {
+      this.runFor(client, task)
+    } else {
+      this.#enqueue(client, stage, task)
+    }
   }
 
   /**
-   * Like `run`, for a task that returns or throws something. The code that awaits it counts as a part of the
-   * task.
+   * Like `run`, but passes on the task's result or error. The code that awaits it counts as part of the task.
    */
   call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
-    // A name alone may stand for many calls.
-    if (typeof client !== 'string' && client === this.#active && this.hasTime()) {
+    // The call that is already running may carry on. A bare name does not qualify, because it can stand for
+    // many calls.
+    if (typeof client !== 'string' && client === this.#microtaskOwner && this.hasTime()) {
       return this.runFor(client, task)
     }
-    if (this.isFree() && this.#active === null) {
-      this.#active = client
+
+    // On an idle node, run the task now, and serve whatever is queued behind it once its microtasks are done.
+    if (this.isFree() && this.#microtaskOwner === null) {
+      this.#microtaskOwner = client
       void Promise.resolve().then(drainMicrotasks).then(this.#serveAll)
       return this.runFor(client, task)
     }
+
     return new Promise((resolve, reject) =>
       this.#enqueue(client, stage, () => {
         try {
@@ -114,8 +121,8 @@ export class FairScheduler {
   }
 
   /**
-   * Like `waiting.then(next)`, but the code that awaits it resumes in the client's turn, also after a
-   * failure.
+   * Like `waiting.then(next)`, but schedules the continuation as the client's work, even if `waiting`
+   * rejects.
    */
   after<Value, T>(
     client: Requester,
@@ -133,36 +140,27 @@ export class FairScheduler {
   }
 
   /**
-   * Call this for each new connection. Node.js accepts only one in each turn of the event loop. So while they
-   * keep coming, waiting work pauses for up to `turnMs`. Otherwise, a busy node would accept only a hundred
-   * in a second.
+   * Call this for each new connection. Node.js accepts only one per turn of the event loop, which would limit
+   * a busy node to a hundred per second. While connections keep arriving, queued work therefore pauses for up
+   * to `turnMs`.
    */
   noteConnection(): void {
-    this.#hasAccepted = true
+    this.#hasNewConnection = true
   }
 
-  #givesWayToConnections(): boolean {
-    const mayBeMore = this.#hasAccepted && this.#hasWaiting
-    this.#hasAccepted = false
-    this.#acceptUntilMs ??= performance.now() + turnMs
-    if (mayBeMore && performance.now() < this.#acceptUntilMs) return true
-    this.#acceptUntilMs = null
-    return false
-  }
-
-  get #hasWaiting(): boolean {
-    const { identities, users, strangers } = this.#lines
+  get #hasQueuedWork(): boolean {
+    const { identities, users, strangers } = this.#lanes
     return identities.size + users.size + strangers.size > 0
   }
 
   #startTurn(): void {
-    this.#endMs = performance.now() + turnMs
+    this.#turnEndMs = performance.now() + turnMs
     setImmediate(this.#nextTurn)
   }
 
   /** Returns whether new work can start immediately: this turn has time, and no work waits. */
   isFree(): boolean {
-    return this.hasTime() && !this.#hasWaiting
+    return this.hasTime() && !this.#hasQueuedWork
   }
 
   /** Runs a short task immediately. The work that it schedules belongs to this client. */
@@ -178,62 +176,96 @@ export class FairScheduler {
 
   #enqueue(requester: Requester, stage: Stage, task: Task): void {
     const client = clientName(requester)
-    const line = this.#lines[findKind(client)]
-    const queues = line.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
+    const lane = this.#lanes[findKind(client)]
+    const queues = lane.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
+
     queues[stage].push(() => {
-      this.#active = requester
+      this.#microtaskOwner = requester
       this.runFor(requester, task)
     })
-    line.set(client, queues)
+    lane.set(client, queues)
   }
 
-  /**
-   * Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not
-   * equal tasks.
-   */
   readonly #nextTurn = (): void => {
-    if (this.#givesWayToConnections()) return void setImmediate(this.#nextTurn)
-    this.#endMs = null
-    if (!this.#hasWaiting) return
+    const expectsConnections = this.#hasNewConnection && this.#hasQueuedWork
+    this.#hasNewConnection = false
+    this.#acceptUntilMs ??= performance.now() + turnMs
+
+    // Skip this turn so that Node.js can accept the next connection: see `noteConnection`.
+    if (expectsConnections && performance.now() < this.#acceptUntilMs) {
+      setImmediate(this.#nextTurn)
+      return
+    }
+
+    this.#acceptUntilMs = null
+    this.#turnEndMs = null
+    if (!this.#hasQueuedWork) return
+
     this.#startTurn()
     void Promise.resolve().then(this.#serveAll)
   }
 
   readonly #serveAll = async (): Promise<void> => {
-    while (this.#hasWaiting && this.hasTime()) {
-      const waiting = [...this.#order].filter(({ size }) => size > 0)
-      const [first] = waiting
-      if (first !== undefined && this.#order.delete(first)) this.#order.add(first)
-      for (const line of waiting) if (this.hasTime()) await this.#serve(line)
+    while (this.#hasQueuedWork && this.hasTime()) {
+      const busyLanes = [...this.#laneOrder].filter(({ size }) => size > 0)
+
+      // The lane that goes first now goes last next time.
+      const firstLane = busyLanes[0] as Lane
+      this.#laneOrder.delete(firstLane)
+      this.#laneOrder.add(firstLane)
+
+      for (const lane of busyLanes) {
+        if (this.hasTime()) await this.#serveLane(lane)
+      }
     }
-    this.#active = null
+
+    this.#microtaskOwner = null
   }
 
-  async #serve(line: Map<string, Queues>): Promise<void> {
-    for (const [client, queues] of line) {
-      for (let task = takeTask(queues); task !== undefined; task = takeTask(queues)) {
-        const isAlone = queues.resume.length === 0
+  /**
+   * Runs the next client's tasks, and passes any unused time on to the clients after it. Clients thus get
+   * equal time rather than an equal number of tasks.
+   */
+  async #serveLane(lane: Lane): Promise<void> {
+    for (const [client, queues] of lane) {
+      for (let task = dequeue(queues); task !== undefined; task = dequeue(queues)) {
+        const hadPausedWork = queues.resume.length > 0
         task()
         await drainMicrotasks()
         if (this.hasTime()) continue
-        // A long read lets one task pass in each turn. Otherwise, its client could neither cancel it nor
-        // renew a lease.
-        if (isAlone && queues.resume.length > 0) {
-          const passing = queues.handle.shift() ?? queues.begin.shift()
-          passing?.()
+
+        // A long read that has just paused lets one other task overtake it in each turn. Otherwise, its
+        // client could neither cancel it nor renew a lease.
+        if (!hadPausedWork && queues.resume.length > 0) {
+          const overtakingTask = queues.handle.shift() ?? queues.begin.shift()
+          overtakingTask?.()
           await drainMicrotasks()
         }
-        line.delete(client)
-        if (stages.some((stage) => queues[stage].length > 0)) line.set(client, queues)
+
+        // Time is up, so the client moves to the back of its lane.
+        lane.delete(client)
+        if (hasTasks(queues)) lane.set(client, queues)
         return
       }
-      line.delete(client)
+
+      lane.delete(client)
     }
   }
 }
 
-/** Resolves when no microtask is left. Call it in a microtask: elsewhere, the tick would come before them. */
-const drainMicrotasks = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
+/**
+ * Resolves once the microtask queue is empty. Call it from a microtask, because anywhere else `nextTick`
+ * would run first.
+ */
+function drainMicrotasks(): Promise<void> {
+  return new Promise((resolve) => process.nextTick(resolve))
+}
 
-const takeTask = ({ send, encode, resume, handle, begin }: Queues): Task | undefined =>
-  send.shift() ?? encode.shift() ?? resume.pop() ?? handle.shift() ?? begin.shift()
+function hasTasks(queues: Queues): boolean {
+  return stages.some((stage) => queues[stage].length > 0)
+}
+
+/** Removes and returns the task with the highest priority: see `stages`. */
+function dequeue({ send, encode, resume, handle, begin }: Queues): Task | undefined {
+  return send.shift() ?? encode.shift() ?? resume.pop() ?? handle.shift() ?? begin.shift()
+}

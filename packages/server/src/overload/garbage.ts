@@ -3,11 +3,11 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * Lets V8 collect garbage whenever the heap has grown by half. By default, V8 waits until the heap of a busy
- * process is up to four times as large as its contents. A flood of requests would then take hundreds of
+ * Makes V8 collect garbage whenever the heap has grown by half. By default, V8 lets the heap of a busy
+ * process grow to as much as four times its live size, so a flood of requests would take hundreds of
  * megabytes.
  *
- * This affects the whole process. So `serve` calls it, but `startNode` and `openNode` do not.
+ * Because this affects the whole process, `serve` calls it but `startNode` and `openNode` do not.
  */
 export function limitGarbage(): void {
   setFlagsFromString('--heap-growing-percent=50')

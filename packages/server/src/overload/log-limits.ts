@@ -1,4 +1,5 @@
-// Keeps clients from filling the service's log. The journal would make room by deleting the audit.
+// Creates loggers, and keeps clients from flooding the log. The systemd journal would make room by deleting
+// older lines, including the audit log.
 
 import { inspect } from 'node:util'
 import { reasonOf } from '@quorate/client/base'
@@ -13,19 +14,26 @@ import {
   pino,
 } from 'pino'
 
-/** A logger such as that of pino. */
+/** A pino-compatible logger. */
 export interface Log extends Omit<BaseLogger, 'msgPrefix'> {
   child(bindings: Bindings, options?: ChildLoggerOptions): Log
 }
 
-/** Sums by key. All return to 0 a minute after the first addition. */
+const minuteMs = 60_000
+
+/** Keeps a sum for each key, and resets all of them a minute after the first addition. */
 export class MinuteSums {
   readonly #sums = new Map<string, number>()
 
+  get(key: string): number {
+    return this.#sums.get(key) ?? 0
+  }
+
   /** Returns the new sum. */
   add(key: string, amount: number): number {
-    if (this.#sums.size === 0) setTimeout(() => this.#sums.clear(), 60_000).unref()
-    const sum = (this.#sums.get(key) ?? 0) + amount
+    if (this.#sums.size === 0) setTimeout(() => this.#sums.clear(), minuteMs).unref()
+
+    const sum = this.get(key) + amount
     this.#sums.set(key, sum)
     return sum
   }
@@ -35,40 +43,51 @@ export class MinuteSums {
 export const errorsMax = 30
 
 /**
- * Returns the logger for requests. Once a client has found a bug in a route, it can trigger it again and
- * again.
+ * Returns a logger for requests that rate-limits errors and warnings, because a client that finds a bug in a
+ * route can trigger it over and over.
  */
 export function limitErrors(log: Log): Log {
   const counts = new MinuteSums()
-  const limit =
-    (level: 'warn' | 'error') =>
-    (first: unknown, ...rest: [message?: string]): void => {
-      const count = counts.add(level, 1)
-      if (count === errorsMax + 1) {
-        log[level](`Further ${level} lines of requests are omitted for up to a minute`)
-      }
-      if (count > errorsMax) return
-      // An error may quote a whole request.
-      if (first instanceof Error) {
-        log[level](
-          { err: { stack: cut(inspect(first)) } },
-          cut(rest[0] ?? (first.message || reasonOf(first))),
-        )
-      } else {
-        log[level](first, ...rest)
-      }
+
+  const write = (level: 'warn' | 'error', subject: unknown, ...rest: [message?: string]): void => {
+    const count = counts.add(level, 1)
+    if (count === errorsMax + 1) {
+      log[level](`Further ${level} lines of requests are omitted for up to a minute`)
     }
-  return Object.assign(Object.create(log), { warn: limit('warn'), error: limit('error') })
+    if (count > errorsMax) return
+
+    if (subject instanceof Error) {
+      // An error may quote an entire request.
+      const stack = truncate(inspect(subject))
+      const message = rest[0] ?? (subject.message || reasonOf(subject))
+      log[level]({ err: { stack } }, truncate(message))
+    } else {
+      log[level](subject, ...rest)
+    }
+  }
+
+  // All other methods are inherited from the original logger.
+  return Object.assign(Object.create(log), {
+    warn: write.bind(null, 'warn'),
+    error: write.bind(null, 'error'),
+  })
 }
 
-/** Keeps both ends of a long string, because a stack trace follows its message. */
-const cut = (text: string): string =>
-  text.length <= 3_000 ? text : `${text.slice(0, 1_000)}…${text.slice(-2_000)}`
+const headLength = 1_000
+const tailLength = 2_000
+
+/** Cuts the middle out of a long string. The end is kept because a stack trace follows its message. */
+function truncate(text: string): string {
+  if (text.length <= headLength + tailLength) return text
+  return `${text.slice(0, headLength)}…${text.slice(-tailLength)}`
+}
+
+const stdoutFd = 1
 
 /**
- * Returns the standard output for a logger. pino's default would leave a listener for the process's exit, and
- * has no file descriptor in a worker thread.
+ * Opens stdout for a logger. pino's default destination would leave an `exit` listener behind, and has no
+ * file descriptor in a worker thread.
  */
-export const openOutput = (): DestinationStream => destination({ dest: 1, sync: true })
+export const openOutput = (): DestinationStream => destination({ dest: stdoutFd, sync: true })
 
 export const createLog = (options: LoggerOptions = {}): Logger => pino(options, openOutput())

@@ -1,6 +1,6 @@
-// Decides when the bytes of a connection reach the parser of HTTP/2 or WebSocket: a few frames at a time, and
-// only in the client's turn. By default, these parse all that has arrived on all connections, which can be
-// millions of frames.
+// Wraps a socket so that an HTTP/2 or WebSocket parser receives only a few frames at a time, and only in the
+// client's turn of the `FairScheduler`. Left alone, these parsers process everything that has arrived on all
+// connections, which can be millions of frames.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -9,28 +9,31 @@ import { nameStranger } from './clients.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /** Returns how many of the next bytes the parser receives in one step. */
-type Cut = (bytes: Buffer) => number
+type Splitter = (bytes: Buffer) => number
 
-const none = Buffer.alloc(0)
+const emptyBuffer = Buffer.alloc(0)
 
 export class PacedSocket extends Duplex implements Holder {
-  /** The client of the last call that was admitted, and otherwise a stranger. */
+  /** The client of the last call that was admitted. Until then, the connection belongs to a stranger. */
   client: string
+
   readonly #socket: Socket
   readonly #scheduler: FairScheduler
   readonly #memory: CallMemory
-  readonly #cut: Cut
-  #unparsed: Buffer = none
-  #isWanted = false
+  readonly #splitter: Splitter
+  #unparsed: Buffer = emptyBuffer
+  #parserWantsData = false
 
-  constructor(socket: Socket, scheduler: FairScheduler, memory: CallMemory, cut: Cut) {
+  constructor(socket: Socket, scheduler: FairScheduler, memory: CallMemory, splitter: Splitter) {
     super({ readableHighWaterMark: 0 })
     this.client = nameStranger(socket.remoteAddress)
     this.#socket = socket
     this.#scheduler = scheduler
     this.#memory = memory
-    this.#cut = cut
-    socket.on('readable', () => this.#continue()).once('close', () => this.destroy())
+    this.#splitter = splitter
+
+    socket.on('readable', () => this.#pump())
+    socket.once('close', () => this.destroy())
   }
 
   disconnect(): void {
@@ -38,15 +41,16 @@ export class PacedSocket extends Duplex implements Holder {
   }
 
   override _read(): void {
-    this.#isWanted = true
-    this.#continue()
+    this.#parserWantsData = true
+    this.#pump()
   }
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: () => void): void {
     this.#socket.cork()
-    // An error closes the socket.
-    for (const each of chunks) {
-      this.#socket.write(each.chunk, each === chunks.at(-1) ? () => done() : undefined)
+    for (const write of chunks) {
+      // Errors are not passed on, because they close the socket and with it this stream.
+      const isLast = write === chunks.at(-1)
+      this.#socket.write(write.chunk, isLast ? () => done() : undefined)
     }
     this.#socket.uncork()
   }
@@ -56,54 +60,73 @@ export class PacedSocket extends Duplex implements Holder {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    this.#unparsed = none
+    this.#unparsed = emptyBuffer
     this.#memory.delete(this)
     this.#socket.destroy()
     done(error)
   }
 
-  #continue(): void {
+  /** Refills the buffer from the socket, and schedules the next step if the parser is ready for it. */
+  #pump(): void {
     if (this.destroyed) return
-    if (this.#unparsed.length === 0) this.#unparsed = this.#socket.read() ?? this.#unparsed
+
+    if (this.#unparsed.length === 0) this.#unparsed = this.#socket.read() ?? emptyBuffer
     this.#memory.set(this, this.#unparsed.length + this.#socket.readableLength)
-    if (!this.#isWanted || this.#unparsed.length === 0) return
-    this.#isWanted = false
-    this.#scheduler.run(this.client, 'begin', () => this.destroyed || this.push(this.#takePiece()))
+    if (!this.#parserWantsData || this.#unparsed.length === 0) return
+
+    this.#parserWantsData = false
+    this.#scheduler.run(this.client, 'begin', () => this.#feedParser())
   }
 
-  #takePiece(): Buffer {
+  #feedParser(): void {
+    if (this.destroyed) return
+
     const bytes = this.#unparsed
-    const end = this.#cut(bytes)
-    this.#unparsed = end < bytes.length ? bytes.subarray(end) : none
-    return end < bytes.length ? bytes.subarray(0, end) : bytes
+    const end = this.#splitter(bytes)
+    if (end < bytes.length) {
+      this.#unparsed = bytes.subarray(end)
+      this.push(bytes.subarray(0, end))
+    } else {
+      this.#unparsed = emptyBuffer
+      this.push(bytes)
+    }
   }
 }
 
-/** Frames of HTTP/2 that the parser receives in one step. */
-const framesMax = 16
+const framesPerStep = 16
+
+// An HTTP/2 connection starts with a preface. Each frame then has a header that begins with the length of its
+// payload, in big-endian order.
+const prefaceBytes = 24
+const lengthFieldBytes = 3
+const restOfHeaderBytes = 6
 
 /**
- * A connection starts with a preface. The head of each frame has its length in three bytes, and then six
- * more.
+ * Returns the splitter for a new HTTP/2 connection. It is stateful, because frames and even their length
+ * fields can span buffers.
  */
-const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
+export function cutHttp2Frames(): Splitter {
+  let bytesUntilNextFrame = prefaceBytes
+  let payloadLength = 0
+  let lengthBytesRead = 0
 
-/** Returns the `Cut` for a new connection of HTTP/2. */
-export function cutHttp2Frames(): Cut {
-  /** Bytes until the next frame starts. */
-  let restBytes = bytesOf.preface
-  /** The length of the next frame, as far as its bytes have arrived. */
-  const length = { value: 0, bytes: 0 }
   return (bytes) => {
-    let end = restBytes
-    for (let frames = 0; end < bytes.length && frames < framesMax; ) {
-      length.value = length.value * 256 + (bytes[end++] as number)
-      if (++length.bytes < bytesOf.length) continue
-      end += bytesOf.restOfHead + length.value
-      length.value = length.bytes = 0
+    let offset = bytesUntilNextFrame
+    let frames = 0
+
+    while (offset < bytes.length && frames < framesPerStep) {
+      payloadLength = (payloadLength << 8) | (bytes[offset] as number)
+      offset += 1
+      lengthBytesRead += 1
+      if (lengthBytesRead < lengthFieldBytes) continue
+
+      offset += restOfHeaderBytes + payloadLength
       frames += 1
+      payloadLength = 0
+      lengthBytesRead = 0
     }
-    restBytes = Math.max(0, end - bytes.length)
-    return end
+
+    bytesUntilNextFrame = Math.max(0, offset - bytes.length)
+    return offset
   }
 }

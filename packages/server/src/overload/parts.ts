@@ -1,114 +1,152 @@
-// Sends a long response or a stream in short parts, each in a turn of the client.
+// Sends a long response or a stream in short parts, each in the client's turn of the `FairScheduler`. The
+// data that is being split is called a chunk, and is either the whole response or the last read from the
+// stream.
 
 import { finished, Readable } from 'node:stream'
 import type { Connection } from './connection.ts'
 import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
- * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has
- * read a whole part. With longer parts, slow clients would be disconnected as if they read nothing.
+ * Length of a part, in bytes or characters. Over TLS, the node only sees progress when the client has read a
+ * whole part, so longer parts would get slow clients disconnected as if they were not reading at all.
  */
 export const partLength = 64 * 1024
 
 /**
- * A string is encoded part by part. A copy of all its bytes would stay in memory long after its client has
- * gone.
+ * Strings are encoded one part at a time, because a buffer with all their bytes would stay in memory long
+ * after the client is gone.
  */
-type Piece = Buffer | string
+type Chunk = Buffer | string
 
-/** Returns the memory that a piece takes. One character beyond ASCII can make V8 store two bytes for each. */
-export const measureBytes = (piece: Piece): number =>
-  Buffer.byteLength(piece) === piece.length ? piece.length : 2 * piece.length
+/** In UTF-8, the first byte of a character is followed by up to three bytes of the form 10xxxxxx. */
+const continuationBytesMax = 3
+const isContinuationByte = (byte = 0): boolean => byte >> 6 === 0b10
 
-/** Returns the next part of a piece. If the piece is text, the part has whole characters. */
-export function cutPart(piece: Piece, start: number, length = partLength): Piece {
+/**
+ * Returns the memory that a chunk takes. A single non-ASCII character can make V8 use two bytes for every
+ * character.
+ */
+export function measureBytes(chunk: Chunk): number {
+  const isSingleByte = Buffer.byteLength(chunk) === chunk.length
+  return isSingleByte ? chunk.length : 2 * chunk.length
+}
+
+/**
+ * Returns the part of a chunk that begins at `start`, shortened if necessary to avoid splitting a character.
+ */
+export function cutPart(chunk: Chunk, start: number, length = partLength): Chunk {
   let end = start + length
-  if (typeof piece !== 'string') {
-    // In UTF-8, up to three bytes of the form 10xxxxxx continue a character.
-    while (end > start + length - 3 && (piece[end] ?? 0) >> 6 === 0b10) end -= 1
-    return piece.subarray(start, end)
+
+  if (typeof chunk === 'string') {
+    const splitsSurrogatePair = (chunk.codePointAt(end - 1) ?? 0) > 0xffff
+    return chunk.slice(start, splitsSurrogatePair ? end - 1 : end)
   }
-  const splitsPair = (piece.codePointAt(end - 1) ?? 0) > 0xffff
-  return piece.slice(start, splitsPair ? end - 1 : end)
+
+  const earliestEnd = end - continuationBytesMax
+  while (end > earliestEnd && isContinuationByte(chunk[end])) end -= 1
+  return chunk.subarray(start, end)
 }
 
 export class Parts extends Readable {
   readonly #source: Readable | null
   readonly #connection: Connection
   readonly #scheduler: FairScheduler
-  /** The response, or the last piece of the stream. */
-  #piece: Piece = ''
-  #pieceBytes = 0
-  #sentLength = 0
-  #isSourceOver = false
+
+  #chunk: Chunk = ''
+  #chunkBytes = 0
+  #chunkOffset = 0
+  #hasSourceEnded = false
+
   /** True while the client has read everything, and the source has nothing new. */
   #isStarved = false
 
-  constructor(response: Piece | Readable, connection: Connection, scheduler: FairScheduler) {
-    // Without its own buffer, this stream takes a part only when the client can receive it.
+  constructor(response: Chunk | Readable, connection: Connection, scheduler: FairScheduler) {
+    // Disable buffering, so that a part is only produced when the client can receive it.
     super({ highWaterMark: 0 })
     this.#connection = connection
     this.#scheduler = scheduler
-    this.#source = response instanceof Readable ? response : null
-    if (!(response instanceof Readable)) this.#take(response)
-    if (this.#source === null) this.#isSourceOver = true
-    else this.#follow(this.#source)
-    this.#account()
+
+    if (response instanceof Readable) {
+      this.#source = response
+      this.#follow(response)
+    } else {
+      this.#source = null
+      this.#hasSourceEnded = true
+      this.#setChunk(response)
+    }
+    this.#reportMemory()
   }
 
   override _read(): void {
-    // A stream can be endless, so each of its pieces counts as new work.
-    const isNew = !this.#isSourceOver && this.#sentLength === this.#piece.length
-    this.#scheduler.run(this.#connection.client, isNew ? 'begin' : 'send', this.#send)
+    // A stream can be endless, so each of its chunks counts as new work.
+    const startsNewChunk = !this.#hasSourceEnded && this.#chunkOffset === this.#chunk.length
+    this.#scheduler.run(this.#connection.client, startsNewChunk ? 'begin' : 'send', this.#sendPart)
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    // A task of this stream may still wait for its turn. It must not keep the response in memory.
-    this.#take('')
+    // A queued task may still refer to this stream, and must not keep the response in memory.
+    this.#setChunk('')
     this.#source?.destroy()
     done(error)
   }
 
-  #take(piece: Piece): void {
-    this.#piece = piece
-    this.#pieceBytes = measureBytes(piece)
-    this.#sentLength = 0
+  #setChunk(chunk: Chunk): void {
+    this.#chunk = chunk
+    this.#chunkBytes = measureBytes(chunk)
+    this.#chunkOffset = 0
   }
 
   #follow(source: Readable): void {
     const wake = (): void => {
-      this.#account()
+      this.#reportMemory()
       if (!this.#isStarved) return
+
       this.#isStarved = false
       this._read()
     }
+
     source.on('readable', wake)
     finished(source, { writable: false }, (error) => {
-      if (error) return void this.destroy(error)
-      this.#isSourceOver = true
+      if (error) {
+        this.destroy(error)
+        return
+      }
+
+      this.#hasSourceEnded = true
       wake()
     })
   }
 
-  readonly #send = (): void => {
+  readonly #sendPart = (): void => {
     if (this.destroyed) return
-    if (this.#sentLength === this.#piece.length) {
-      const piece: Uint8Array | string = this.#source?.read() ?? ''
-      this.#take(typeof piece === 'string' || Buffer.isBuffer(piece) ? piece : Buffer.from(piece))
+
+    if (this.#chunkOffset === this.#chunk.length) {
+      const chunk: Uint8Array | string = this.#source?.read() ?? ''
+      this.#setChunk(typeof chunk === 'string' || Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk))
     }
-    const part = cutPart(this.#piece, this.#sentLength)
-    this.#sentLength += part.length
-    this.#account()
-    if (part.length > 0) this.push(part)
-    else if (this.#isSourceOver) this.push(null)
-    else this.#isStarved = true
+
+    const part = cutPart(this.#chunk, this.#chunkOffset)
+    this.#chunkOffset += part.length
+    this.#reportMemory()
+
+    if (part.length > 0) {
+      this.push(part)
+    } else if (this.#hasSourceEnded) {
+      this.push(null)
+    } else {
+      this.#isStarved = true
+    }
   }
 
-  #account(): void {
+  #reportMemory(): void {
     if (this.destroyed) return
-    const piece = this.#piece
-    const ahead = this.#source?.readableLength ?? 0
-    if (typeof piece === 'string') this.#connection.keep(ahead + this.#pieceBytes)
-    else this.#connection.keep(ahead, piece)
+
+    const bufferedBytes = this.#source?.readableLength ?? 0
+    if (typeof this.#chunk === 'string') {
+      this.#connection.keep(bufferedBytes + this.#chunkBytes)
+    } else {
+      // Other connections may be sending the same buffer, so it is counted separately.
+      this.#connection.keep(bufferedBytes, this.#chunk)
+    }
   }
 }

@@ -1,55 +1,62 @@
-// The part of the memory for calls that short calls on WebSockets use while they run (C6.4). Each kind of
-// client has a separate total.
+// Accounts for the memory that short calls on WebSockets use while they run (C6.4). Each kind of client (see
+// clients.ts) has its own pool.
 
 import { type ClientKind, findKind, strangersShare } from './clients.ts'
 
-interface Total {
+interface Pool {
   bytes: number
   readonly bytesMax: number
 }
 
 export class RunningCalls {
-  readonly #byClient = new Map<string, number>()
-  readonly #totals: Readonly<Record<ClientKind, Total>>
+  readonly #bytesByClient = new Map<string, number>()
+  readonly #pools: Readonly<Record<ClientKind, Pool>>
   #bytes = 0
 
-  /** @param bytesMax the total of all identities, and also that of all users */
+  /** @param bytesMax size of the identities' pool, and also of the users' pool */
   constructor(bytesMax: number) {
-    const createTotal = (share: number): Total => ({ bytes: 0, bytesMax: Math.floor(share * bytesMax) })
-    this.#totals = {
-      identities: createTotal(1),
-      users: createTotal(1),
-      strangers: createTotal(strangersShare),
+    const createPool = (share: number): Pool => ({ bytes: 0, bytesMax: Math.floor(share * bytesMax) })
+    this.#pools = {
+      identities: createPool(1),
+      users: createPool(1),
+      strangers: createPool(strangersShare),
     }
   }
 
   /**
-   * The bytes of all calls, up to the total of each kind. Each connection may run one call without room. If
-   * these counted, strangers with many connections could take the memory of everybody else.
+   * Memory used by all calls, capped at the size of each pool. Every connection may run one call even if its
+   * pool is full, so without the cap, strangers with many connections could take everybody else's memory.
    */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** A client may use as much as is still free, so it always leaves room for others. */
+  /** A client may only use as much as remains free in its pool, so it always leaves room for others. */
   hasRoom(client: string): boolean {
-    const { bytes, bytesMax } = this.#totals[findKind(client)]
-    return (this.#byClient.get(client) ?? 0) < bytesMax - bytes
+    const { bytes, bytesMax } = this.#pools[findKind(client)]
+    return (this.#bytesByClient.get(client) ?? 0) < bytesMax - bytes
   }
 
-  /** Counts bytes, even without room. A negative number gives them back. */
+  /** Adds to a client's usage, even if it has no room. A negative number releases bytes. */
   add(client: string, bytes: number): void {
-    const before = this.#byClient.get(client) ?? 0
+    const before = this.#bytesByClient.get(client) ?? 0
     const after = before + bytes
-    if (after === 0) this.#byClient.delete(client)
-    else this.#byClient.set(client, after)
-    const total = this.#totals[findKind(client)]
-    const totalBefore = total.bytes
-    // A client that exceeds its half takes nothing more from the others.
-    total.bytes += growthUpTo(Math.ceil(total.bytesMax / 2), before, after)
-    this.#bytes += growthUpTo(total.bytesMax, totalBefore, total.bytes)
+    if (after === 0) {
+      this.#bytesByClient.delete(client)
+    } else {
+      this.#bytesByClient.set(client, after)
+    }
+
+    const pool = this.#pools[findKind(client)]
+    const poolBefore = pool.bytes
+
+    // A client counts for at most half of its pool, so that its excess takes nothing from the others.
+    pool.bytes += cappedChange(Math.ceil(pool.bytesMax / 2), before, after)
+    this.#bytes += cappedChange(pool.bytesMax, poolBefore, pool.bytes)
   }
 }
 
-const growthUpTo = (most: number, before: number, after: number): number =>
-  Math.min(after, most) - Math.min(before, most)
+/** Returns the change from `before` to `after`, ignoring anything above `cap`. */
+function cappedChange(cap: number, before: number, after: number): number {
+  return Math.min(after, cap) - Math.min(before, cap)
+}

@@ -1,38 +1,44 @@
-// Limits the reads that only wait for the group, and select nothing. Clients without a token cause them, too:
-// with `/healthz`, or with an unknown token. They would otherwise take all the open reads that a replica
-// allows.
+// Coalesces reads that only wait for the group and return no data. Even unauthenticated clients can trigger
+// them, through `/healthz` or with an unknown token, and could otherwise use up all the concurrent reads that
+// a replica allows.
 
-/** Beyond this number of open reads, further callers share one. */
-const openMax = 16
+/** With this many reads in flight, further callers share a single queued read. */
+const inFlightMax = 16
 
 export class SharedReads {
-  readonly #start: () => Promise<void>
-  /** The oldest comes first. */
-  readonly #open = new Set<Promise<void>>()
-  #next: Promise<void> | null = null
+  readonly #performRead: () => Promise<void>
 
-  constructor(start: () => Promise<void>) {
-    this.#start = start
+  /** Oldest first. */
+  readonly #inFlight = new Set<Promise<void>>()
+
+  /** The shared read that will start when the oldest one finishes. */
+  #queued: Promise<void> | null = null
+
+  constructor(performRead: () => Promise<void>) {
+    this.#performRead = performRead
   }
 
   /**
-   * Resolves after a read that has started after this call. If it has to wait for an earlier one, it shares
-   * its failure.
+   * Resolves when a read that started after this call has finished. If the call is queued behind an earlier
+   * read that fails, it fails too.
    */
   read(): Promise<void> {
-    if (this.#next !== null) return this.#next
-    const [oldest] = this.#open
-    if (oldest === undefined || this.#open.size < openMax) return this.#add()
+    if (this.#queued !== null) return this.#queued
+
+    const [oldest] = this.#inFlight
+    if (oldest === undefined || this.#inFlight.size < inFlightMax) return this.#startRead()
+
+    // Callers must not join a read that has already started, because it could miss the latest commands.
     const stopSharing = (): void => {
-      this.#next = null
+      this.#queued = null
     }
-    this.#next = oldest.finally(stopSharing).then(() => this.#add())
-    return this.#next
+    this.#queued = oldest.finally(stopSharing).then(() => this.#startRead())
+    return this.#queued
   }
 
-  #add(): Promise<void> {
-    const read: Promise<void> = this.#start().finally(() => this.#open.delete(read))
-    this.#open.add(read)
+  #startRead(): Promise<void> {
+    const read: Promise<void> = this.#performRead().finally(() => this.#inFlight.delete(read))
+    this.#inFlight.add(read)
     return read
   }
 }
