@@ -1,27 +1,30 @@
-// The name of this process's CLI. Advice must name it, because the CLI of another service acts on another
-// group.
+// Process-wide facts that messages need in order to give the right advice: the name of the CLI, and where the
+// node's options come from. The name matters because another service's CLI would act on a different group.
 
-let name = 'quorate'
+type OptionSource = 'cli' | 'code'
+
+let currentCliName = 'quorate'
+let optionSource: OptionSource = 'code'
 
 /**
- * Returns the name that `serve` has set. Do not call it while a module loads, which is earlier. An
- * application without `serve` has no CLI, and its operators use `quorate` with `--url`.
+ * Returns the name of this process's CLI. `serve` sets it, so it is not available yet while modules are
+ * loading. An application that does not call `serve` has no CLI, and its operators use `quorate` with
+ * `--url`.
  */
-export const cliName = (): string => name
+export const cliName = (): string => currentCliName
 
-export function setCliName(given: string): void {
-  name = given
+export function setCliName(name: string): void {
+  currentCliName = name
 }
 
-let source: 'cli' | 'code' = 'code'
-
 /**
- * Returns the words that fit the source of this node's options: a command line, or the code of an
- * application.
+ * Chooses the wording that fits how this node was configured: on a command line, or in an application's code.
  */
-export const phrase = (words: Readonly<Record<typeof source, string>>): string => words[source]
+export function phrase(wordings: Readonly<Record<OptionSource, string>>): string {
+  return wordings[optionSource]
+}
 
-/** Declares that the nodes of this process get their options from a command line. */
+/** Declares that the nodes in this process get their options from a command line. */
 export function phraseForCli(): void {
-  source = 'cli'
+  optionSource = 'cli'
 }

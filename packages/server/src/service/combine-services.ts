@@ -1,4 +1,5 @@
-// Combines services into one, so that they share a replica, a port and the group's tokens.
+// Combines several services into one, so that they share a replica, a port and the group's tokens. Each
+// service becomes a part, whose name is also its URL namespace.
 
 import type { ServiceTypes, TypedService } from '@quorate/client'
 import type { Machine } from '@quorate/core'
@@ -12,18 +13,23 @@ type ServiceParts = Readonly<Record<string, ServicePart>>
 export interface ServiceCombination<Parts extends ServiceParts> {
   /** Identifies the combined machine, and must never change. */
   readonly name: string
-  /** A positive integer. Raise it by one if there is a new part, or if parts have their next versions. */
+
+  /** A positive integer. Increment it whenever you add a part or upgrade parts to their next versions. */
   readonly version: number
+
   /**
-   * The combination with the version before this one. The group runs it until all voters have this version.
+   * The previous version of this combination, which the group keeps running until all voters are upgraded.
    */
   readonly previous?: Service
+
   /** The name of each part is its namespace, and starts the names of its settings. */
   readonly parts: Parts
+
   /** Version of the build, for the status. */
   readonly build?: string
 }
 
+/** The machines of the parts, by name. Stateless parts are left out. */
 type MachinesOf<Parts> = {
   readonly [Name in keyof Parts as Parts[Name] extends { readonly machine: Machine }
     ? Name
@@ -41,6 +47,7 @@ export interface CombinedService<Parts>
   readonly parts: Parts
 }
 
+/** A combination has no operations itself, because they all belong to its parts. */
 export interface NoOperations extends ServiceTypes {
   readonly event: never
 }
@@ -52,8 +59,8 @@ export interface NoOperations extends ServiceTypes {
  * await serve(combineServices({ name: 'shop', version: 1, parts: { orders, store: storeService } }))
  * ```
  *
- * @throws {TypeError} a part is no result of `defineService`, or has another namespace
- * @throws {QuorateError} `BadOption`: the parts do not fit `previous`; the message says what to change
+ * @throws {TypeError} if a part was not created by `defineService`, or its namespace differs from its name
+ * @throws {QuorateError} `BadOption` if the parts are incompatible with `previous`
  */
 export function combineServices<Parts extends ServiceParts>({
   parts,
@@ -64,19 +71,30 @@ export function combineServices<Parts extends ServiceParts>({
   if (previous !== undefined && previous?.mounts === undefined) {
     fail('previous must be a result of combineServices')
   }
+
   const machines: Record<string, Machine> = {}
-  const mounts = Object.entries(parts ?? {}).map(([name, part]): Mount => {
-    const { machine, namespace = name } =
-      part?.versions?.[0] ?? fail(`the part '${name}' must be a result of defineService`)
-    if (!isNamespace(name)) fail(`the name of a part must ${namespaceRule} (got '${name}')`)
-    if (namespace !== name) {
-      fail(`name the part '${name}' after its namespace '${namespace}', which its clients use`)
-    }
+  const mounts: Mount[] = []
+  for (const [name, part] of Object.entries(parts ?? {})) {
+    checkPart(name, part)
+
+    const { machine } = part.versions[0]
     if (machine !== undefined) machines[name] = machine
-    return { namespace, part: machine === undefined ? null : name, versions: part.versions }
-  })
-  const machine = combine({ ...naming, previous: previous?.machine, parts: machines })
-  return { machine: machine as never, mounts, parts, build, previous }
+    mounts.push({ namespace: name, part: machine === undefined ? null : name, versions: part.versions })
+  }
+
+  const combined = combine({ ...naming, previous: previous?.machine, parts: machines })
+  return { machine: combined as never, mounts, parts, build, previous }
+}
+
+function checkPart(name: string, part: Partial<ServicePart> | undefined): void {
+  const newest = part?.versions?.[0]
+  if (!newest) fail(`the part '${name}' must be a result of defineService`)
+  if (!isNamespace(name)) fail(`the name of a part must ${namespaceRule} (got '${name}')`)
+
+  const { namespace = name } = newest
+  if (namespace !== name) {
+    fail(`name the part '${name}' after its namespace '${namespace}', which its clients use`)
+  }
 }
 
 function fail(problem: string): never {

@@ -1,5 +1,9 @@
-// `defineService`: says which parts of a machine remote callers may use. Routes, the OpenAPI document, the
-// types of `connect` and the verbs of the shell all follow from this one definition.
+// `defineService` declares what remote callers may do with a machine. The HTTP routes, the OpenAPI document,
+// the types of `connect` and the CLI's commands are all derived from this one definition.
+//
+// Each property of `commands`, `queries` and `watches` is an entry, written either in a short form
+// (shorthand.ts) or in the long form (operation.ts). A service links to its previous version, so that a node
+// can serve both during an upgrade.
 
 import { inspect } from 'node:util'
 import type { TypedService } from '@quorate/client'
@@ -19,31 +23,38 @@ import type {
   ReadMistakes,
 } from './service-types.ts'
 import { expandEntry, expandEvents, rejectDefinition } from './shorthand.ts'
-/** Options that an adapter adds to each definition, such as `routes` of HTTP. */
+
+/** Options that an adapter adds to each definition, such as the HTTP adapter's `routes`. */
 // biome-ignore lint/suspicious/noEmptyInterface lint/correctness/noUnusedVariables: the adapters augment it.
 export interface AdapterOptions<M extends Machine, Context> {}
 
-/** The options whose types a later version takes over as they are. */
+/** The options that a later version can inherit without any change to their types. */
 export interface PlainOptions<M extends Machine, Events, Kinds extends string> {
-  /** The role that may follow the machine's events. Users also need `userEvents`. Default: none may. */
+  /** The role that may follow the machine's events. Users also need `userEvents`. Default: nobody may. */
   readonly events?: Events & Role
+
   /** HTTP statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
+
   /**
    * Comes before each name in the paths, as in `/commands/locks/acquire`. Default: none, or the name of its
    * part in `combineServices`.
    */
   readonly namespace?: string
+
   /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
   readonly prefixKinds?: readonly Kinds[]
+
   /**
-   * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for
-   * the operations of this definition, and reaches nothing else. Open streams and waits are authenticated
-   * again every 10 s. Default: there are no such users.
+   * Authenticates the service's own users, whose tokens the group does not know. A user has the role `client`
+   * for this service's operations and no access to anything else. Open streams and long polls are
+   * reauthenticated every 10 s. Default: the service has no users.
    */
   readonly authenticate?: Authenticate
+
   /** Handlers of the machine's effects, as for `replica.perform`. */
   readonly perform?: EffectHandlers<M>
+
   /** Maximum number of effects of each name that one node performs concurrently, 1 to 1000. Default: 16. */
   readonly concurrency?: { readonly [Name in keyof EffectHandlers<M>]?: number }
 }
@@ -61,6 +72,7 @@ export interface ServiceDefinition<
 > extends PlainOptions<NoInfer<M>, Events, Kinds>,
     AdapterOptions<NoInfer<M>, NoInfer<Context>> {
   readonly machine: M
+
   /**
    * The short form submits the machine's command of this name, which must have a schema in `inputs`. It is
    * the role that the command needs, or `{ role, … }` with further options.
@@ -71,9 +83,10 @@ export interface ServiceDefinition<
     CommandEntries<NoInfer<M>, CommandNames>,
     CommandMistakes<M, Commands, Kinds>
   >
+
   /**
    * The short form is a function of the state, which every role may call. To give it an input or options, use
-   * `query`. Its third argument is the caller. To deny that, throw a `Rejection`.
+   * `query`. Its third argument is the caller. To deny access, throw a `Rejection`.
    */
   readonly queries?: Checked<
     'queries',
@@ -81,10 +94,11 @@ export interface ServiceDefinition<
     ReadEntries<'queries', NoInfer<M>>,
     ReadMistakes<'queries', Queries, Kinds>
   >
+
   /**
-   * The short form is that of a query. If it returns a table, or its `prefix`, `range` or `where`, the client
-   * gets these rows and then only their changes. A node calls it again if something has changed that it has
-   * read of the state.
+   * The short form is the same as for a query, and runs again whenever a part of the state that it read
+   * changes. If it returns a table, or its `prefix`, `range` or `where`, the client gets these rows once and
+   * then only their changes.
    */
   readonly watches?: Checked<
     'watches',
@@ -92,12 +106,14 @@ export interface ServiceDefinition<
     ReadEntries<'watches', NoInfer<M>>,
     ReadMistakes<'watches', Watches, Kinds>
   >
+
   /**
    * Returns whether a user gets an event, as in `(event, caller) => event.owner === caller.name`. Identities
    * of the group get all events. A later version may emit other events, so it does not inherit this. Default:
    * users may not follow events.
    */
   readonly userEvents?: (event: EventOf<NoInfer<M>>, caller: Caller) => boolean
+
   /**
    * Runs once on each node, before it listens, to declare settings, metrics and problems. Operations get its
    * result as `call.context`. During an upgrade, it runs for each version: stop what it starts with
@@ -105,11 +121,13 @@ export interface ServiceDefinition<
    * check `node.isReadable`.
    */
   readonly setup?: (node: ServiceNode<NoInfer<M>>) => Context | Promise<Context>
+
   /**
    * The service of the machine's `previous` version, unchanged. It serves requests until the group switches.
    * Without it, an upgraded node returns 503 until then, unless the new version has no `migrate`.
    */
   readonly previous?: ServicePart
+
   /** Version of the build, for the status. */
   readonly build?: string
 }
@@ -118,19 +136,21 @@ export interface ServiceDefinition<
 export interface ServiceVersion extends Omit<ServiceDefinition, Kind | 'machine'> {
   /** `undefined` in a stateless service. */
   readonly machine?: Machine
-  /** By keys such as `commands/vote`. */
+
+  /** The operations, by keys such as `commands/vote`. */
   readonly operations: ReadonlyMap<string, AnyOperation>
 }
 
 /** A service that can be a part in `combineServices`. */
 export interface ServicePart {
-  /** The newest first. */
+  /** Newest first. */
   readonly versions: readonly [ServiceVersion, ...ServiceVersion[]]
 }
 
-/** A service, and its place on a node. */
+/** A service together with where it is mounted on a node: its URL namespace, and its part of the machine. */
 export interface Mount extends ServicePart {
   readonly namespace: string | undefined
+
   /** Name of its part of the node's machine; `null` if it has the whole machine, or is stateless. */
   readonly part: string | null
 }
@@ -143,11 +163,12 @@ export interface Service<M extends Machine = Machine> {
   readonly machine: M
   readonly mounts: readonly Mount[]
   readonly build: string | undefined
+
   /** The service of the version before this one, if the definition names it. */
   readonly previous?: Service | undefined
 }
 
-type Values<All> = All[keyof All]
+type Values<Entries> = Entries[keyof Entries]
 
 /** If the operations need a context, `setup` must return it. */
 type SetupRule<M extends Machine, Context> = undefined extends Context
@@ -200,7 +221,7 @@ export interface DefinedService<
  * await serve(service)
  * ```
  *
- * @throws {TypeError} the definition is wrong; the message says where
+ * @throws {TypeError} if the definition is invalid
  */
 export function defineService<
   M extends Machine,
@@ -215,12 +236,15 @@ export function defineService<
   definition: ServiceDefinition<M, Commands, CommandNames, Queries, Watches, Events, Context, Kinds> &
     NoInfer<SetupRule<M, NeededContext<Values<Commands> | Values<Queries> | Values<Watches>>>>,
 ): DefinedService<M, Commands, Queries, Watches, Events, Context, Kinds> {
-  const given = definition as unknown as ServiceDefinition
-  const { machine, previous, build, routes: _, userEvents: __, ...reusable } = given
-  const { namespace } = reusable
+  // The type parameters only serve the caller. At run time, the definition is validated as plain data.
+  const untyped = definition as unknown as ServiceDefinition
+  const { machine, previous, build, routes: _routes, userEvents: _userEvents, ...inheritable } = untyped
+  const { namespace } = inheritable
+
   if (machine?.inputs === undefined) rejectDefinition('machine must be a result of defineMachine')
-  if (previous !== undefined) checkPrevious(given, previous?.versions?.[0])
-  const versions = [expandDefinition(given), ...(previous?.versions ?? [])] as const
+  if (previous !== undefined) checkPrevious(untyped, previous?.versions?.[0])
+
+  const versions = [expandDefinition(untyped), ...(previous?.versions ?? [])] as const
   const service: Service & ServicePart = {
     machine,
     build,
@@ -228,7 +252,8 @@ export function defineService<
     versions,
     mounts: [{ namespace, part: null, versions }],
   }
-  return { ...service, definition: { commands: {}, queries: {}, watches: {}, ...reusable } } as never
+
+  return { ...service, definition: { commands: {}, queries: {}, watches: {}, ...inheritable } } as never
 }
 
 /**
@@ -246,66 +271,100 @@ export const defineStatelessService = <Commands, Queries, Watches, Context>(
   versions: [expandDefinition(definition as Partial<ServiceDefinition>)],
 })
 
-/** Returns the kinds of names of all parts and versions. */
-export const listPrefixKinds = ({ mounts }: Service): string[] =>
-  [
-    ...new Set(mounts.flatMap(({ versions }) => versions.flatMap(({ prefixKinds = [] }) => prefixKinds))),
-  ].sort()
+/** Returns the `prefixKinds` of all parts and versions, sorted and without duplicates. */
+export function listPrefixKinds({ mounts }: Service): string[] {
+  const versions = mounts.flatMap((mount) => mount.versions)
+  const kinds = new Set(versions.flatMap(({ prefixKinds = [] }) => prefixKinds))
+  return [...kinds].sort()
+}
 
-const options: readonly string[] = [
-  ...(['machine', 'commands', 'queries', 'watches', 'events', 'statuses', 'namespace'] as const),
-  ...([
-    'authenticate',
-    'userEvents',
-    'prefixKinds',
-    'perform',
-    'concurrency',
-    'setup',
-    'routes',
-    'previous',
-    'build',
-  ] as const),
+const knownOptions: readonly string[] = [
+  'machine',
+  'commands',
+  'queries',
+  'watches',
+  'events',
+  'statuses',
+  'namespace',
+  'authenticate',
+  'userEvents',
+  'prefixKinds',
+  'perform',
+  'concurrency',
+  'setup',
+  'routes',
+  'previous',
+  'build',
 ] satisfies (keyof ServiceDefinition)[]
 
+/** Validates a definition, and converts all of its entries to the long form. */
 function expandDefinition(definition: Partial<ServiceDefinition>): ServiceVersion {
-  const { machine, namespace, events, userEvents, perform = {}, concurrency = {} } = definition
-  for (const name of Object.keys(definition)) {
-    if (!options.includes(name)) rejectDefinition(`there is no option '${name}'. Use ${options.join(', ')}`)
-  }
-  for (const name of ['authenticate', 'userEvents', 'setup', 'routes'] as const) {
-    if (!['function', 'undefined'].includes(typeof definition[name])) {
-      rejectDefinition(`${name} must be a function (got ${inspect(definition[name])})`)
-    }
-  }
-  for (const name of Object.keys(concurrency)) {
-    if (!Object.hasOwn(perform, name)) rejectDefinition(`concurrency.${name} names no handler in perform`)
-  }
-  if (namespace !== undefined && !isNamespace(namespace)) {
-    rejectDefinition(`namespace must ${namespaceRule} (got ${inspect(namespace)})`)
-  }
-  if (userEvents !== undefined && events !== 'reader' && events !== 'client') {
-    rejectDefinition(`userEvents needs events: 'reader' or 'client' (got ${inspect(events)})`)
-  }
+  checkOptions(definition)
+
+  const { machine, events, userEvents } = definition
   const operations = new Map<string, AnyOperation>()
+
   for (const kind of ['commands', 'queries', 'watches'] as const) {
     for (const [name, entry] of Object.entries(definition[kind] ?? {})) {
-      // The name is part of a URL, and a property of the client.
-      if (!/^[\w-]+$/.test(name) || name === 'then' || name === 'toJSON') {
-        rejectDefinition(
-          `${kind} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
-        )
-      }
-      // The shell calls commands and queries by their names alone.
+      checkOperationName(kind, name)
+
+      // The CLI calls commands and queries by name alone, so it could not tell them apart.
       if (kind === 'queries' && operations.has(`commands/${name}`)) {
         rejectDefinition(`queries.${name} has the name of one of the commands. Rename one`)
       }
       operations.set(`${kind}/${name}`, expandEntry(machine, kind, name, entry))
     }
   }
+
   if (events !== undefined) operations.set('events', expandEvents(events, userEvents))
   return { ...definition, operations }
 }
 
+function checkOptions(definition: Partial<ServiceDefinition>): void {
+  const { namespace, events, userEvents, perform = {}, concurrency = {} } = definition
+
+  for (const name of Object.keys(definition)) {
+    if (!knownOptions.includes(name)) {
+      rejectDefinition(`there is no option '${name}'. Use ${knownOptions.join(', ')}`)
+    }
+  }
+
+  for (const name of ['authenticate', 'userEvents', 'setup', 'routes'] as const) {
+    const value = definition[name]
+    if (value !== undefined && typeof value !== 'function') {
+      rejectDefinition(`${name} must be a function (got ${inspect(value)})`)
+    }
+  }
+
+  for (const name of Object.keys(concurrency)) {
+    if (!Object.hasOwn(perform, name)) rejectDefinition(`concurrency.${name} names no handler in perform`)
+  }
+
+  if (namespace !== undefined && !isNamespace(namespace)) {
+    rejectDefinition(`namespace must ${namespaceRule} (got ${inspect(namespace)})`)
+  }
+  if (userEvents !== undefined && events !== 'reader' && events !== 'client') {
+    rejectDefinition(`userEvents needs events: 'reader' or 'client' (got ${inspect(events)})`)
+  }
+}
+
+/**
+ * A name becomes part of a URL and a method of the client, where `await` and `JSON.stringify` must not call
+ * it.
+ */
+function checkOperationName(kind: Kind, name: string): void {
+  const isReserved = name === 'then' || name === 'toJSON'
+  if (isReserved || !/^[\w-]+$/.test(name)) {
+    rejectDefinition(
+      `${kind} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
+    )
+  }
+}
+
+/**
+ * Checks that a definition is a valid successor of `previous`, and does not silently drop an option that is
+ * not inherited.
+ */
 function checkPrevious(
   { machine, namespace, routes, events, userEvents }: ServiceDefinition,
   previous: ServiceVersion | undefined,
@@ -315,6 +374,7 @@ function checkPrevious(
       `previous must be the service of the machine that is the 'previous' of version ${machine.version}`,
     )
   }
+
   if (previous.routes !== undefined && routes === undefined) {
     rejectDefinition(
       'previous has routes, which no version inherits. Give this one its own, or an empty function',
@@ -323,6 +383,7 @@ function checkPrevious(
   if (previous.userEvents !== undefined && userEvents === undefined && events === previous.events) {
     rejectDefinition('previous has userEvents, which no version inherits. Give this one its own')
   }
+
   if (previous.namespace !== namespace) {
     rejectDefinition(
       `namespace must stay ${inspect(previous.namespace)}, as in previous (got ${inspect(namespace)})`,

@@ -1,12 +1,14 @@
+// A shorthand for declaring a service's Prometheus gauges.
+
 import { QuorateError } from '@quorate/core'
-import type { Registry } from 'prom-client'
-import { Gauge } from 'prom-client'
+import { Gauge, type Registry } from 'prom-client'
+
 /** Metrics by name, each with its help text and a function that returns its value. */
 export type Gauges = Readonly<Record<string, readonly [help: string, read: () => number]>>
 
 /**
- * Adds metrics whose values are read when a monitor asks. During an upgrade, the state may not have the
- * version that the service expects. A metric that reads the state then has no value.
+ * Registers gauges whose values are read on each scrape. During an upgrade, the state may not have the
+ * version that the service expects, in which case a gauge that reads it reports no value.
  */
 export function addGauges(registry: Registry, prefix: string, gauges: Gauges): void {
   for (const [name, [help, read]] of Object.entries(gauges)) {

@@ -1,6 +1,6 @@
-// An operation is one thing that a client can call: a command, a query or a watch. This is its long form,
-// with schemas, rule and code. shorthand.ts expands the short forms into it, so the dispatcher knows no
-// other.
+// An operation is something that a client can call: a command, a query or a watch. This file defines its long
+// form, which spells out the schemas, the access rule and the handler. shorthand.ts expands the short forms
+// into it, so the dispatcher only deals with this one form.
 
 import type { Change } from '@quorate/client'
 import type {
@@ -14,6 +14,7 @@ import type {
 } from '@quorate/core'
 import type { Role } from '../access/rules.ts'
 import type { Call, ParsedCommands, QueryCall, WatchCall } from './call.ts'
+
 export type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']
 export type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['output']
 
@@ -21,8 +22,8 @@ export type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['o
 export type Kind = 'commands' | 'queries' | 'watches'
 
 /**
- * Names by their kind. `undefined` stands for all names of its kind, and no name at all for those of all
- * kinds.
+ * The names that a request refers to, by kind. `undefined` stands for all names of that kind, and a result
+ * without any names stands for all names of all kinds.
  */
 type Names<Kinds extends string = string> = Readonly<Record<Kinds, string | readonly string[] | undefined>>
 
@@ -30,11 +31,14 @@ type Names<Kinds extends string = string> = Readonly<Record<Kinds, string | read
 export interface OperationOptions<Input, Kinds extends string = string> {
   /** One sentence for the OpenAPI document. */
   readonly summary?: string
+
   /**
-   * Admits identities with prefixes. A function returns the names that the parsed input concerns, as in
-   * `({ pool }) => ({ pools: pool })`, and the caller needs a prefix for each. With `scoped`, the operation
-   * concerns no name, or checks and filters them itself: see `Call.scope`. Default: only identities without
-   * restrictions may call it.
+   * Opens the operation to identities that are restricted to prefixes. By default, they are denied.
+   *
+   * - A function returns the names that the parsed input refers to, as in `({ pool }) => ({ pools: pool })`.
+   *   The caller needs a matching prefix for each.
+   * - `scoped` means that the operation involves no names, or checks and filters them itself with
+   *   `Call.scope`.
    */
   readonly names?: ((input: Input) => Names<Kinds>) | 'scoped'
 }
@@ -46,13 +50,16 @@ export interface CommandOptions<M, Input> {
    * Default: false.
    */
   readonly idempotent?: boolean
+
   /**
-   * Fields of the input that the audit shows. With this option, the calls of operators are audited whatever
-   * `role` is.
+   * Input fields to include in the audit log. With this option, calls by operators are audited regardless of
+   * `role`.
    */
   readonly audit?: readonly string[]
+
   /** Maximum size of the input as JSON, in bytes. Default: 65,536. */
   readonly inputBytesMax?: number
+
   /**
    * Makes a blocking command. After the rejection `on`, the node waits until `when` holds, and submits the
    * command again. The client gets this rejection only when its `holdMs` is over, or the node shuts down.
@@ -67,13 +74,15 @@ export interface CommandOptions<M, Input> {
 export interface BuiltInOptions {
   /** True if the users of all services on the node may call it. */
   readonly admitsAllUsers?: boolean
+
   /** True if the response is sent even if the call has revoked its own credential. */
   readonly survivesCredential?: boolean
+
   /** True if a watch continues while the node has no majority. */
   readonly worksWithoutMajority?: boolean
 }
 
-/** A result, before its schema has parsed it. It may be a part of the frozen state. */
+/** A deeply read-only result, which allows an operation to return parts of the frozen state. */
 export type Returned<T> = T extends Uint8Array | Date
   ? T
   : T extends ReadonlyMap<infer Key, infer Value>
@@ -88,37 +97,37 @@ interface LongForm<Input extends Schema, Result extends Schema, Kinds extends st
   extends OperationOptions<OutputOf<Input>, Kinds> {
   /** Lowest role that may call it. Only our stateless services may use `null`, which needs no token. */
   readonly role: Role | null
+
   /** If there is no input, use `z.void()`. */
   readonly input: Input
-  /**
-   * The client gets the result as this schema parses it. So it gets no fields that the schema does not list.
-   */
+
+  /** Parses the result before it is sent, so the client never sees fields that the schema does not list. */
   readonly result: Result
 }
 
-interface Runner<TheCall, Input, Result> {
+interface Runner<CallType, Input, Result> {
   /** True if it uses `Call.until`. Clients then say with `holdMs` how long it may wait. Default: false. */
   readonly waits?: boolean
+
   /** To deny the call, throw a `Rejection` or a `RequestError`. */
-  run(input: Input, call: TheCall): Result | Promise<Result>
+  run(input: Input, call: CallType): Result | Promise<Result>
 }
 
-interface Opener<TheCall, Input, Opened> {
-  /**
-   * Starts the watch for one client. Returns the result of `call.follow`, or a feed.
-   */
-  open(input: Input, call: TheCall): Opened | Promise<Opened>
+interface Opener<CallType, Input, Opened> {
+  /** Starts the watch for one client. Returns a feed, or the result of `call.follow`. */
+  open(input: Input, call: CallType): Opened | Promise<Opened>
 }
 
 /**
- * Returns the values that are new since its last call. `null` closes the stream, and the client reconnects.
+ * Produces the values of a watch. Each call returns the values that are new since the previous call, or
+ * `null` to close the stream and make the client reconnect.
  *
- * The node calls a feed at the start, after `call.wake()`, and after a change of something that it has read
- * of `state`. It does so only when the client can receive more, so a feed needs no buffer. It must not keep
- * `state` or a table. If the feeds of several clients return the same frozen object, the node encodes it only
- * once.
+ * The node calls a feed at the start, after `call.wake()`, and when a part of `state` that the feed read
+ * changes. It only does so when the client can receive more, so a feed needs no buffer. A feed must not hold
+ * on to `state` or a table. If the feeds of several clients return the same frozen object, the node encodes
+ * it only once.
  *
- * @param since `null` at the start, and if the client was too slow for the node's history
+ * @param since `null` on the first call, and if the client has fallen behind the node's history
  */
 export type Feed<Value, State = unknown> = (
   state: State,
@@ -127,11 +136,14 @@ export type Feed<Value, State = unknown> = (
 
 /** The changes since a feed's last call. It is valid only during this call. */
 export interface Since<State = unknown> {
-  /** Iterates over the changes of some rows of `state`. A row that has left them counts as deleted. */
-  changes<Row>(rows: Rows<Row>): Iterable<{ key: string; before: Row | undefined; after: Row | undefined }>
   /**
-   * Iterates over the entries of the log. It may skip those before the first that changed what the feed has
-   * read.
+   * Iterates over the changes to the selected rows of `state`. A row that left the selection counts as
+   * deleted.
+   */
+  changes<Row>(rows: Rows<Row>): Iterable<{ key: string; before: Row | undefined; after: Row | undefined }>
+
+  /**
+   * Iterates over the new log entries. It may skip leading entries that changed nothing that the feed read.
    */
   entries(): Iterable<HistoryEntry<State>>
 }
@@ -157,14 +169,17 @@ export type AnyOperation = RunOperation | WatchOperation
 
 interface AnyOptions extends OperationOptions<unknown>, CommandOptions<Machine, unknown>, BuiltInOptions {
   readonly role: Role | null
+
   /** `null` if it takes no input. */
   readonly input: Schema | null
+
   /** `null` if results are sent as they are. */
   readonly result: Schema | null
 }
 
 export interface RunOperation extends AnyOptions, Runner<Call, unknown, unknown> {
   readonly kind: 'commands' | 'queries'
+
   /** True if the operation only submits the command with its own name. */
   readonly isShorthand?: true
 }
@@ -175,7 +190,9 @@ export interface WatchOperation
   readonly kind: 'watches'
 }
 
-/** What code may use of a machine. A later version fits the code if it has all of this. */
+/**
+ * The parts of a machine that an operation can use. It also works with any later version that has this shape.
+ */
 export interface MachineShape<M> {
   readonly state: StateOf<M>
   readonly submit: ParsedCommands<M>
@@ -184,7 +201,8 @@ export interface MachineShape<M> {
 /** The long form of an entry in `commands`, `queries` or `watches`: a result of `operationsOf`. */
 export interface Operation<K extends Kind, M, Context, Kinds, Input, Result> {
   readonly kind: K
-  /** Only the compiler has this property. */
+
+  /** Carries type information, and does not exist at run time. */
   readonly types?: {
     readonly input: Input
     readonly result: Result
@@ -194,24 +212,32 @@ export interface Operation<K extends Kind, M, Context, Kinds, Input, Result> {
   }
 }
 
-/** The result of `operationsOf`. */
+/**
+ * The result of `operationsOf`. `More` adds options to every definition, and by default makes `role`
+ * non-null.
+ */
 export interface OperationBuilder<
   M extends Machine,
   Context,
   Scopes extends string = never,
   More = { readonly role: Role },
 > {
+  /** Defines an operation that can change the state through `call.submit`. */
   command<Input extends Schema, Result extends Schema, Kinds extends string = never>(
     definition: LongForm<Input, Result, Kinds> &
       CommandOptions<M, OutputOf<Input>> &
       Runner<Call<M, Context, Scopes>, OutputOf<Input>, Returned<InputOf<Result>>> &
       More,
   ): NoInfer<Operation<'commands', M, Context, Kinds | Scopes, InputOf<Input>, OutputOf<Result>>>
+
+  /** Defines a read-only operation. */
   query<Input extends Schema, Result extends Schema, Kinds extends string = never>(
     definition: LongForm<Input, Result, Kinds> &
       Runner<QueryCall<M, Context, Scopes>, OutputOf<Input>, Returned<InputOf<Result>>> &
       More,
   ): NoInfer<Operation<'queries', M, Context, Kinds | Scopes, InputOf<Input>, OutputOf<Result>>>
+
+  /** Defines an operation that streams values, or the changes to some rows. */
   watch<
     Input extends Schema,
     Result extends Schema,

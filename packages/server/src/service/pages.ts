@@ -1,4 +1,5 @@
-// Pages of lists. A node keeps nothing between two pages: the client sends the cursor of one to get the next.
+// Cursor-based pagination. A node keeps no state between pages, because the client sends the cursor of one
+// page to get the next.
 
 import type { Page } from '@quorate/client'
 import { plainJson } from '@quorate/client/internal'
@@ -32,78 +33,96 @@ export const pageOf = <Item extends z.ZodType>(
   })
 
 /**
- * An item with the cursor that selects what comes after it. A search yields `undefined` for an item that it
- * skips. An entry that is `undefined` itself is a step without a cursor: the node may pause there, but the
- * page cannot end there.
+ * An item, with the cursor that resumes the list after it. The item is `undefined` if a search skips it. An
+ * entry that is itself `undefined` marks a point where the node may pause, but where the page cannot end
+ * because there is no cursor.
  */
 export type PageEntry<Item> = readonly [cursor: string, item: Item | undefined] | undefined
 
 /**
- * Maximum total length of a page's items as JSON, in characters. A page with a single item may be longer. A
- * node does nothing else while it encodes a page, and the group may have to wait for the node.
+ * Maximum total length of a page's items as JSON, in characters, unless the page has only one item. Encoding
+ * a page blocks the node, which in turn can hold up the group.
  */
 export const pageLengthMax = 1_000_000
 
 /**
  * Yields the entries of a list after a cursor: see `Call.page`.
  *
- * @throws {TypeError} the list ignores the cursor
+ * @throws {TypeError} if the list ignores the cursor
  */
 export function* listAfter<Row, Item>(
   list: Iterable<PageEntry<Row>>,
   cursor: string | undefined,
   show: (row: Row, key: string) => Item | undefined,
 ): Iterable<PageEntry<Item>> {
+  // The rows of a table can seek directly to the cursor.
   const rows = seekEntries(list instanceof Table ? list.range() : list, cursor)
   if (rows !== null) {
-    for (const [next, row, key] of rows) yield [next, show(row as Row, key)]
-  } else {
-    for (const entry of list) {
-      if (entry?.[1] !== undefined && entry[0] === cursor) throw new TypeError(ignoredCursor)
-      yield entry && [entry[0], entry[1] === undefined ? undefined : show(entry[1], entry[0])]
+    for (const [rowCursor, row, key] of rows) yield [rowCursor, show(row as Row, key)]
+    return
+  }
+
+  // Any other list must already start after the cursor.
+  for (const entry of list) {
+    if (entry === undefined) {
+      yield undefined
+      continue
     }
+
+    const [key, row] = entry
+    if (row !== undefined && key === cursor) throw new TypeError(ignoredCursorMessage)
+    yield [key, row === undefined ? undefined : show(row, key)]
   }
 }
 
-const ignoredCursor =
+const ignoredCursorMessage =
   "The list of call.page must start after the cursor. Or return a table's range, prefix or where itself, and map its rows with the third argument"
 
-/** Returns the first items that fit into a page, or those that `searchMs` suffices to find. */
+/** Collects items until the page is full, the entries run out, or `searchMs` has passed. */
 export async function fillPage<Item>(
   entries: AsyncIterable<PageEntry<Item>>,
   limit: number,
 ): Promise<Page<Item>> {
   const endMs = performance.now() + searchMs
   const items: Item[] = []
-  let cursor: string | null = null
-  /** The cursor of a skipped row would reveal its key. */
-  let cursorOfItem: string | null = null
-  let length = 0
+  let lastEntryCursor: string | null = null
+  let lastItemCursor: string | null = null
+  let jsonLength = 0
+
   for await (const entry of entries) {
     if (entry === undefined) continue
-    const [next, item] = entry
-    if (cursor !== null && performance.now() > endMs) return { items, cursor }
-    if (item !== undefined) {
-      length += JSON.stringify(plainJson.encode(item)).length
-      if (items.length === limit || (length > pageLengthMax && items.length > 0)) {
-        return { items, cursor: cursorOfItem }
-      }
-      items.push(item)
-      cursorOfItem = next
-    }
-    cursor = next
+
+    const [cursor, item] = entry
+    if (lastEntryCursor !== null && performance.now() > endMs) return { items, cursor: lastEntryCursor }
+
+    lastEntryCursor = cursor
+    if (item === undefined) continue
+
+    jsonLength += JSON.stringify(plainJson.encode(item)).length
+    const isFull = items.length === limit || (jsonLength > pageLengthMax && items.length > 0)
+
+    // A full page ends at its last item, because the cursor of a skipped row would reveal that row's key.
+    if (isFull) return { items, cursor: lastItemCursor }
+
+    items.push(item)
+    lastItemCursor = cursor
   }
+
   return { items, cursor: null }
 }
 
+const reportedNamesMax = 256
+
 /**
- * Returns the values of a feed that names what has changed. If there are too many names, `null` stands for
- * all.
+ * Builds the result of a feed that reports which names changed. It is empty if none did, and otherwise holds
+ * one value: the distinct names, or `null` for "everything" if there are too many.
  */
 export function reportNames(names: Iterable<string>): readonly (string[] | null)[] {
   const distinct = new Set<string>()
-  for (const name of names) if (distinct.add(name).size > namesMax) return [null]
+  for (const name of names) {
+    distinct.add(name)
+    if (distinct.size > reportedNamesMax) return [null]
+  }
+
   return distinct.size === 0 ? [] : [[...distinct]]
 }
-
-const namesMax = 256

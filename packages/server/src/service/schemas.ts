@@ -2,15 +2,22 @@
 
 import type { Schema } from '@quorate/core'
 import { z } from 'zod'
-/** An object that rejects unknown parameters. Otherwise a misspelt one would silently do nothing. */
+
+/**
+ * Returns an object schema that rejects unknown parameters, so that a misspelled one is not silently ignored.
+ */
 export const strict = <Shape extends z.core.$ZodLooseShape>(
   shape: Shape,
-): z.ZodObject<Shape, z.core.$strict> => z.strictObject(shape, { error: unknownKeys })
+): z.ZodObject<Shape, z.core.$strict> => z.strictObject(shape, { error: describeUnknownKeys })
 
-function unknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
+function describeUnknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code !== 'unrecognized_keys') return undefined
-  const known = Object.keys((issue.inst as z.ZodObject).shape)
-  return `unknown parameter ${issue.keys.join(', ')}${known.length === 0 ? '' : `; known parameters: ${known.join(', ')}`}`
+
+  const problem = `unknown parameter ${issue.keys.join(', ')}`
+  const knownKeys = Object.keys((issue.inst as z.ZodObject).shape)
+  if (knownKeys.length === 0) return problem
+
+  return `${problem}; known parameters: ${knownKeys.join(', ')}`
 }
 
 /** Returns whether a schema is `z.void()`. JSON Schema would describe it as any value. */

@@ -1,4 +1,9 @@
-// A node as one version of one service sees it.
+// `ServiceNode` is the interface through which a service uses the node that it runs on. Every version of
+// every service gets its own, as a view of the shared `NodeHost`. In a combined service, that view is limited
+// to one part of the machine.
+//
+// Several methods run code in the client's turn, which is the time slice that the `FairScheduler` gives to
+// the client of the current request.
 
 import type { Setting, SettingValue, Status } from '@quorate/client'
 import type { ConfiguredNode, LiveConfig } from '@quorate/cmap-config'
@@ -14,17 +19,18 @@ import type {
 import { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
-import { type FairScheduler, nobody, stopIfLeft } from '../overload/fair-scheduler.ts'
+import { type FairScheduler, nobody, throwIfDisconnected } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 import type { Log } from '../overload/log-limits.ts'
 import { SharedReads } from '../overload/shared-reads.ts'
 import type { FindProblems, NewEvent, OtherGroup, ProblemOptions } from './reports.ts'
 import { Waits } from './waits.ts'
 
-/** What all services on a node share. */
+/** The components that all services on a node share. */
 export interface NodeHost {
   /** The replica of the whole machine. */
   readonly replica: Replica
+
   readonly machine: Machine
   readonly limits: () => HttpLimits
   readonly deadlineMs: () => number
@@ -52,38 +58,50 @@ export interface NodeHost {
 /** The settings of all services on a node, by their full names. */
 export interface NodeSettings {
   list(): Setting[]
+
   /** @throws {RequestError} `not-found` */
   get(name: string): Setting
-  /** @param value `undefined` restores the default @param by name of the identity */
+
+  /**
+   * @param value `undefined` restores the default
+   * @param by name of the identity that makes the change
+   */
   change(name: string, value: SettingValue | undefined, by: string, call?: OnceOptions): Promise<Setting>
 }
 
-/** The version of a service that has declared some settings. They are in force only while it runs. */
+/** The service version that declared some settings. They only apply while that version is running. */
 export type SettingsOwner = Pick<ServiceNode, 'isRunning' | 'defer'>
 
-/** The service for which a node stands. By default, it stands for the whole machine, in whichever version. */
+/** The part and version that a `ServiceNode` represents. Default: the whole machine, in any version. */
 interface NodeRole<M extends Machine> {
   readonly part?: string | null
   readonly machine?: M | undefined
   readonly isRunning?: () => boolean
 }
 
-/** One node of a service: its replica, and what its `setup` and its operations need. */
+/** Gives a service's `setup` and operations access to the replica and to the rest of the node. */
 export class ServiceNode<M extends Machine = Machine> {
   readonly replica: Replica<M>
   readonly nodeid: number
+
   /** The identities of the group's clients. */
   readonly identities: Identities
-  /** Wakes code after a change of what it has read. Operations use `call.until`, or a watch, instead. */
+
+  /** Notifies code when the state that it read changes. Operations use `call.until` or a watch instead. */
   readonly waits: Waits<StateOf<M>>
+
   /** Metrics of this service: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry = new Registry()
+
   readonly log: Log
+
   readonly #barriers = new SharedReads(() => this.replica.barrier({ deadlineMs: this.deadlineMs }))
   readonly #probes = new SharedReads(() => this.replica.admin.probe({ deadlineMs: this.deadlineMs }))
   readonly #host: NodeHost
-  /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
+
+  /** `PART.` in a part of a combined service, and otherwise empty. */
   readonly #prefix: string
+
   readonly #machine: Machine | undefined
   readonly #isRunning: () => boolean
   readonly #deferred = new Set<() => unknown>()
@@ -98,6 +116,7 @@ export class ServiceNode<M extends Machine = Machine> {
     this.identities = host.identities
     this.log = host.log
     this.waits = new Waits(replica)
+
     this.#host = host
     this.#prefix = part ? `${part}.` : ''
     this.#machine = machine
@@ -134,14 +153,18 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * False while `state` throws, unless this node stands for no particular machine. Its metrics and problems
-   * are then hidden.
+   * False while `state` would throw, during which the service's metrics and problems are hidden. Always true
+   * if this `ServiceNode` is not tied to a particular machine.
    */
   get isReadable(): boolean {
     return this.#machine === undefined || this.replica.hasState
   }
 
-  /** State of this replica, which may be out of date. @throws {QuorateError} as `replica.state` */
+  /**
+   * The local state, which may be out of date.
+   *
+   * @throws {QuorateError} the same errors as `replica.state`
+   */
   get state(): StateOf<M> {
     return this.waits.state
   }
@@ -172,7 +195,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#host.settings
   }
 
-  /** Limits of this node's HTTP interface at present. */
+  /** The current limits of this node's HTTP interface. */
   get limits(): HttpLimits {
     return this.#host.limits()
   }
@@ -186,8 +209,9 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * URL of the web page, for links that people receive: the URL that this node advertises, or else that of
-   * another node. If no node advertises one, the address at which this node listens. `null` until it does.
+   * URL of the web page, for links that are sent to people. This is the URL that this node advertises, or
+   * failing that, another node's, or the address that this node listens on. `null` until one of these is
+   * known.
    */
   get pageUrl(): string | null {
     return this.#host.pageUrl()
@@ -196,14 +220,15 @@ export class ServiceNode<M extends Machine = Machine> {
   /**
    * Submits commands. A command fails if there is no response within `deadlineMs`.
    *
-   * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
+   * @throws {QuorateError} `NoQuorum` if this node has had no majority for longer than `limits.deadlineMs`
    */
   readonly submit = new Proxy(
     {},
     {
-      get: (_, name) =>
-        Reflect.get(this.replica.submit, name) &&
-        ((input: unknown) => this.submitCommand(name as string, input)),
+      get: (_, name) => {
+        if (Reflect.get(this.replica.submit, name) === undefined) return undefined
+        return (input: unknown) => this.submitCommand(name as string, input)
+      },
     },
   ) as Commands<M>
 
@@ -226,6 +251,7 @@ export class ServiceNode<M extends Machine = Machine> {
   ): Promise<unknown> {
     const { majority, load } = this.#host
     majority.check()
+
     const { submit } = this.replica.with({ deadlineMs, idempotency, caller, isParsed, onApplied })
     return load.time(() => Reflect.get(submit as object, name)(input))
   }
@@ -235,7 +261,7 @@ export class ServiceNode<M extends Machine = Machine> {
    * `select` and the code that awaits it wait for the client's turn. The node knows the client only before
    * the handler's first `await`. `call.read` always knows it.
    *
-   * @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked
+   * @throws {RequestError} `cancelled` if the client has disconnected, or its credential was revoked
    */
   read<T>(select: (state: StateOf<M>) => T): Promise<T> {
     this.#host.majority.check()
@@ -252,7 +278,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.#afterRead(this.#barriers.read(), () => {})
   }
 
-  /** Like `barrier`, but through the ring, so that it notices a hung Corosync daemon. */
+  /** Like `barrier`, but goes through Corosync's ring, so that it notices a hung Corosync daemon. */
   probe(): Promise<void> {
     this.#host.majority.check()
     return this.#afterRead(this.#probes.read(), () => {})
@@ -261,7 +287,7 @@ export class ServiceNode<M extends Machine = Machine> {
   #afterRead<Value, T>(read: Promise<Value>, next: (value: Value) => T): Promise<T> {
     const { client } = this.#host.scheduler
     return this.after(read, (value) => {
-      stopIfLeft(client)
+      throwIfDisconnected(client)
       return next(value)
     })
   }
@@ -275,20 +301,23 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first
-   * `await`. End a search after `searchMs`.
+   * Iterates over many items without blocking the node, by pausing whenever the client's turn is over. Call
+   * it in `select` or before the handler's first `await`, and stop a search after `searchMs`.
    *
-   * @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked
+   * @throws {RequestError} `cancelled` if the client has disconnected, or its credential was revoked
    */
   async *yielding<T>(items: Iterable<T>): AsyncGenerator<T> {
     const { scheduler } = this.#host
     const { client } = scheduler
-    // The work of unknown clients must not wait for each other's end.
+
+    // All unknown clients share one queue, in which `resume` would make each iteration wait for another to
+    // finish.
     const stage = client === nobody ? 'begin' : 'resume'
+
     for (const item of items) {
       yield item
       if (!scheduler.hasTime()) await scheduler.call(client, stage, () => {})
-      stopIfLeft(client)
+      throwIfDisconnected(client)
     }
   }
 
@@ -327,17 +356,19 @@ export class ServiceNode<M extends Machine = Machine> {
    * Returns the replica of another part of `combineServices`. Its commands bypass that part's permissions,
    * and the idempotency key of a call.
    *
-   * @throws {TypeError} no part has this machine
+   * @throws {TypeError} if no part has this machine
    */
   findPart<Part extends Machine>(machine: Part): Replica<Part> {
     const { parts = {} } = this.#host.machine as Partial<CombinedMachine>
+
     for (const [name, newest] of Object.entries(parts)) {
       let replica: Replica = this.#host.replica.part(name as never)
-      for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) {
-        if (each === machine) return replica as Replica<Part>
+      for (let version: Machine | undefined = newest; version !== undefined; version = version.previous) {
+        if (version === machine) return replica as Replica<Part>
         replica = replica.previous as Replica
       }
     }
+
     throw new TypeError(`Add the service of the machine '${machine.name}' to the parts of combineServices`)
   }
 
@@ -352,22 +383,23 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /** Runs the deferred functions. Only the server calls this. */
   async close(): Promise<void> {
-    await Promise.all([...this.#deferred].map(async (end) => end()))
+    await Promise.all([...this.#deferred].map(async (cleanup) => cleanup()))
   }
 
   /**
-   * Declares settings of this node alone, and returns their values, which follow the node's map. Reducers
-   * must not read them: they have the machine's `settings`. A setting is called `NAME`, or `PART.NAME` in a
+   * Declares node-local settings and returns their live values, which follow the node's map. Reducers must
+   * not read them, and use the machine's `settings` instead. A setting is called `NAME`, or `PART.NAME` in a
    * part. By default, its key in Corosync's map starts with `quorate.GROUP.`
    *
-   * @param schema each setting is a number, a boolean, a string, or a record of these, and has a default
-   * @throws {TypeError} the schema cannot describe settings, or a name is in use
+   * @param schema each setting is a number, a boolean, a string or a record of these, and has a default
+   * @throws {TypeError} if the schema cannot describe settings, or a name is already in use
    */
   async trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
-    const twice = Object.keys(schema.shape).find((name) => this.#machine?.settings?.fields.has(name))
-    if (twice !== undefined) {
-      throw new TypeError(`The setting '${this.#prefix}${twice}' is declared twice. Rename one of them`)
+    const duplicate = Object.keys(schema.shape).find((name) => this.#machine?.settings?.fields.has(name))
+    if (duplicate !== undefined) {
+      throw new TypeError(`The setting '${this.#prefix}${duplicate}' is declared twice. Rename one of them`)
     }
+
     return this.#host.settings.addForNode(this.#prefix, schema, this)
   }
 }

@@ -1,4 +1,12 @@
-// The types that follow from the entries of a definition: those of the client, and the checks of the wiring.
+// The type-level half of `defineService`. An entry is one property of `commands`, `queries` or `watches`, in
+// either the short form (a role, an options object or a function) or the long form from `operationsOf`.
+//
+// This file defines which entries are allowed (`…Entries`), derives the client's methods from them
+// (`…Calls`), and turns incorrect entries into readable compiler errors (`…Mistakes`). A mistake is a string
+// literal type that holds the message, or `never` if all is well.
+//
+// Two idioms recur: `T extends unknown ? … : never` distributes over a union, and `[T] extends [never]` tests
+// for `never` without distributing.
 
 import type { Change } from '@quorate/client'
 import type { Caller, Commands, RejectionCodeOf, Schema, StateOf } from '@quorate/core'
@@ -24,8 +32,10 @@ interface LongEntry<K extends Kind, M> {
 /** The short form of a command with options. It submits the machine's command of the same name. */
 interface CommandRule<M, Input> extends OperationOptions<Input>, CommandOptions<M, Input> {
   readonly kind?: undefined
+
   /** Lowest role that may submit it. */
   readonly role: Role
+
   /** The client gets the reducer's result as this schema parses it. */
   readonly result?: Schema
 }
@@ -33,6 +43,7 @@ interface CommandRule<M, Input> extends OperationOptions<Input>, CommandOptions<
 type InputOfCall<Call> = Call extends (input: infer Input) => unknown ? Input : never
 type ResultOfCall<Call> = Call extends (...args: never) => infer Result ? Result : never
 
+/** The entries allowed in `commands`. The short form requires a machine command with the same name. */
 export type CommandEntries<M, Names extends string> = {
   readonly [Name in Names]:
     | LongEntry<'commands', M>
@@ -41,6 +52,7 @@ export type CommandEntries<M, Names extends string> = {
         : never)
 }
 
+/** The entries allowed in `queries` or `watches`. */
 export type ReadEntries<K extends Kind, M> = Readonly<
   Record<string, ((state: StateOf<M>, input: never, caller: Caller) => unknown) | LongEntry<K, M>>
 >
@@ -50,9 +62,10 @@ type TypesOf<Entry> = Entry extends { readonly kind: Kind; readonly types?: infe
   ? NonNullable<Types>
   : never
 
-type Field<Some, Name extends string> = Some extends unknown
-  ? Name extends keyof Some
-    ? Some[Name]
+/** The type of a field, taken from those members of a union that have it. */
+type Field<Union, Name extends string> = Union extends unknown
+  ? Name extends keyof Union
+    ? Union[Name]
     : never
   : never
 
@@ -61,9 +74,12 @@ type RuleOf<Entry> = Entry extends { readonly rule: infer Rule } ? Rule : Entry
 
 type ResultSchemaOf<Entry> = Extract<Field<RuleOf<Entry>, 'result'>, Schema>
 
-/** What the client gets if the code of an entry returns `Value`. */
+/**
+ * The type that the client receives when an entry returns `Value`, after any `result` schema has parsed it.
+ */
 type Sent<Entry, Value> = [ResultSchemaOf<Entry>] extends [never] ? Value : OutputOf<ResultSchemaOf<Entry>>
 
+/** A method of the client. Its argument is optional if the input may be `undefined`. */
 type ClientCall<Input, Result> = (
   ...input: undefined extends Input ? [input?: Input] : [input: Input]
 ) => Result
@@ -71,24 +87,27 @@ type ClientCall<Input, Result> = (
 type LongCall<Entry> = ClientCall<Field<TypesOf<Entry>, 'input'>, Field<TypesOf<Entry>, 'result'>>
 
 /** For each command, the type of a function from the caller's input to the result. */
-export type CommandCalls<M, All> = {
-  readonly [Name in keyof All]: All[Name] extends { readonly kind: Kind }
-    ? LongCall<All[Name]>
+export type CommandCalls<M, Entries> = {
+  readonly [Name in keyof Entries]: Entries[Name] extends { readonly kind: Kind }
+    ? LongCall<Entries[Name]>
     : Commands<M>[Name & keyof Commands<M>] extends (...input: infer Input) => infer Result
-      ? (...input: Input) => Sent<All[Name], Awaited<Result>>
+      ? (...input: Input) => Sent<Entries[Name], Awaited<Result>>
       : never
 }
 
-/** Like `CommandCalls`, for queries or watches. */
-export type ReadCalls<K extends Kind, All> = {
-  readonly [Name in keyof All]: All[Name] extends (...args: never) => infer Value
+/**
+ * Like `CommandCalls`, for queries or watches. A watch that returns rows reaches the client as a list of
+ * changes.
+ */
+export type ReadCalls<K extends Kind, Entries> = {
+  readonly [Name in keyof Entries]: Entries[Name] extends (...args: never) => infer Value
     ? ClientCall<
-        All[Name] extends { readonly input: infer Input extends Schema } ? InputOf<Input> : undefined,
+        Entries[Name] extends { readonly input: infer Input extends Schema } ? InputOf<Input> : undefined,
         [K, Value] extends ['watches', Rows<infer Row>]
-          ? readonly Change<Sent<All[Name], Row>>[]
-          : Sent<All[Name], Value>
+          ? readonly Change<Sent<Entries[Name], Row>>[]
+          : Sent<Entries[Name], Value>
       >
-    : LongCall<All[Name]>
+    : LongCall<Entries[Name]>
 }
 
 /** The context that all these entries accept. */
@@ -98,30 +117,34 @@ export type NeededContext<Entries> = [Field<TypesOf<Entries>, 'context'>] extend
   ? Context
   : unknown
 
-type KeysOf<Some> = Some extends unknown ? keyof Some : never
+type KeysOf<Union> = Union extends unknown ? keyof Union : never
 
+/** The kinds of names that an entry uses, all of which `prefixKinds` must list. */
 type PrefixKindsOf<Entry> =
   | Field<TypesOf<Entry>, 'prefixKinds'>
   | KeysOf<ResultOfCall<Field<RuleOf<Entry>, 'names'>>>
 
 /**
- * The type of an option such as `commands`. The type of a wrong entry is its message, so that the compiler's
- * error is one line that quotes it. The compiler first checks a definition without its functions. `Given` is
- * then still unknown, and any entry must pass.
+ * The type of an option such as `commands`. The expected type of an incorrect entry is its error message,
+ * which makes the compiler quote that message in a one-line error.
+ *
+ * The compiler first checks a definition without its functions. `Actual` is still `unknown` in that pass, so
+ * every entry must be accepted.
  */
-export type Checked<K extends Kind, Given, Entries, Mistakes> = unknown extends Given
-  ? Entries | Readonly<Record<string, object | string>>
+export type Checked<K extends Kind, Actual, Allowed, Mistakes> = unknown extends Actual
+  ? Allowed | Readonly<Record<string, object | string>>
   : [Mistakes[keyof Mistakes]] extends [never]
-    ? Given & Entries
+    ? Actual & Allowed
     : NoInfer<{
         readonly [Name in keyof Mistakes]: [Mistakes[Name]] extends [never]
-          ? Entries[Name & keyof Entries]
+          ? Allowed[Name & keyof Allowed]
           : `${K}.${Name & string}: ${Mistakes[Name] & string}`
       }>
 
 /** The first of two messages that is not `never`. */
-type Or<First, Second> = [First] extends [never] ? Second : First
+type FirstMistake<First, Second> = [First] extends [never] ? Second : First
 
+/** The mistakes that any kind of entry can have. `Value` is the type that its function returns. */
 type EntryMistake<K extends Kind, Entry, Value, Kinds> =
   | `it belongs in ${Exclude<Field<Entry, 'kind'>, K> & string}`
   | `prefixKinds lacks '${Exclude<PrefixKindsOf<Entry>, Kinds> & string}'`
@@ -131,38 +154,47 @@ type EntryMistake<K extends Kind, Entry, Value, Kinds> =
         ? never
         : 'the schema result does not accept what the function returns')
 
+/** The mistakes in a command's short form, which is a role or an options object. */
 type RuleMistake<M, Rule> = Rule extends string
   ? `there is no role '${Exclude<Rule, Role>}'`
   :
       | `there is no option '${Exclude<keyof Rule, keyof CommandRule<M, never>> & string}'`
-      | (Rule extends { readonly role: infer Given } ? RuleMistake<M, Given> : 'role is missing')
+      | (Rule extends { readonly role: infer RoleName } ? RuleMistake<M, RoleName> : 'role is missing')
       | `retry.on: the machine has no rejection '${Exclude<Field<Field<Rule, 'retry'>, 'on'>, RejectionCodeOf<M>> & string}'`
 
-export type CommandMistakes<M, All, Kinds> = {
-  readonly [Name in keyof All]: All[Name] extends { readonly kind: Kind }
-    ? EntryMistake<'commands', All[Name], never, Kinds>
+export type CommandMistakes<M, Entries, Kinds> = {
+  readonly [Name in keyof Entries]: Entries[Name] extends { readonly kind: Kind }
+    ? EntryMistake<'commands', Entries[Name], never, Kinds>
     : Name extends keyof Commands<M>
-      ? Or<
-          RuleMistake<M, All[Name]>,
-          EntryMistake<'commands', All[Name], Awaited<ResultOfCall<Commands<M>[Name]>>, Kinds>
+      ? FirstMistake<
+          RuleMistake<M, Entries[Name]>,
+          EntryMistake<'commands', Entries[Name], Awaited<ResultOfCall<Commands<M>[Name]>>, Kinds>
         >
       : `the machine has no command '${Name & string}'`
 }
 
+/** The mistakes in a query or a watch. Only a watch may return rows, and then in every branch. */
 type ReadMistake<K extends Kind, Entry, Value, Kinds> = [Value] extends [never]
   ? EntryMistake<K, Entry, never, Kinds>
   : [K, Value] extends ['watches', Rows<infer Row>]
     ? EntryMistake<K, Entry, Row, Kinds>
-    : [Extract<Value, IterableIterator<unknown> | Rows<unknown>>] extends [never]
-      ? [Value] extends [Promise<unknown>]
-        ? 'the function must be synchronous'
-        : EntryMistake<K, Entry, Value, Kinds>
-      : K extends 'watches'
-        ? 'return rows without a limit in every branch, or an array in every branch: [...rows]'
-        : 'return an array: [...rows]'
+    : FirstMistake<UnsendableMistake<K, Value>, EntryMistake<K, Entry, Value, Kinds>>
 
-export type ReadMistakes<K extends Kind, All, Kinds> = {
-  readonly [Name in keyof All]: ReadMistake<K, All[Name], NotAny<ResultOfCall<All[Name]>>, Kinds>
+/** Iterators, rows and promises cannot be sent as plain values. */
+type UnsendableMistake<K extends Kind, Value> = [
+  Extract<Value, IterableIterator<unknown> | Rows<unknown>>,
+] extends [never]
+  ? AsyncMistake<Value>
+  : RowsMistake<K>
+
+type AsyncMistake<Value> = [Value] extends [Promise<unknown>] ? 'the function must be synchronous' : never
+
+type RowsMistake<K extends Kind> = K extends 'watches'
+  ? 'return rows without a limit in every branch, or an array in every branch: [...rows]'
+  : 'return an array: [...rows]'
+
+export type ReadMistakes<K extends Kind, Entries, Kinds> = {
+  readonly [Name in keyof Entries]: ReadMistake<K, Entries[Name], NotAny<ResultOfCall<Entries[Name]>>, Kinds>
 }
 
 /** A function with an error in its body returns `any`, which must not cause a second error. */

@@ -1,9 +1,11 @@
-// The short forms of operations, and their expansion into the long form.
+// Expands the short forms of operations into the long form of operation.ts, and validates the result.
+//
+// The short form of a command is a role or an options object, and submits the machine's command of the same
+// name. The short form of a query or a watch is a function of the state, optionally wrapped in `query`.
 
 import { inspect, types } from 'node:util'
 import type { Caller, Machine, Schema } from '@quorate/core'
-import type { Role } from '../access/rules.ts'
-import { identityRoles, roles } from '../access/rules.ts'
+import { identityRoles, type Role, roles } from '../access/rules.ts'
 import { isUser } from '../access/users.ts'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type {
@@ -21,6 +23,7 @@ export interface QueryRule<Input, Result extends Schema, Kinds extends string>
   extends OperationOptions<Input, Kinds> {
   /** Lowest role that may call it. Default: `reader`. */
   readonly role?: Role
+
   /** The client gets the result as this schema parses it. For the watch of a table, it describes the rows. */
   readonly result?: Result
 }
@@ -39,7 +42,8 @@ export interface Query<
 }
 
 /**
- * Gives a query or a watch an input, or a rule. The schema checks the input, and `select` gets it parsed.
+ * Gives a query or a watch an input or options. The schema validates the input, and `select` receives the
+ * parsed value.
  *
  * ```ts
  * queries: { leasesOf: query(z.string(), (state, owner) => [...state.leases.where('owner', owner)]) }
@@ -61,13 +65,15 @@ export function query<
       'query needs a Standard Schema, a function and perhaps options, as in query(z.string(), (state, name) => …, { role })',
     )
   }
+
+  // `bind` makes a copy, so that the caller's function is not modified.
   return Object.assign(select.bind(undefined), { input, rule })
 }
 
 /**
  * Returns an entry of a definition in the long form.
  *
- * @throws {TypeError} the entry is wrong; the message says where
+ * @throws {TypeError} if the entry is invalid
  */
 export function expandEntry(
   machine: Machine | undefined,
@@ -76,11 +82,16 @@ export function expandEntry(
   entry: unknown,
 ): AnyOperation {
   const path = `${kind}.${name}`
-  const { kind: given } = Object(entry) as Partial<AnyOperation>
-  if (given !== undefined && given !== kind) rejectDefinition(`${path} belongs in ${given}`)
-  if (given !== undefined) return checkOperation(machine, path, entry as AnyOperation)
+
+  // Only the long form declares its kind.
+  const declaredKind = (Object(entry) as Partial<AnyOperation>).kind
+  if (declaredKind !== undefined) {
+    if (declaredKind !== kind) rejectDefinition(`${path} belongs in ${declaredKind}`)
+    return normalizeOperation(machine, path, entry as AnyOperation)
+  }
+
   const expanded = kind === 'commands' ? expandCommand(machine, name, entry) : expandSelect(kind, name, entry)
-  return checkOperation(machine, path, expanded)
+  return normalizeOperation(machine, path, expanded)
 }
 
 /** Returns the watch that the options `events` and `userEvents` stand for. */
@@ -90,11 +101,12 @@ export const expandEvents = (
 ): AnyOperation => ({
   kind: 'watches',
   summary: "Reports the machine's events",
-  role: checkRoleName('events', role),
+  role: parseRole('events', role),
   input: null,
   result: null,
   open(_, { identity, caller }) {
     if (!isUser(identity)) return { includesEvent: () => true }
+
     if (userEvents === undefined) {
       throw new RequestError(
         403,
@@ -102,6 +114,7 @@ export const expandEvents = (
         'Users may follow events only if the service selects them with userEvents',
       )
     }
+
     return {
       includesEvent: (event) => checkSynchronous('userEvents', userEvents(event as never, caller)) === true,
     }
@@ -109,24 +122,26 @@ export const expandEvents = (
 })
 
 function expandCommand(machine: Machine | undefined, name: string, entry: unknown): RunOperation {
-  const rule = (
-    typeof entry === 'object' && entry !== null ? entry : { role: entry }
-  ) as Partial<RunOperation>
+  const hasOptions = typeof entry === 'object' && entry !== null
+  const rule = (hasOptions ? entry : { role: entry }) as Partial<RunOperation>
   if ('run' in rule || 'input' in rule) {
     rejectDefinition(`commands.${name} has its own input or code, so define it with operationsOf()`)
   }
-  const input =
-    machine?.inputs.get(name) ??
+
+  const input = machine?.inputs.get(name)
+  if (input === undefined) {
     rejectDefinition(
       `the machine has no schema for a command '${name}', so callers could send anything. Add one to its inputs. ` +
         'For a command without input, use z.void()',
     )
+  }
+
   return {
     summary: `Submits the command ${name}`,
     result: null,
     ...rule,
     kind: 'commands',
-    role: checkRoleName(`commands.${name}`, rule.role),
+    role: parseRole(`commands.${name}`, rule.role),
     input,
     isShorthand: true,
     run: (parsed, { submit }) => Reflect.get(submit, name)(parsed),
@@ -137,27 +152,39 @@ function expandSelect(kind: 'queries' | 'watches', name: string, select: unknown
   if (typeof select !== 'function') {
     rejectDefinition(`${kind}.${name} must be a function of the state (got ${inspect(select)})`)
   }
+
   const { input = null, rule } = select as { readonly input?: Schema; readonly rule?: object }
-  if (input === null && select.length === 2) {
+
+  // A function with three parameters may only be interested in the third, which is the caller.
+  const takesInput = select.length === 2
+  if (input === null && takesInput) {
     rejectDefinition(`${kind}.${name} takes an input, so it needs a schema: query(schema, function)`)
   }
+
   const bind = (parsed: unknown, caller: Caller) => (state: unknown) =>
     checkSynchronous(name, select(state, parsed, caller))
-  const summary =
-    kind === 'queries'
-      ? `Returns the result of the query ${name}`
-      : `Reports the current state of ${name}, and then its changes`
-  const options = { summary, role: 'reader', result: null, ...rule, input } as const
-  return kind === 'queries'
-    ? { ...options, kind, run: (parsed, call) => call.read(bind(parsed, call.caller)) }
-    : { ...options, kind, open: (parsed, call) => call.follow(bind(parsed, call.caller)) }
+  const options = { role: 'reader', result: null, ...rule, input } as const
+
+  if (kind === 'queries') {
+    const summary = `Returns the result of the query ${name}`
+    return { summary, ...options, kind, run: (parsed, call) => call.read(bind(parsed, call.caller)) }
+  }
+
+  const summary = `Reports the current state of ${name}, and then its changes`
+  return { summary, ...options, kind, open: (parsed, call) => call.follow(bind(parsed, call.caller)) }
 }
 
-/** Returns the result of a function of the state. @throws {ServiceBug} `query-async` */
+/**
+ * Passes on the result of a function of the state, which must not be a promise.
+ *
+ * @throws {ServiceBug} `query-async`
+ */
 export function checkSynchronous<Value>(name: string, selected: Value): Value {
   if (!types.isPromise(selected)) return selected
-  // Without this handler, a rejection of the promise would end the process.
+
+  // Without this handler, a rejection of the promise would crash the process.
   selected.catch(() => {})
+
   const cause = new TypeError('A function of the state must be synchronous')
   throw new ServiceBug(500, 'query-async', `The function of '${name}' has returned a promise`, cause)
 }
@@ -180,51 +207,80 @@ const knownOptions: Readonly<Record<Kind, readonly (keyof RunOperation | keyof W
   watches: [...commonOptions, 'open', 'worksWithoutMajority'],
 }
 
-function checkOperation(machine: Machine | undefined, path: string, operation: AnyOperation): AnyOperation {
-  const { kind, role, names = 'scoped', input, retry } = operation
-  for (const option of Object.keys(operation)) {
-    if (!knownOptions[kind].includes(option as never)) {
-      rejectDefinition(`${path} has the unknown option '${option}'`)
-    }
+/** Validates an operation, replaces a `z.void()` input with `null`, and lets `retry` imply `waits`. */
+function normalizeOperation(
+  machine: Machine | undefined,
+  path: string,
+  operation: AnyOperation,
+): AnyOperation {
+  const { kind, input, retry } = operation
+
+  const unknownOption = Object.keys(operation).find((option) => !knownOptions[kind].includes(option as never))
+  if (unknownOption !== undefined) rejectDefinition(`${path} has the unknown option '${unknownOption}'`)
+
+  checkAccessRule(machine, path, operation)
+  checkSchemas(machine, path, operation)
+
+  const handlerName = kind === 'watches' ? 'open' : 'run'
+  if (typeof Reflect.get(operation, handlerName) !== 'function') {
+    rejectDefinition(`${path}.${handlerName} must be a function`)
   }
-  if (role !== null || machine !== undefined) checkRoleName(`${path}.role`, role)
-  if (names !== 'scoped' && typeof names !== 'function') {
+  checkRetry(machine, path, operation)
+
+  const hasInput = input !== null && !isVoid(input)
+  return { ...operation, input: hasInput ? input : null, ...(retry && { waits: true }) }
+}
+
+function checkAccessRule(machine: Machine | undefined, path: string, { role, names }: AnyOperation): void {
+  // Only a stateless service may have operations that need no token.
+  const isPublic = role === null && machine === undefined
+  if (!isPublic) parseRole(`${path}.role`, role)
+
+  if (names !== undefined && names !== 'scoped' && typeof names !== 'function') {
     rejectDefinition(`${path}.names must be a function of the input, or 'scoped' (got ${inspect(names)})`)
   }
+}
+
+function checkSchemas(machine: Machine | undefined, path: string, operation: AnyOperation): void {
   for (const field of ['input', 'result'] as const) {
     if (operation[field] !== null && !isSchema(operation[field])) {
       rejectDefinition(`${path}.${field} must be a Standard Schema. If there is none, use z.void()`)
     }
   }
-  // `call.submit` trusts the operation's schema. An inherited operation would bypass the new schema of its
-  // command.
-  const isSchemaOf = (some: Machine | undefined): boolean =>
-    [...(some?.inputs.values() ?? [])].some((each) => each === input)
-  if (kind === 'commands' && isSchemaOf(machine?.previous) && !isSchemaOf(machine)) {
+
+  // `call.submit` trusts the operation's schema, so an operation inherited from the previous version would
+  // bypass its command's new schema.
+  const { kind, input } = operation
+  if (kind === 'commands' && usesSchema(machine?.previous, input) && !usesSchema(machine, input)) {
     rejectDefinition(
       `${path}.input is a schema that this version of the machine has replaced. Use the new one`,
     )
   }
-  const code = kind === 'watches' ? 'open' : 'run'
-  if (typeof Reflect.get(operation, code) !== 'function') {
-    rejectDefinition(`${path}.${code} must be a function`)
-  }
-  const isCode = typeof retry?.on === 'string' && machine?.rejections?.includes(retry.on) !== false
-  if (retry !== undefined && !(isCode && typeof retry.when === 'function')) {
+}
+
+function usesSchema(machine: Machine | undefined, schema: Schema | null): boolean {
+  return machine !== undefined && [...machine.inputs.values()].some((input) => input === schema)
+}
+
+function checkRetry(machine: Machine | undefined, path: string, { retry }: AnyOperation): void {
+  if (retry === undefined) return
+
+  // If the machine does not list its rejections, any code is accepted.
+  const isValidCode = typeof retry?.on === 'string' && (machine?.rejections?.includes(retry.on) ?? true)
+  if (!isValidCode || typeof retry.when !== 'function') {
     rejectDefinition(
       `${path}.retry needs a rejection of the machine as 'on', and a function of the state as 'when'`,
     )
   }
-  return {
-    ...operation,
-    input: input === null || isVoid(input) ? null : input,
-    ...(retry && { waits: true }),
-  }
 }
 
-const checkRoleName = (path: string, given: unknown): Role =>
-  identityRoles.find((role) => role === given) ??
-  rejectDefinition(`${path} must be a role: ${roles.join(', ')} (got ${inspect(given)})`)
+function parseRole(path: string, value: unknown): Role {
+  const role = identityRoles.find((name) => name === value)
+  if (role === undefined) {
+    rejectDefinition(`${path} must be a role: ${roles.join(', ')} (got ${inspect(value)})`)
+  }
+  return role
+}
 
 const isSchema = (schema: unknown): schema is Schema =>
   typeof (schema as Partial<Schema> | undefined)?.['~standard']?.validate === 'function'

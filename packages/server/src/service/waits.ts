@@ -1,46 +1,63 @@
-// Wakes the calls that wait for a change of the state. Thousands may wait, so an entry wakes only those that
-// have read something that it changes. A wait keeps what was read, and an index of the log, but never a
-// state.
+// Wakes calls that are waiting for the state to change. Thousands may be waiting, so a log entry only wakes
+// those that read something that it changed.
+//
+// A wait remembers which parts of the state were read, and a log index, but never the state itself. All waits
+// share one baseline, the last state that they were checked against, which is compared with each new state.
 
 import { getHeapStatistics } from 'node:v8'
 import type { Replica } from '@quorate/core'
 import { Readers, recordReads } from '@quorate/core/internal'
 
-/** One wait for a change. It wakes its call only once. */
+/**
+ * A one-shot subscription to a change. Its getters first catch up with the replica, so they are never stale.
+ */
 export interface Wait {
   /** True once something that was read may have changed, and after `cancel`. */
   readonly isOver: boolean
+
   /**
-   * Index of the last entry after which all that was read is known to be unchanged; -1 after a gap in the
-   * history.
+   * Index of the last entry up to which everything that was read is known to be unchanged; -1 after a gap in
+   * the history.
    */
   readonly index: number
+
   cancel(): void
 }
 
 interface Waiter {
   readonly wake: () => void
-  /** `null` until the wait is over. */
+
+  /** The final value of `Wait.index`; `null` until the wait is over. */
   index: number | null
 }
 
-/** The last state with which the waits were compared. */
-interface Seen {
+interface Baseline {
   /** `undefined` while the replica has no state. */
   readonly state: unknown
+
   readonly index: number
   readonly epoch: string
 }
 
-/** Fraction of the heap for what the waiting calls of one service have read. */
+/** Fraction of the heap that one service may use to remember what its waiting calls read. */
 const heapShare = 1 / 64
+
+const unknownIndex = -1
+
+/** In a read set, this field stands for the entire state. */
+const wholeState = null
 
 export class Waits<State = unknown> {
   readonly #replica: Replica
   readonly #readers = new Readers<Waiter>(getHeapStatistics().heap_size_limit * heapShare)
-  readonly #forEvents = new Set<Waiter>()
-  /** `null` while nobody waits. */
-  #following: { seen: Seen; readonly stop: () => void } | null = null
+  readonly #eventWaiters = new Set<Waiter>()
+
+  /**
+   * The subscription to the history. It starts with the first wait, and stops at the first change that finds
+   * none.
+   */
+  #subscription: { baseline: Baseline; readonly stop: () => void } | null = null
+
   /** True if `state` was read since the last `track` started. */
   #hasReadState = false
 
@@ -48,14 +65,14 @@ export class Waits<State = unknown> {
     this.#replica = replica
   }
 
-  /** Names the log and the machine's version. An index means something only within its epoch. */
+  /** Identifies the log and the machine's version. An index is only meaningful within its epoch. */
   get epoch(): string {
     return `${this.#replica.history.id}.${this.#replica.version}`
   }
 
   /**
-   * This node's state. If the function of `track` reads it instead of its argument, each change wakes that
-   * wait.
+   * The local state. Reads through this getter cannot be tracked in detail, so if a function passed to
+   * `track` uses it instead of its argument, every change wakes that wait.
    */
   get state(): State {
     this.#hasReadState = true
@@ -63,10 +80,10 @@ export class Waits<State = unknown> {
   }
 
   /**
-   * Calls `read` with this node's state, and waits until something changes that it has read of its argument.
+   * Calls `read` with the local state, and calls `wake` once when any part that it read changes.
    *
    * @param wake must be quick, and must not throw. Give the actual work to the `FairScheduler`
-   * @throws {QuorateError} as `replica.state`
+   * @throws {QuorateError} the same errors as `replica.state`
    */
   track<Result>(
     read: (state: State) => Result,
@@ -74,7 +91,8 @@ export class Waits<State = unknown> {
   ): { readonly result: Result; readonly wait: Wait } {
     this.#hasReadState = false
     const { result, reads } = recordReads(this.#replica.state as State, read)
-    if (this.#hasReadState) reads.fields.add(null)
+    if (this.#hasReadState) reads.fields.add(wholeState)
+
     const waiter = this.#createWaiter(wake)
     this.#readers.add(waiter, reads)
     return { result, wait: this.#toWait(waiter) }
@@ -83,39 +101,45 @@ export class Waits<State = unknown> {
   /** Waits until the machine emits an event. `wake` is as in `track`. */
   trackEvents(wake: () => void): Wait {
     const waiter = this.#createWaiter(wake)
-    this.#forEvents.add(waiter)
+    this.#eventWaiters.add(waiter)
     return this.#toWait(waiter)
   }
 
   #createWaiter(wake: () => void): Waiter {
-    // A row may change and change back. The new wait must be compared with the very state that it has read.
-    this.#advance()
-    this.#following ??= { seen: this.#look(), stop: this.#replica.history.follow(() => this.#advance()) }
+    // A row may change and then change back, so the baseline must be exactly the state that the new wait
+    // read.
+    this.#catchUp()
+
+    this.#subscription ??= {
+      baseline: this.#captureBaseline(),
+      stop: this.#replica.history.follow(() => this.#catchUp()),
+    }
     return { wake, index: null }
   }
 
   #toWait(waiter: Waiter): Wait {
-    const advance = (): number => {
-      this.#advance()
+    const catchUp = (): number => {
+      this.#catchUp()
       return waiter.index ?? this.#replica.history.last
     }
+
     return {
       get isOver() {
-        advance()
+        catchUp()
         return waiter.index !== null
       },
       get index() {
-        return advance()
+        return catchUp()
       },
       cancel: () => {
-        waiter.index ??= this.#following?.seen.index ?? -1
+        waiter.index ??= this.#subscription?.baseline.index ?? unknownIndex
         this.#readers.delete(waiter)
-        this.#forEvents.delete(waiter)
+        this.#eventWaiters.delete(waiter)
       },
     }
   }
 
-  #look(): Seen {
+  #captureBaseline(): Baseline {
     return { state: this.#stateIfAny, index: this.#replica.history.last, epoch: this.epoch }
   }
 
@@ -123,38 +147,56 @@ export class Waits<State = unknown> {
     return this.#replica.hasState ? this.#replica.state : undefined
   }
 
-  #advance(): void {
-    const following = this.#following
-    if (following === null) return
-    const { history } = this.#replica
-    const state = this.#stateIfAny
-    const { seen } = following
-    if (seen.state === state && seen.index === history.last) return
-    if (this.#readers.size + this.#forEvents.size === 0) {
-      following.stop()
-      this.#following = null
+  /** Moves the baseline to the replica's current state, and wakes the waits that the difference affects. */
+  #catchUp(): void {
+    const subscription = this.#subscription
+    if (subscription === null) return
+
+    const previous = subscription.baseline
+    if (previous.state === this.#stateIfAny && previous.index === this.#replica.history.last) return
+
+    if (this.#readers.size + this.#eventWaiters.size === 0) {
+      subscription.stop()
+      this.#subscription = null
       return
     }
-    following.seen = this.#look()
-    // After a snapshot or a migration, the new state does not follow from the one that was seen.
-    const follows =
-      state !== undefined && seen.epoch === following.seen.epoch && history.at(seen.index) === seen.state
-    const woken = follows ? this.#readers.removeAffected(seen.state, state) : this.#readers.removeAll()
-    if (this.#forEvents.size > 0 && (!follows || this.#hasEventsAfter(seen.index))) {
-      for (const waiter of this.#forEvents) woken.push(waiter)
-      this.#forEvents.clear()
+
+    subscription.baseline = this.#captureBaseline()
+    const affected = this.#finishAffected(previous, subscription.baseline)
+    if (affected.length === 0) return
+
+    // Wake them asynchronously, because our caller may be in the middle of another call's work.
+    queueMicrotask(() => {
+      for (const { wake } of affected) wake()
+    })
+  }
+
+  /** Marks the waits that a change affects as over, and returns them. */
+  #finishAffected(previous: Baseline, current: Baseline): Waiter[] {
+    // After a snapshot or a migration, the new state is not derived from the old one, so every wait is
+    // affected.
+    const hasGap =
+      current.state === undefined ||
+      current.epoch !== previous.epoch ||
+      this.#replica.history.at(previous.index) !== previous.state
+
+    const affected = hasGap
+      ? this.#readers.removeAll()
+      : this.#readers.removeAffected(previous.state, current.state)
+
+    if (this.#eventWaiters.size > 0 && (hasGap || this.#hasEventsAfter(previous.index))) {
+      for (const waiter of this.#eventWaiters) affected.push(waiter)
+      this.#eventWaiters.clear()
     }
-    for (const waiter of woken) waiter.index = follows ? seen.index : -1
-    // The caller may be in the middle of another call's work.
-    if (woken.length > 0) {
-      queueMicrotask(() => {
-        for (const { wake } of woken) wake()
-      })
-    }
+
+    for (const waiter of affected) waiter.index = hasGap ? unknownIndex : previous.index
+    return affected
   }
 
   #hasEventsAfter(index: number): boolean {
-    for (const { events } of this.#replica.history.since(index)) if (events.length > 0) return true
+    for (const { events } of this.#replica.history.since(index)) {
+      if (events.length > 0) return true
+    }
     return false
   }
 }
