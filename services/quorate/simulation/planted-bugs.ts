@@ -37,9 +37,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [
       {
         file: `${dispatch}/watches/live-query.ts`,
-        text: "typeof change !== 'string'\n      changes.lastKey",
-        becomes:
-          "typeof change !== 'string'\n      if (isChange && this.#isOpening && change.after === undefined) continue\n      changes.lastKey",
+        text: 'diff.lastKey = change.key',
+        becomes: 'if (this.#isOpening && change.after === undefined) continue\ndiff.lastKey = change.key',
       },
     ],
   },
@@ -104,9 +103,9 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [
       {
         file: `${dispatch}/watches/history-feed.ts`,
-        text: 'const rejection = this.position &&',
+        text: 'const error = this.position',
         becomes:
-          'if (this.position && this.position.index < options.history.first) this.position = null\nconst rejection = this.position &&',
+          'if (this.position && this.position.index < options.history.first) this.position = null\nconst error = this.position',
       },
     ],
   },
@@ -140,8 +139,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [
       {
         file: 'packages/server/src/access/logins.ts',
-        text: 'login.update(found)',
-        becomes: 'login.update(found ?? identity)',
+        text: 'login.update(latest)',
+        becomes: 'login.update(latest ?? identity)',
       },
     ],
   },
@@ -151,8 +150,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [
       {
         file: 'packages/server/src/access/logins.ts',
-        text: 'callerOf(found), callerOf(this.identity)',
-        becomes: 'callerOf(found).name, callerOf(this.identity).name',
+        text: 'callerOf(latest), callerOf(this.identity)',
+        becomes: 'callerOf(latest).name, callerOf(this.identity).name',
       },
     ],
   },

@@ -237,8 +237,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/overload/command-window.ts',
-        text: 'this.#line.size === 0 && !isAtLimit(client, flow) && this.#hasRoomFor(flow)',
-        becomes: 'true',
+        text: 'if (this.#backlog.size === 0 && !isAtLimit(client, flow)) {',
+        becomes: 'this.#admit(flow); return null; if (false) {',
       },
     ],
   },
@@ -350,8 +350,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${dispatch}/watches/live-query.ts`,
-        text: 'earlier?.digest === digest && ',
-        becomes: 'earlier !== null && ',
+        text: 'from?.digest === to.digest && ',
+        becomes: 'from !== null && ',
       },
     ],
   },
@@ -361,8 +361,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: `${dispatch}/watches/live-query.ts`,
-        text: 'earlier?.digest !== now.digest',
-        becomes: 'earlier === null || (!this.#isOpening && earlier.digest !== now.digest)',
+        text: 'from?.digest !== to.digest',
+        becomes: 'from === null || (!this.#isOpening && from.digest !== to.digest)',
       },
     ],
   },
@@ -424,7 +424,10 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'A banned user keeps a stream open by not reading its end.',
     scenario: 'a ban also closes',
     changes: [
-      { file: `${dispatch}/open-calls/event-streams.ts`, text: 'setTimeout(cut, interruptMs).unref()' },
+      {
+        file: `${dispatch}/open-calls/event-streams.ts`,
+        text: 'setTimeout(forceClose, interruptGraceMs).unref()',
+      },
     ],
   },
   'outage-is-a-ban': {
@@ -433,8 +436,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'packages/server/src/access/logins.ts',
-        text: 'askService(identity.source, token)',
-        becomes: 'askService(identity.source, token).catch(() => null)',
+        text: 'authenticateUser(identity.source, token)',
+        becomes: 'authenticateUser(identity.source, token).catch(() => null)',
       },
     ],
   },

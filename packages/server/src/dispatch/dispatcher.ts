@@ -1,13 +1,16 @@
-// The one path of a call: permission, parse, audit, limits, run, encode. Adapters decode a request, and send
-// what comes back. They decide nothing. docs/internals/calls.md has the rules.
+// The single path that every call takes: check permissions, parse the input, audit, apply limits, run the
+// operation and encode its result. Protocol adapters only decode requests and send responses, so none of them
+// can miss a check.
+//
+// A target is the path that a client calls, and an instance is the version of the service that handles the
+// call (see services.ts). Rules such as C1.1 are specified in docs/internals/calls.md.
 
 import type { Identity } from '@quorate/client'
 import { plainJson } from '@quorate/client/internal'
 import type { Replica } from '@quorate/core'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRule } from '../access/rules.ts'
-import type { UserSource } from '../access/users.ts'
-import { isUser } from '../access/users.ts'
+import { isUser, type UserSource } from '../access/users.ts'
 import type { RequestError } from '../errors.ts'
 import type { CallMemory } from '../overload/call-memory.ts'
 import { estimateInputBytes, reserveCall } from '../overload/call-sizes.ts'
@@ -17,8 +20,7 @@ import type { AnyOperation } from '../service/operation.ts'
 import type { Audit, AuditedRequest } from './audit.ts'
 import { checkInputVersion, readInput } from './encoding/inputs.ts'
 import { encodeResult } from './encoding/results.ts'
-import type { Failures } from './failures.ts'
-import { blameQuery } from './failures.ts'
+import { type Failures, wrapQueryError } from './failures.ts'
 import type { StreamOptions } from './open-calls/event-streams.ts'
 import { holdPoll, type PollOptions } from './open-calls/polls.ts'
 import type { CallRequest, CallResult, CheckedCall, Peer } from './request.ts'
@@ -26,6 +28,9 @@ import { CommandCall, ReadCall, versionSwitched } from './run/call.ts'
 import type { Instance, OpenService, Target } from './services.ts'
 import { auditRuleOf, findOperation, findRunning, listTargets, ruleOf } from './services.ts'
 import { openWatch } from './watches/open-watch.ts'
+
+/** Time that the final attempt of a blocking command gets to reach the log. */
+const finalAttemptMs = 2_000
 
 export interface DispatcherOptions extends StreamOptions, Pick<PollOptions, 'limits'> {
   readonly replica: Replica
@@ -37,8 +42,10 @@ export interface DispatcherOptions extends StreamOptions, Pick<PollOptions, 'lim
 
 export class Dispatcher {
   readonly services: readonly OpenService[]
-  /** By path. */
+
+  /** The targets of all services, by path. */
   readonly targets: ReadonlyMap<string, Target>
+
   readonly #options: DispatcherOptions
 
   constructor(services: readonly OpenService[], options: DispatcherOptions) {
@@ -47,7 +54,10 @@ export class Dispatcher {
     this.#options = options
   }
 
-  /** Returns the sources of the users who may call a target, or else those of all services. */
+  /**
+   * Returns the services whose users may call a target. Without a target, returns all services that have
+   * users.
+   */
   findUserSources(target?: Target): UserSource[] {
     const services = target === undefined || target.newest.admitsAllUsers ? this.services : [target.service]
     return services.flatMap((service) => findRunning(service, this.#options.replica).users ?? [])
@@ -59,12 +69,12 @@ export class Dispatcher {
   }
 
   /**
-   * Checks a call (C1.1), and returns the function that runs it. Call both in the client's turn. The function
-   * of a query may be called again, if its first result had to be dropped.
+   * Checks a call (C1.1) and returns a function that runs it. Call both in the client's turn of the
+   * `FairScheduler`. A query's function may be called again if its first result had to be dropped.
    *
-   * @param decode reads the request. It runs only for a client whom some version admits, and its errors are
+   * @param decode reads the request. It only runs if some version admits the client, and its errors are
    * audited
-   * @throws {RequestError} from both, for every kind of failure
+   * @throws {RequestError} for every kind of failure, as does the returned function
    */
   prepare(target: Target, peer: Peer, decode: () => CallRequest): () => Promise<CallResult> {
     const { audit, failures } = this.#options
@@ -75,12 +85,14 @@ export class Dispatcher {
       url: target.path,
     })
     const trail = audit.follow(describe, target.audit)
+
     try {
       checkRule(peer.identity, target.rule)
       const request = decode()
       const call = this.#check(target, request)
       if (target.audit === null) return () => this.#run(call)
-      trail.start(auditRuleOf(call.operation), () => plainJson.encode(call.input.given))
+
+      trail.start(auditRuleOf(call.operation), () => plainJson.encode(call.input.original))
       return () => {
         const result = this.#run(call)
         result.then(
@@ -97,25 +109,29 @@ export class Dispatcher {
   }
 
   /**
-   * Runs the code of a hand-written route as that of a command, with its idempotency key and its outcome.
+   * Runs the handler of a hand-written route like a command, so that it gets an idempotency key and its
+   * failures report an outcome.
    *
    * @throws {RequestError} for every kind of failure
    */
   async runCode<Result>(
     instance: Instance,
     request: CallRequest,
-    code: (call: Call) => Result,
+    handler: (call: Call) => Result,
   ): Promise<Awaited<Result>> {
     const { memory, failures, scheduler, window } = this.#options
     const call = new CommandCall(instance, request, null, scheduler, window)
-    let release: (() => void) | null = null
+
+    let releaseMemory: (() => void) | null = null
     try {
-      release = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), false)
-      return (await call.finish(code(call))) as Awaited<Result>
+      const staysOpen = false
+      releaseMemory = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), staysOpen)
+      return (await call.finish(handler(call))) as Awaited<Result>
     } catch (error) {
-      throw failures.describe(error, { statuses: instance.version.statuses, progress: call.fail() })
+      const progress = call.markFailed()
+      throw failures.describe(error, { statuses: instance.version.statuses, progress })
     } finally {
-      release?.()
+      releaseMemory?.()
     }
   }
 
@@ -125,12 +141,16 @@ export class Dispatcher {
     const { name } = target
     const instance = findRunning(target.service, this.#options.replica)
     const operation = findOperation(target, instance)
-    // The adapter has asked the right service, so the group has switched since.
+
+    // The adapter authenticated the user with the right service, so a mismatch means that the group has
+    // switched versions since.
     if (this.#isForeignUser(target, identity)) throw versionSwitched()
     checkRule(identity, ruleOf(operation))
+
     checkInputVersion(request, name, operation, target.newest)
     const input = readInput(request, name, operation)
     checkNames(identity, operation, input.parsed)
+
     return { instance, operation, name, request, input }
   }
 
@@ -139,49 +159,63 @@ export class Dispatcher {
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
     const command = isCommand ? new CommandCall(instance, request, checked, scheduler, window) : null
-    const waits = request.holdMs > 0 || operation.kind === 'watches'
-    let release: (() => void) | null = null
+    const staysOpen = request.holdMs > 0 || operation.kind === 'watches'
+
+    let releaseMemory: (() => void) | null = null
     try {
-      release = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), waits)
+      releaseMemory = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), staysOpen)
       if (operation.kind === 'watches') return await openWatch({ ...checked, operation }, this.#options)
+
       const call = command ?? new ReadCall(instance, request, name, scheduler)
-      const run = (hold: AbortSignal | null): unknown => {
+      const runOperation = (hold: AbortSignal | null): unknown => {
         call.hold = hold
         const returned = operation.run(input.parsed, call as CommandCall)
         return command === null ? returned : command.finish(returned)
       }
-      const value = await (operation.waits
-        ? holdPoll(this.#options, request.peer, isCommand, limitHold(checked), run)
-        : run(null))
-      // Code that has returned may have changed anything, even without `submit`.
+
+      const value = operation.waits
+        ? await holdPoll(this.#options, request.peer, operation.kind, effectiveHoldMs(checked), runOperation)
+        : await runOperation(null)
+
+      // An operation that ran to completion may have changed anything, even without calling `submit`.
       if (command !== null) command.progress = 'applied'
+
       return await scheduler.call(request.peer.client, 'encode', () => encodeResult(checked, value))
     } catch (error) {
-      const facts = { statuses: instance.version.statuses, codec: request.codec, progress: command?.fail() }
-      throw failures.describe(isCommand ? error : blameQuery(name, error), facts)
+      const progress = command?.markFailed()
+      const cause = isCommand ? error : wrapQueryError(name, error)
+      throw failures.describe(cause, { statuses: instance.version.statuses, codec: request.codec, progress })
     } finally {
-      release?.()
+      releaseMemory?.()
     }
   }
 }
 
-/** Checks the names in an input as the machine will see them: a schema may change them (C1.1). */
-function checkNames(identity: Identity, { names }: AnyOperation, input: unknown): void {
-  if (identity.prefixes === null || typeof names !== 'function') return
-  const byKind = names(input)
-  // Code often takes an empty filter for no filter.
-  if (Object.values(byKind).flat().length === 0) checkUnrestricted(identity, 'A request without any name')
-  for (const [kind, found] of Object.entries(byKind)) {
-    for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
+/**
+ * Checks the names in an input against the caller's prefixes. This happens after parsing, because a schema
+ * may change them (C1.1).
+ */
+function checkNames(identity: Identity, { names: findNames }: AnyOperation, input: unknown): void {
+  if (identity.prefixes === null || typeof findNames !== 'function') return
+
+  // Operations often treat an empty filter as matching everything.
+  const namesByKind = findNames(input)
+  const hasNames = Object.values(namesByKind).flat().length > 0
+  if (!hasNames) checkUnrestricted(identity, 'A request without any name')
+
+  for (const [kind, names] of Object.entries(namesByKind)) {
+    const scope = new Scope(identity, kind)
+
+    // `undefined` stands for all names of its kind, which only the empty prefix covers.
+    for (const name of [names].flat()) scope.check(name ?? '')
   }
 }
 
-/** A command stops waiting while the group would still accept it (C1.7). */
-function limitHold({ request: { holdMs, idempotency }, instance: { node } }: CheckedCall): number {
+/** Shortens `holdMs` so that a command stops waiting while the group would still accept it (C1.7). */
+function effectiveHoldMs({ request, instance }: CheckedCall): number {
+  const { holdMs, idempotency } = request
   if (holdMs === 0 || idempotency?.notAfterMs === undefined) return holdMs
-  const leftMs = idempotency.notAfterMs - node.replica.status.nowMs - commitMs
-  return Math.max(0, Math.min(holdMs, leftMs))
-}
 
-/** Time that the last submission of a waiting command gets to reach the log. */
-const commitMs = 2_000
+  const remainingMs = idempotency.notAfterMs - instance.node.replica.status.nowMs - finalAttemptMs
+  return Math.max(0, Math.min(holdMs, remainingMs))
+}

@@ -1,26 +1,27 @@
-// Turns errors into what a client is told: a status, a code for applications, a message for people, and the
-// outcome.
+// Turns any error into the failure that a client sees: an HTTP status, a code for applications, a message for
+// people, and an outcome.
+//
+// The outcome tells the client whether a failed command may have taken effect. Status 503 promises that the
+// request was not applied and never will be, while 504 means that it may have been applied or still could be.
 
 import { reasonOf } from '@quorate/client/base'
 import type { Codec } from '@quorate/client/internal'
-import type { QuorateErrorCode } from '@quorate/core'
-import { QuorateError, Rejection } from '@quorate/core'
+import { QuorateError, type QuorateErrorCode, Rejection } from '@quorate/core'
 import { RequestError, ServiceBug } from '../errors.ts'
 import type { Log } from '../overload/log-limits.ts'
 
 /**
- * How far a call has got with its command. This alone decides the outcome of a failure, whatever the code of
- * the operation has made of the error (C4.1).
+ * How far a call got with its command. This determines the outcome of a failure, regardless of how the
+ * operation handled or replaced the error (C4.1).
  *
- * - `untouched`: this copy of the call has done nothing. Only its client knows whether there was an earlier
- *   one.
- * - `rejected`: the group has rejected the command, and with it all copies that have the same key.
+ * - `untouched`: this copy of the call did nothing. Only the client knows whether it sent an earlier copy.
+ * - `rejected`: the group rejected the command, and with it all copies that have the same key.
  * - `in-doubt`: the command may have been applied, or may be applied later.
- * - `applied`: it was applied, and the call has failed afterwards.
+ * - `applied`: the command was applied, and the call failed afterwards.
  */
 export type Progress = 'untouched' | 'rejected' | 'in-doubt' | 'applied'
 
-const outcomes = {
+const outcomeByProgress = {
   untouched: undefined,
   rejected: 'unapplied',
   'in-doubt': 'unknown',
@@ -31,8 +32,10 @@ const outcomes = {
 export interface CallFacts {
   /** Statuses of rejections, by their codes. Default: 409. */
   readonly statuses?: Readonly<Record<string, number | undefined>> | undefined
+
   /** Encodes the data of a rejection as the field `data`. Default: its fields become those of the error. */
   readonly codec?: Codec
+
   /** Default: `untouched`. */
   readonly progress?: Progress | undefined
 }
@@ -44,9 +47,12 @@ interface Failure
   readonly isInDoubt?: boolean
 }
 
+const defaultRejectionStatus = 409
+
 export class Failures {
   /** The log for errors that clients can cause. */
   readonly log: Log
+
   readonly #hasMajority: () => boolean
   readonly #showsBugs: boolean
 
@@ -57,52 +63,53 @@ export class Failures {
     this.#showsBugs = showsBugs
   }
 
-  /** Returns the failure of a call that has thrown an error. Logs the error if it is a bug. */
+  /** Returns the failure to send for an error that a call threw, and logs the error if it is a bug. */
   describe(error: unknown, facts: CallFacts = {}): RequestError {
-    const { status, code, message, headers, details, isInDoubt } = this.#classify(error, facts)
-    const { progress = 'untouched' } = facts
-    // 503 means that this request was not applied and never will be. 504 means that it may have been, or may
-    // be later.
-    const isUnsent = status === 503 && error instanceof QuorateError
-    const outcome = isInDoubt ? 'unknown' : (outcomes[progress] ?? (isUnsent ? 'unapplied' : undefined))
-    const isTimeout = status === 503 && outcome === 'unknown'
-    return new RequestError(isTimeout ? 504 : status, code, isTimeout ? unknown : message, {
-      ...(headers && { headers }),
-      details: { ...details, ...(outcome && { outcome }) },
-    })
+    const failure = this.#classify(error, facts)
+    const { status, code, message, headers } = failure
+
+    const outcome = determineOutcome(error, failure, facts)
+    const details = outcome === undefined ? { ...failure.details } : { ...failure.details, outcome }
+    const extras = headers === undefined ? { details } : { headers, details }
+
+    if (status === 503 && outcome === 'unknown') return new RequestError(504, code, timeoutMessage, extras)
+    return new RequestError(status, code, message, extras)
   }
 
   #classify(error: unknown, facts: CallFacts): Failure {
     if (error instanceof ServiceBug) return this.#reportBug(error)
     if (error instanceof RequestError) return { ...error, message: error.message }
     if (error instanceof Rejection) return this.#describeRejection(error, facts)
-    // Code that has failed in an unforeseen way may have changed anything.
-    if (!(error instanceof QuorateError) || error.code === 'BadOption') {
-      return { ...this.#reportBug(new ServiceBug(500, 'internal', 'Internal error', error)), isInDoubt: true }
-    }
+    if (isOperationalError(error)) return this.#describeReplicaError(error)
+
+    // Code that failed in an unforeseen way may have changed anything.
+    const failure = this.#reportBug(new ServiceBug(500, 'internal', 'Internal error', error))
+    return { ...failure, isInDoubt: true }
+  }
+
+  #describeReplicaError(error: QuorateError): Failure {
     const { code, message, outcome, cause = error } = error
     if (code === 'CommandFailed') {
       return this.#reportBug(
         new ServiceBug(500, 'reducer-failed', 'The reducer has failed, and changed nothing', cause),
       )
     }
-    const failure = clientFailures[code]
-    if (failure !== undefined) return { ...failure, message }
-    if (outcome === 'unknown') return { status: 503, code: httpCode(code), message, isInDoubt: true }
-    const named = code === 'DeadlineExceeded' && !this.#hasMajority() ? 'NoQuorum' : code
-    return { status: 503, code: httpCode(named), message: hints[named] ?? message }
+
+    const clientFailure = clientFailures[code]
+    if (clientFailure !== undefined) return { ...clientFailure, message }
+    if (outcome === 'unknown') return { status: 503, code: toHttpCode(code), message, isInDoubt: true }
+
+    const rootCause = code === 'DeadlineExceeded' && !this.#hasMajority() ? 'NoQuorum' : code
+    return { status: 503, code: toHttpCode(rootCause), message: clientMessages[rootCause] ?? message }
   }
 
   #describeRejection({ code, message, data }: Rejection, { statuses = {}, codec }: CallFacts): Failure {
     try {
-      // Clients recognize a rejection by its field `data`.
+      // Clients recognize a rejection by its `data` field, so it is `null` rather than absent.
       const details = codec === undefined ? (data as object) : { data: codec.encode(data) ?? null }
-      return {
-        status: code === memoryFull.code ? memoryFull.status : (statuses[code] ?? 409),
-        code,
-        message,
-        details,
-      }
+      if (code === memoryFull.code) return { ...memoryFull, message, details }
+
+      return { status: statuses[code] ?? defaultRejectionStatus, code, message, details }
     } catch (cause) {
       return this.#reportBug(
         new ServiceBug(500, 'bad-result', `The data of the rejection '${code}' cannot be sent`, cause),
@@ -113,53 +120,77 @@ export class Failures {
   #reportBug(bug: ServiceBug): Failure {
     const { status, code, message, cause } = bug
     this.log.error(code === 'internal' ? cause : bug)
+
     if (!this.#showsBugs) return { status, code, message: `${message}. The log of this node has the details` }
+
     const { stack } = Object(cause) as Partial<Error>
     return { status, code, message: `${message}: ${reasonOf(cause)}`, details: { stack } }
   }
 }
 
-/** Returns how far a command has got whose submission has failed. */
+function determineOutcome(
+  error: unknown,
+  { status, isInDoubt }: Failure,
+  { progress = 'untouched' }: CallFacts,
+): 'unapplied' | 'unknown' | undefined {
+  if (isInDoubt) return 'unknown'
+
+  const outcome = outcomeByProgress[progress]
+  if (outcome !== undefined) return outcome
+
+  const wasNeverSent = status === 503 && error instanceof QuorateError
+  return wasNeverSent ? 'unapplied' : undefined
+}
+
+/** Returns whether correct code can get this error from the replica. `BadOption` always indicates a bug. */
+function isOperationalError(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && error.code !== 'BadOption'
+}
+
+/** Returns how far a command got, given the error with which its submission failed. */
 export function progressAfter(error: unknown): Progress {
   if (error instanceof Rejection) return 'rejected'
   if (!(error instanceof QuorateError)) return 'in-doubt'
   if (error.code === 'CommandFailed') return 'rejected'
-  // After its grace, the group has forgotten whether an earlier copy was applied (R10.8).
+
+  // After the grace period, the group no longer knows whether an earlier copy was applied (R10.8).
   if (error.code === 'CommandExpired') return error.outcome === 'unknown' ? 'untouched' : 'rejected'
+
   return error.outcome === 'unknown' || error.code === 'KeyReused' ? 'in-doubt' : 'untouched'
 }
 
 /**
- * Throws the error of a step that follows a change. The call was then partly applied, even if this step was
- * not. Clients repeat such a call for longer, as after a stall.
+ * Rethrows an error with the outcome `unknown`. Use it for a step that follows a change, because the call is
+ * then partly applied even if this step was not. Clients retry such a call for longer, as they do during a
+ * stall.
  */
 export function failAfterChange(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error
   throw new QuorateError(error.code, error.message, { cause: error, outcome: 'unknown' })
 }
 
-/** Returns the body of a response. The details come last, but cannot replace the code and the message. */
-export const formatFailure = ({ code, message, details }: RequestError): object => ({
-  error: Object.assign({ code, message }, details, { code, message }),
-})
-
-/** Returns the error that a client gets if the code of a query or watch throws. */
-export function blameQuery(name: string, error: unknown): unknown {
-  const isExpected =
-    error instanceof QuorateError
-      ? error.code !== 'BadOption'
-      : error instanceof Rejection || error instanceof RequestError
-  return isExpected
-    ? error
-    : new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, error)
+/** Returns the body of an error response. */
+export function formatFailure({ code, message, details }: RequestError): object {
+  // `code` and `message` appear twice so that they come first in the JSON and no detail can overwrite them.
+  return { error: Object.assign({ code, message }, details, { code, message }) }
 }
 
-/** Errors for which the client is to blame. */
+/**
+ * Wraps an unexpected error from a query or a watch in a `ServiceBug`, and returns other errors unchanged.
+ */
+export function wrapQueryError(name: string, error: unknown): unknown {
+  const isExpected = isOperationalError(error) || error instanceof Rejection || error instanceof RequestError
+  if (isExpected) return error
+
+  return new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, error)
+}
+
+/** The replica's errors that the client caused. */
 const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
   InvalidInput: { status: 400, code: 'bad-request' },
   Unserializable: { status: 400, code: 'bad-request' },
   CommandExpired: { status: 410, code: 'command-expired' },
-  // A retry gets this, too, if its operation submits another command than at first.
+  // A retry also gets this if its operation submits a different command than it did the first time.
   KeyReused: { status: 422, code: 'key-reused' },
   MetadataFull: { status: 507, code: 'metadata-full' },
   TooManyKeys: { status: 429, code: 'too-many-keys' },
@@ -168,14 +199,14 @@ const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'mes
 /** A rejection that the commands of every service can get. */
 const memoryFull = { status: 507, code: 'memory-full' }
 
-/** HTTP spells all codes alike: `NoQuorum` becomes `no-quorum`. */
-const httpCode = (code: QuorateErrorCode): string => code.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()
+/** Converts a code to the kebab case that HTTP responses use: `NoQuorum` becomes `no-quorum`. */
+const toHttpCode = (code: QuorateErrorCode): string => code.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()
 
-const unknown =
+const timeoutMessage =
   'The group did not respond in time. The request may have been applied, or may be applied later. Check its effect before you repeat it, unless you repeat it with the same idempotency key'
 
-/** Messages for HTTP clients. The errors' own messages are for programmers. */
-const hints: { readonly [Code in QuorateErrorCode]?: string } = {
+/** Messages for clients. They replace the replica's own messages, which are written for programmers. */
+const clientMessages: { readonly [Code in QuorateErrorCode]?: string } = {
   NoQuorum:
     'This node has no majority, so it cannot respond. Ask another node, or wait until enough nodes are back',
   DeadlineExceeded:

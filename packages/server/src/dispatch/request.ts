@@ -1,4 +1,5 @@
-// A call as data: what an adapter hands to the dispatcher, what the checks make of it, and what comes back.
+// The data that describes a call. A protocol adapter hands the dispatcher a `CallRequest`, which becomes a
+// `CheckedCall` once it has passed all checks, and finally produces a `CallResult`.
 
 import type { Readable } from 'node:stream'
 import type { Codec } from '@quorate/client/internal'
@@ -14,14 +15,23 @@ export interface Peer extends CountedPeer, Pick<QueryCall, 'identity' | 'address
 
 export interface CallRequest {
   readonly peer: Peer
+
   /** The format of the input and of the result. */
   readonly codec: Codec
+
   /** The input as parsed JSON. */
   readonly body: unknown
+
   readonly bodySize: JsonSize
+
+  /** True if the client accepts a read of this node's local state, which may be out of date. */
   readonly isStale: boolean
+
+  /** How long the node may delay its response to a long poll; 0 for other calls. */
   readonly holdMs: number
+
   readonly idempotency: Pick<Idempotency, 'key' | 'sequence' | 'notAfterMs'> | undefined
+
   /** The last position that the client of a watch has received. */
   readonly position: string | undefined
 }
@@ -29,14 +39,14 @@ export interface CallRequest {
 /** The JSON of a result, or the events of a watch. */
 export type CallResult = string | Buffer | Readable
 
-/** The input of a request. */
 export interface Input {
   /**
-   * The input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the
-   * Date. The same holds for the other types that JSON lacks.
+   * The input before the schema transformed it. Types that JSON lacks are already restored, so a string in
+   * plain JSON is a Date here if the schema expects one.
    */
-  readonly given: unknown
-  /** The input as its schema has parsed it. */
+  readonly original: unknown
+
+  /** The output of the operation's schema. */
   readonly parsed: unknown
 }
 

@@ -1,50 +1,62 @@
-// The services of a node, and the paths of their operations. During an upgrade, a service has several
-// versions. Each call goes to the one that the group runs.
+// Routes calls to operations. During an upgrade, a node has several versions of a service, each of which is
+// an instance. A target combines the operations that these versions have at one path, and each call to it
+// goes to the version that the group is running.
 
-import type { Replica } from '@quorate/core'
-import { QuorateError } from '@quorate/core'
-import type { Rule } from '../access/rules.ts'
-import { identityRoles } from '../access/rules.ts'
+import { QuorateError, type Replica } from '@quorate/core'
+import { identityRoles, type Rule } from '../access/rules.ts'
 import type { UserSource } from '../access/users.ts'
 import { RequestError } from '../errors.ts'
 import { bodyBytesMax } from '../overload/limits.ts'
 import type { Mount, ServiceVersion } from '../service/define-service.ts'
 import type { AnyOperation } from '../service/operation.ts'
 import type { ServiceNode } from '../service/service-node.ts'
-import type { AuditRule } from './audit.ts'
-import { findAuditRule } from './audit.ts'
+import { type AuditRule, findAuditRule } from './audit.ts'
+
 /** One version of a service on this node, after its `setup`. */
 export interface Instance {
   readonly version: ServiceVersion
   readonly node: ServiceNode
   readonly context: unknown
+
   /** `null` if the version has no users. */
   readonly users: UserSource | null
 }
 
 export interface OpenService extends Mount {
-  /** The newest first. A version leaves when the group has switched to a later one. */
+  /** Newest first. An instance is removed once the group has switched to a later one. */
   readonly instances: Instance[]
 }
 
 /** The operations of all versions at one path. */
 export interface Target<Owner = OpenService> {
   readonly service: Owner
+
   /** Such as `/commands/locks/acquire`. */
   readonly path: string
+
   /** Such as `locks/acquire`. */
   readonly name: string
+
   /** Its key in `ServiceVersion.operations`. */
   readonly key: string
+
   /** The operation of the newest version that has one. */
   readonly newest: AnyOperation
-  /** Admits whom any version admits. With it, an adapter can reject a request before reading its input. */
+
+  /**
+   * The most permissive rule of any version, which lets an adapter reject a request before reading its input.
+   */
   readonly rule: Rule
+
   /** `null` if no version is audited. */
   readonly audit: AuditRule | null
+
+  /** True if the operation is a long poll in some version. */
   readonly waits: boolean
+
   /** False if some version takes no input. */
   readonly needsInput: boolean
+
   readonly inputBytesMax: number
 }
 
@@ -57,24 +69,33 @@ export const auditRuleOf = ({ kind, role, audit }: AnyOperation): AuditRule | nu
   findAuditRule(role, kind === 'commands', audit)
 
 export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[] {
+  const keys = new Set(service.versions.flatMap(({ operations }) => [...operations.keys()]))
+  return [...keys].map((key) => createTarget(service, key))
+}
+
+function createTarget<Owner extends Mount>(service: Owner, key: string): Target<Owner> {
   const { namespace, versions } = service
-  return [...new Set(versions.flatMap(({ operations }) => [...operations.keys()]))].map((key) => {
-    const all = versions.flatMap(({ operations }) => operations.get(key) ?? [])
-    const path = namespace === undefined ? `/${key}` : key.replace(/^\w+/, `/$&/${namespace}`)
-    const role = identityRoles.find((role) => all.some((each) => each.role === role)) ?? null
-    return {
-      service,
-      path,
-      name: path.replace(/^\/(\w+\/)?/, ''),
-      key,
-      newest: all[0] as AnyOperation,
-      rule: { role, prefixes: all.some(({ names }) => names) ? 'scoped' : 'unrestricted' },
-      audit: all.map(auditRuleOf).find(Boolean) ?? null,
-      waits: all.some((each) => each.kind !== 'watches' && each.waits),
-      needsInput: all.every(({ input }) => input !== null),
-      inputBytesMax: Math.max(...all.map((each) => each.inputBytesMax ?? bodyBytesMax)),
-    }
-  })
+  const operations = versions.flatMap((version) => version.operations.get(key) ?? [])
+
+  // The namespace follows the first segment, so `commands/acquire` becomes `/commands/locks/acquire`.
+  const path = namespace === undefined ? `/${key}` : key.replace(/^\w+/, (kind) => `/${kind}/${namespace}`)
+  const name = path.replace(/^\/(\w+\/)?/, '')
+
+  const lowestRole = identityRoles.find((role) => operations.some((operation) => operation.role === role))
+  const isScoped = operations.some(({ names }) => names !== undefined)
+
+  return {
+    service,
+    path,
+    name,
+    key,
+    newest: operations[0] as AnyOperation,
+    rule: { role: lowestRole ?? null, prefixes: isScoped ? 'scoped' : 'unrestricted' },
+    audit: operations.map(auditRuleOf).find((rule) => rule !== null) ?? null,
+    waits: operations.some((operation) => operation.kind !== 'watches' && operation.waits),
+    needsInput: operations.every(({ input }) => input !== null),
+    inputBytesMax: Math.max(...operations.map(({ inputBytesMax }) => inputBytesMax ?? bodyBytesMax)),
+  }
 }
 
 /**
@@ -82,9 +103,10 @@ export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[
  *
  * @throws {QuorateError} `NoQuorum`
  */
-export function findRunning({ instances }: OpenService, whole: Pick<Replica, 'version'>): Instance {
+export function findRunning({ instances }: OpenService, replica: Pick<Replica, 'version'>): Instance {
   if (instances.length === 1) return instances[0] as Instance
-  if (whole.version === 0) {
+
+  if (replica.version === 0) {
     throw new QuorateError('NoQuorum', 'This node does not know yet which version its group runs')
   }
   return instances.findLast(({ node }) => !node.isOutdated) as Instance
@@ -94,10 +116,13 @@ export function findRunning({ instances }: OpenService, whole: Pick<Replica, 've
 export function findOperation({ service, path, key }: Target, { version, node }: Instance): AnyOperation {
   const operation = version.operations.get(key)
   if (operation !== undefined) return operation
-  const lacks = `The group runs version ${node.replica.version} of the service, which has no ${path}`
-  const later = service.versions.slice(0, service.versions.indexOf(version))
-  if (!later.some(({ operations }) => operations.has(key))) {
-    throw new RequestError(404, 'no-such-route', lacks)
+
+  const message = `The group runs version ${node.replica.version} of the service, which has no ${path}`
+  const newerVersions = service.versions.slice(0, service.versions.indexOf(version))
+  const existsAfterUpgrade = newerVersions.some(({ operations }) => operations.has(key))
+
+  if (!existsAfterUpgrade) {
+    throw new RequestError(404, 'no-such-route', message)
   }
-  throw new RequestError(503, 'version-too-old', `${lacks}. Upgrade all nodes first`)
+  throw new RequestError(503, 'version-too-old', `${message}. Upgrade all nodes first`)
 }

@@ -1,4 +1,9 @@
-// The inputs of operations: how a request's JSON becomes a value.
+// Decodes and validates the input of an operation.
+//
+// Our clients send typed JSON, which preserves types such as Date and Map. Other clients send plain JSON,
+// where such a value has a "plain form", such as a string for a Date. Only the schema knows which strings are
+// meant as dates, so the node parses the input, converts the values that the schema complains about, and
+// tries again.
 
 import { type Codec, fromPlainForm, plainJson } from '@quorate/client/internal'
 import { QuorateError, type Schema } from '@quorate/core'
@@ -13,7 +18,38 @@ import { bodyBytesMax } from '../../overload/limits.ts'
 import type { AnyOperation } from '../../service/operation.ts'
 import type { CallRequest, Input } from '../request.ts'
 
-/** @throws {RequestError} `body-too-large`, `bad-request`, and as `parseInput` */
+/** A problem that a schema reports. */
+interface Issue {
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+
+  /** The expected type, which zod and valibot provide. */
+  readonly expected?: unknown
+
+  /** For a zod union, the issues of each branch. */
+  readonly errors?: readonly (readonly Issue[])[]
+}
+
+interface PlainForm {
+  readonly kind: string
+  readonly example: string
+}
+
+/** Replaces one plain form in the input with the value that it stands for. */
+type Conversion = () => void
+
+/** The plain forms, by the type that a schema expects. */
+const plainForms = new Map<string, PlainForm>([
+  ['date', { kind: 'date', example: 'a time with its zone, such as "2027-01-01T02:00:00Z"' }],
+  ['bigint', { kind: 'bigint', example: 'a whole number in quotes, such as "5"' }],
+  ['map', { kind: 'map', example: 'an array of pairs, such as [["key", "value"]]' }],
+  ['set', { kind: 'set', example: 'an array' }],
+  ['uint8array', { kind: 'bytes', example: 'a string in base64' }],
+])
+
+/** A schema only looks inside a Map after it has been converted, so each level of nesting takes one round. */
+const conversionRoundsMax = 10
+
+/** @throws {RequestError} `body-too-large`, `bad-request`, and the errors of `parseInput` */
 export function readInput(
   { codec, body, bodySize }: CallRequest,
   name: string,
@@ -22,16 +58,16 @@ export function readInput(
   if (bodySize.bytes > inputBytesMax) {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${inputBytesMax} bytes`)
   }
-  const given = decode(codec, body)
-  if (schema === null && given !== undefined) {
+
+  const original = decode(codec, body)
+  if (schema === null) {
+    if (original === undefined) return { original, parsed: undefined }
     throw new RequestError(400, 'bad-request', `'${name}' takes no input. Send no body`)
   }
-  if (schema === null) return { given, parsed: undefined }
-  if (codec !== plainJson) return { given, parsed: parseInput(schema, name, given) }
-  // The decoded copy would hide a number that is too large, such as 1e999, as `null`.
-  const { input, parsed, failure } = restoreTypes(body, name, schema)
-  if (failure !== undefined) throw failure
-  return { given: input, parsed: parsed === undefined ? parseInput(schema, name, input) : parsed.value }
+
+  // Use the raw body, because the decoded copy would hide an out-of-range number such as 1e999 as `null`.
+  if (codec === plainJson) return parsePlainJson(schema, name, body)
+  return { original, parsed: parseInput(schema, name, original) }
 }
 
 /**
@@ -72,111 +108,93 @@ function decode(codec: Codec, body: unknown): unknown {
   }
 }
 
-interface Root {
-  readonly input: unknown
-  parsed?: { readonly value: unknown }
-  failure?: QuorateError | undefined
-}
-
-/** @throws {QuorateError} `InvalidInput` @throws {ServiceBug} `schema-failed` */
+/**
+ * @throws {QuorateError} `InvalidInput` if the schema rejects the input
+ * @throws {ServiceBug} `schema-failed` if the schema itself is broken
+ */
 export function parseInput(schema: Schema, name: string, input: unknown): unknown {
   try {
     return parseWithSchema(schema, name, input)
   } catch (error) {
-    throw error instanceof QuorateError && error.code === 'InvalidInput' ? error : schemaFailed(name, error)
+    if (isInvalidInput(error)) throw error
+    throw new ServiceBug(
+      500,
+      'schema-failed',
+      `The schema of '${name}' is asynchronous, or has thrown an error`,
+      error,
+    )
   }
 }
 
-const schemaFailed = (name: string, cause: unknown): ServiceBug =>
-  new ServiceBug(
-    500,
-    'schema-failed',
-    `The schema of '${name}' is asynchronous, or has thrown an error`,
-    cause,
-  )
-
-/**
- * A problem that a schema reports. zod and valibot name the type that they expect, and zod the problems of a
- * union.
- */
-interface Issue {
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
-  readonly expected?: unknown
-  readonly errors?: readonly (readonly Issue[])[]
+function isInvalidInput(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && error.code === 'InvalidInput'
 }
 
-/** The plain forms, by the type that a schema expects. */
-const forms = new Map([
-  ['date', { kind: 'date', example: 'a time with its zone, such as "2027-01-01T02:00:00Z"' }],
-  ['bigint', { kind: 'bigint', example: 'a whole number in quotes, such as "5"' }],
-  ['map', { kind: 'map', example: 'an array of pairs, such as [["key", "value"]]' }],
-  ['set', { kind: 'set', example: 'an array' }],
-  ['uint8array', { kind: 'bytes', example: 'a string in base64' }],
-])
+/** Parses plain JSON, converting plain forms in place wherever the schema expects another type. */
+function parsePlainJson(schema: Schema, name: string, body: unknown): Input {
+  // The wrapper gives the input a parent, so that it can be replaced just like a nested value.
+  const root = { input: body }
 
-/** A schema looks into a Map only once it is one. So each level of nested Maps needs a round. */
-const roundsMax = 10
+  for (let round = 0; ; round++) {
+    try {
+      return { original: root.input, parsed: parseInput(schema, name, root.input) }
+    } catch (error) {
+      if (!isInvalidInput(error) || round === conversionRoundsMax) throw error
 
-function restoreTypes(input: unknown, name: string, schema: Schema): Root {
-  const root: Root = { input }
-  for (let round = 0; round < roundsMax; round++) {
-    const issues = tryParse(schema, name, root)
-    const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
-    if (repairs.length === 0) {
-      for (const issue of issues) rejectOtherForm(issue)
-      break
+      const issues = error.cause as readonly Issue[]
+      const conversions = issues.flatMap((issue) => planConversions(root, ['input'], issue) ?? [])
+      if (conversions.length === 0) throw explainPlainForm(issues) ?? error
+
+      for (const convert of conversions) convert()
     }
-    for (const repair of repairs) repair()
-    root.failure = undefined
   }
-  return root
 }
 
-/** The schema's own message would ask for a type that JSON cannot have. */
-function rejectOtherForm(issue: Issue): void {
-  const form = forms.get(`${issue.expected}`.toLowerCase())
-  if (form === undefined) return
-  const field = issuePathOf(issue).map(String).join('.') || 'The input'
-  throw new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
-}
+/** Returns a more helpful error if the schema's own message would ask for a type that JSON does not have. */
+function explainPlainForm(issues: readonly Issue[]): RequestError | undefined {
+  for (const issue of issues) {
+    const form = findPlainForm(issue)
+    if (form === undefined) continue
 
-/** Sets `root.parsed`, or else sets `root.failure` and returns the issues. */
-function tryParse(schema: Schema, name: string, root: Root): readonly Issue[] {
-  try {
-    root.parsed = { value: parseInput(schema, name, root.input) }
-    return []
-  } catch (error) {
-    if (!(error instanceof QuorateError && error.code === 'InvalidInput')) throw error
-    root.failure = error
-    return error.cause as readonly Issue[]
+    const field = issuePathOf(issue).map(String).join('.') || 'The input'
+    return new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
   }
+  return undefined
 }
 
 /**
- * Returns the conversions that remove an issue; `null` if its value is not the plain form of the expected
+ * Returns the conversions that fix an issue, or `null` if its value is not the plain form of the expected
  * type.
  */
-function planRepairs(root: object, base: readonly unknown[], issue: Issue): (() => void)[] | null {
-  const keys = [...base, ...issuePathOf(issue)]
+function planConversions(root: object, basePath: readonly unknown[], issue: Issue): Conversion[] | null {
+  const path = [...basePath, ...issuePathOf(issue)]
+
+  // In a union, choose the first branch whose issues can all be fixed.
   for (const branch of issue.errors ?? []) {
-    const plans = branch.map((each) => planRepairs(root, keys, each))
+    const plans = branch.map((branchIssue) => planConversions(root, path, branchIssue))
     if (plans.every((plan) => plan !== null)) return plans.flat()
   }
-  const key = keys.pop()
-  const parent = keys.reduce<unknown>(partOf, root)
-  const value = fromPlainForm(forms.get(`${issue.expected}`.toLowerCase())?.kind ?? '', partOf(parent, key))
-  if (value === undefined) return null
-  return [
-    () =>
-      parent instanceof Map
-        ? parent.set(key, value)
-        : Object.assign(parent as object, { [key as string]: value }),
-  ]
+
+  const key = path.pop()
+  const parent = path.reduce<unknown>(getChild, root)
+  const converted = fromPlainForm(findPlainForm(issue)?.kind ?? '', getChild(parent, key))
+  return converted === undefined ? null : [() => setChild(parent, key, converted)]
 }
 
-function partOf(whole: unknown, key: unknown): unknown {
-  if (whole instanceof Map) return whole.get(key)
-  return Object.hasOwn(whole ?? {}, key as string)
-    ? (whole as Record<string, unknown>)[key as string]
-    : undefined
+function findPlainForm({ expected }: Issue): PlainForm | undefined {
+  return plainForms.get(`${expected}`.toLowerCase())
+}
+
+function getChild(parent: unknown, key: unknown): unknown {
+  if (parent instanceof Map) return parent.get(key)
+  if (!Object.hasOwn(parent ?? {}, key as string)) return undefined
+  return (parent as Record<string, unknown>)[key as string]
+}
+
+function setChild(parent: unknown, key: unknown, value: unknown): void {
+  if (parent instanceof Map) {
+    parent.set(key, value)
+  } else {
+    Object.assign(parent as object, { [key as string]: value })
+  }
 }

@@ -1,5 +1,5 @@
-// Encodes the results of operations. Thousands of calls may wait for one change. If they return the same
-// frozen object, they share its JSON.
+// Validates and encodes the results of operations. Thousands of long polls or watches may be woken by the
+// same change, so calls that return the same frozen object share its JSON.
 
 import type { Change } from '@quorate/client'
 import { type Codec, plainJson } from '@quorate/client/internal'
@@ -12,54 +12,80 @@ import type { Format } from '../watches/history-feed.ts'
 import { parseInput } from './inputs.ts'
 import { TurnCache } from './turn-cache.ts'
 
-const sharedResults = new WeakMap<
-  object,
-  { readonly schema: Schema | null; readonly codec: Codec; readonly json: Buffer }
->()
+interface EncodedResult {
+  readonly schema: Schema | null
+  readonly codec: Codec
+  readonly json: Buffer
+}
 
-/** Returns the body of a response. @throws {ServiceBug} `bad-result` */
+const resultCache = new WeakMap<object, EncodedResult>()
+const eventCaches = new WeakMap<AnyOperation, TurnCache<string>>()
+
+/**
+ * Returns the body of a response.
+ *
+ * @throws {ServiceBug} `bad-result`
+ */
 export function encodeResult(call: CheckedCall, value: unknown): string | Buffer {
+  // Only long polls use the cache. Other results may be rows of the state, whose JSON would then stay in
+  // memory for as long as the rows do.
+  const isLongPoll = call.operation.kind === 'queries' && call.operation.waits
+  if (!isLongPoll || !isFrozenObject(value)) return serializeResult(call, value)
+
   const { codec } = call.request
   const schema = call.operation.result
-  const encode = (): string => JSON.stringify({ result: encodeValue(call, () => parseResult(call, value)) })
-  // Other results may be rows of the state, whose JSON would then stay in memory as long as they do.
-  const mayWait = call.operation.kind === 'queries' && call.operation.waits
-  if (!mayWait || typeof value !== 'object' || value === null || !Object.isFrozen(value)) return encode()
-  const known = sharedResults.get(value)
-  if (known?.codec === codec && known.schema === schema) return known.json
-  const json = Buffer.from(`${encode()}\n`)
-  sharedResults.set(value, { schema, codec, json })
+  const cached = resultCache.get(value)
+  if (cached?.codec === codec && cached.schema === schema) return cached.json
+
+  const json = Buffer.from(`${serializeResult(call, value)}\n`)
+  resultCache.set(value, { schema, codec, json })
   return json
 }
 
-const sharedEvents = new WeakMap<AnyOperation, TurnCache<string>>()
-
-/** Returns the format of a watch's values. It throws as `encodeResult` does. */
+/**
+ * Returns a function that formats a watch's values as events. It throws the same errors as `encodeResult`.
+ */
 export function createFormat(call: CheckedCall): Format {
-  const events = sharedEvents.get(call.operation) ?? new TurnCache<string>()
-  sharedEvents.set(call.operation, events)
-  const parseChange = ({ key, after }: Change): Change => ({
-    key,
-    after: after === undefined ? after : parseResult(call, after),
-  })
   const { codec } = call.request
+  const cache = eventCaches.get(call.operation) ?? new TurnCache<string>()
+  eventCaches.set(call.operation, cache)
+
   return (name, value) => {
-    const isChange = name === 'change'
-    const parse = () => (isChange ? parseChange(value as Change) : parseResult(call, value))
-    const format = () => eventText(name, encodeValue(call, parse) ?? null)
-    if (!isChange) return events.get(value, codec, format)
-    const { key, after } = value as Change
-    return events.get(after, `${codec === plainJson} ${key}`, format)
+    if (name !== 'change') {
+      return cache.get(value, codec, () => eventText(name, encode(call, value, parseResult) ?? null))
+    }
+
+    // Each watcher has its own change object, so the cache is keyed by the row, which they share.
+    const change = value as Change
+    const variant = `${codec === plainJson} ${change.key}`
+    return cache.get(change.after, variant, () => eventText(name, encode(call, change, parseChange)))
   }
 }
 
-const parseResult = ({ operation: { result }, name }: CheckedCall, value: unknown): unknown =>
-  result === null ? value : parseInput(result, name, value)
+function isFrozenObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && Object.isFrozen(value)
+}
 
-function encodeValue({ name, request }: CheckedCall, parse: () => unknown): unknown {
+function serializeResult(call: CheckedCall, value: unknown): string {
+  return JSON.stringify({ result: encode(call, value, parseResult) })
+}
+
+function encode<Value>(
+  call: CheckedCall,
+  value: Value,
+  parse: (call: CheckedCall, value: Value) => unknown,
+): unknown {
   try {
-    return request.codec.encode(parse())
+    return call.request.codec.encode(parse(call, value))
   } catch (cause) {
-    throw new ServiceBug(500, 'bad-result', `The result of '${name}' cannot be sent`, cause)
+    throw new ServiceBug(500, 'bad-result', `The result of '${call.name}' cannot be sent`, cause)
   }
+}
+
+function parseResult({ operation, name }: CheckedCall, value: unknown): unknown {
+  return operation.result === null ? value : parseInput(operation.result, name, value)
+}
+
+function parseChange(call: CheckedCall, { key, after }: Change): Change {
+  return { key, after: after === undefined ? undefined : parseResult(call, after) }
 }

@@ -19,7 +19,7 @@ const createNode = (): StreamOptions => ({
 
 /** Opens a stream, and returns it as a client would read it. */
 function open(feed: (wake: () => void) => EventFeed, node = createNode()): Readable {
-  return openEventStream(node, { identity: anybody, client: '' }, feed, false)
+  return openEventStream(node, { identity: anybody, client: '' }, feed, { needsMajority: false })
 }
 
 /** Opens a stream whose events the test emits. */

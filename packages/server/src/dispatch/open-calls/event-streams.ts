@@ -1,5 +1,6 @@
-// Server-sent events. A service writes the next events only when the client can receive them. So a slow
-// client does not fill the memory of the node (C6.5).
+// Streams server-sent events to a client. The events come from a feed, which the stream pulls from only when
+// the client can receive more, so that a slow client does not fill the node's memory (C6.5). A feed that had
+// nothing to send calls `wake` when that changes.
 
 import { Readable } from 'node:stream'
 import type { FairScheduler } from '../../overload/fair-scheduler.ts'
@@ -13,14 +14,16 @@ export const eventText = (name: string, data: unknown): string =>
 /** The events for one client. */
 export interface EventFeed {
   /**
-   * Returns the next events, in the format of `eventText`, or `''` if there are none at present. Called when
-   * the client can receive more. `null` ends the stream.
+   * Returns the next events in the format of `eventText`, `''` if there are none right now, or `null` to
+   * close the stream. Called when the client can receive more.
    */
   next(): string | null
+
   /** Returns events that can take the place of a heartbeat, or `''`. */
   heartbeat?(): string
+
   /**
-   * Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts
+   * Called when the stream closes because the client disconnected or lost its access, or the node is shutting
    * down.
    */
   close(): void
@@ -40,175 +43,212 @@ export interface StreamOptions {
 }
 
 /**
- * Returns the events of a feed as a stream. The adapter destroys it when the client has gone. When the node
- * shuts down, the stream ends after its client has received what is buffered.
+ * Turns a feed into a stream, which the adapter destroys when the client disconnects. When the node shuts
+ * down, the stream closes after the client has received the buffered events.
  *
- * @param open returns the feed for this client. The feed must call `wake` when it has new events
- * @param needsMajority true if the events must be up to date. The client then receives only one event,
- *   `no-quorum`, while this node has no majority (C1.8)
+ * Set `needsMajority` if the events must be up to date. While this node has no majority, the client then
+ * receives nothing but a single `no-quorum` event (C1.8).
+ *
+ * @param openFeed creates the feed for this client
  * @throws {RequestError} `too-many-streams`
  */
 export function openEventStream(
   { openCalls, majority, pacer, scheduler }: StreamOptions,
   { identity, client }: Pick<Peer, 'identity' | 'client'>,
-  open: (wake: () => void) => EventFeed,
-  needsMajority: boolean,
+  openFeed: (wake: () => void) => EventFeed,
+  { needsMajority }: { readonly needsMajority: boolean },
 ): Readable {
   const schedule = (task: () => void): void => scheduler.run(client, 'begin', task)
-  const stream = new EventStream(open, schedule, pacer, needsMajority ? majority : null)
+  const stream = new EventStream(openFeed, schedule, pacer, needsMajority ? majority : null)
+
   try {
-    const remove = openCalls.add(identity.name, { kind: 'stream', end: () => stream.finish() })
-    return stream.once('close', remove)
+    const unregister = openCalls.add(identity.name, { kind: 'stream', end: () => stream.finish() })
+    return stream.once('close', unregister)
   } catch (error) {
     stream.destroy()
     throw error
   }
 }
 
-/** Time that a client has to read the end of an interrupted stream, in milliseconds. */
-const interruptMs = 1_000
+/** Time that a client has to read the end of an interrupted stream. */
+const interruptGraceMs = 1_000
 
 /**
- * Ends a response whose credential no longer counts. A stream gets the last event `reauthenticate`, from
- * which its client learns that the node has not failed (C5.6).
+ * Aborts a response whose credential is no longer valid. A stream first gets the event `reauthenticate`,
+ * which tells its client that the node itself has not failed (C5.6).
  *
  * @param result the result of the call, if it has one yet
- * @param cut closes the response. It may be called after the response has ended
+ * @param forceClose closes the response. It may be called after the response has already finished
  */
-export function interrupt(result: unknown, cut: () => void): void {
-  if (!(result instanceof EventStream)) return void cut()
+export function interrupt(result: unknown, forceClose: () => void): void {
+  if (!(result instanceof EventStream)) {
+    forceClose()
+    return
+  }
+
   result.finish(eventText('reauthenticate', {}))
-  setTimeout(cut, interruptMs).unref()
+  setTimeout(forceClose, interruptGraceMs).unref()
 }
 
 /** While the client has this many unread bytes, the node writes no more events. */
-const unreadMax = 16 * 1024
+const unreadBytesMax = 16 * 1024
 
+/**
+ * The cost that `StreamPacer` assumes for each write and for its length, and the longest pause that it
+ * imposes.
+ */
 const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
 
 /**
- * The streams of a node share a leaky bucket, because a write costs as much CPU time as a command. After a
- * write, a stream pauses until the bucket has drained, and then sends its new events together. So streams
- * coalesce events only under load: above about 2,000 writes or 10 MB per second. A stream that is catching up
- * does not pause.
+ * A leaky bucket that all streams of a node share, because a write costs as much CPU time as a command. After
+ * a write, a stream pauses until the bucket has drained, and then sends its new events together. Events are
+ * therefore only coalesced under load, above about 2,000 writes or 10 MB per second. A stream that is
+ * catching up does not pause.
  */
 export class StreamPacer {
-  /** Time at which the recent writes of all streams are paid off. */
-  #paidAtMs = 0
+  #drainedAtMs = 0
 
   /** Accounts for a write. Returns the time until which its stream pauses. */
   charge(text: string): number {
     const nowMs = performance.now()
     const costMs = pacing.writeMs + text.length / pacing.charactersPerMs
-    this.#paidAtMs = Math.min(Math.max(this.#paidAtMs, nowMs) + costMs, nowMs + pacing.pauseMsMax)
-    return this.#paidAtMs
+    const startMs = Math.max(this.#drainedAtMs, nowMs)
+
+    this.#drainedAtMs = Math.min(startMs + costMs, nowMs + pacing.pauseMsMax)
+    return this.#drainedAtMs
   }
 }
 
-/** Interval of heartbeats, in milliseconds. They show proxies and clients that the stream is alive (C5.4). */
+/** Heartbeats show proxies and clients that the stream is alive (C5.4). */
 const heartbeatMs = 5_000
 
-/** A comment, which clients ignore. */
+/** An SSE comment, which clients ignore. */
 const heartbeat = ':\n\n'
 
 class EventStream extends Readable {
   readonly #feed: EventFeed
   readonly #schedule: (task: () => void) => void
   readonly #pacer: StreamPacer
+
   /** `null` if the events do not depend on a majority. */
   readonly #majority: Majority | null
+
   readonly #cleanups: readonly (() => void)[]
+
   /** True while the client can receive more events: from a call of `_read` until the next write. */
-  #isWaiting = false
+  #canWrite = false
+
   /** False after a `no-quorum` event, until the majority is back. */
   #hasMajority = true
+
   #isFinished = false
-  #awaitsTurn = false
-  /** Negative until the first write. */
-  #pausedUntilMs = -1
-  #timer: NodeJS.Timeout | undefined
+  #isSendScheduled = false
+  #hasWritten = false
+  #pausedUntilMs = 0
+  #pauseTimer: NodeJS.Timeout | undefined
 
   /** @param schedule runs a task in the client's turn */
   constructor(
-    open: (wake: () => void) => EventFeed,
+    openFeed: (wake: () => void) => EventFeed,
     schedule: (task: () => void) => void,
     pacer: StreamPacer,
     majority: Majority | null,
   ) {
-    super({ highWaterMark: unreadMax })
+    super({ highWaterMark: unreadBytesMax })
     this.#schedule = schedule
     this.#pacer = pacer
     this.#majority = majority
-    this.#feed = open(this.#wake)
-    const heartbeats = setInterval(this.#beat, heartbeatMs)
+    this.#feed = openFeed(this.#wake)
+
+    const heartbeatTimer = setInterval(this.#sendHeartbeat, heartbeatMs)
     const stopListening = majority?.onChange(this.#wake)
-    this.#cleanups = [() => clearInterval(heartbeats), () => stopListening?.()]
+    this.#cleanups = [() => clearInterval(heartbeatTimer), () => stopListening?.()]
   }
 
   finish(lastEvent?: string): void {
     if (this.#isFinished) return
+
     this.#isFinished = true
     if (lastEvent !== undefined) this.push(lastEvent)
     this.push(null)
   }
 
   override _read(): void {
-    this.#isWaiting = true
-    this.#send()
+    this.#canWrite = true
+    this.#scheduleSend()
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    clearTimeout(this.#timer)
+    clearTimeout(this.#pauseTimer)
     for (const cleanUp of this.#cleanups) cleanUp()
     this.#feed.close()
     done(error)
   }
 
-  readonly #beat = (): void => {
-    if (this.#isWaiting) this.#write((this.#majority?.isPresent && this.#feed.heartbeat?.()) || heartbeat)
+  readonly #sendHeartbeat = (): void => {
+    if (!this.#canWrite) return
+
+    const feedEvents = this.#majority?.isPresent ? this.#feed.heartbeat?.() : ''
+    this.#write(feedEvents || heartbeat)
   }
 
   readonly #wake = (): void => {
-    if (!this.#isWaiting || this.#timer !== undefined) return
+    if (!this.#canWrite || this.#pauseTimer !== undefined) return
+
     const pauseMs = this.#pausedUntilMs - performance.now()
-    if (pauseMs > 0) this.#timer = setTimeout(this.#send, pauseMs)
-    else this.#send()
+    if (pauseMs > 0) {
+      this.#pauseTimer = setTimeout(this.#scheduleSend, pauseMs)
+    } else {
+      this.#scheduleSend()
+    }
+  }
+
+  readonly #scheduleSend = (): void => {
+    clearTimeout(this.#pauseTimer)
+    this.#pauseTimer = undefined
+    if (this.#isSendScheduled) return
+
+    this.#isSendScheduled = true
+    this.#schedule(this.#send)
   }
 
   readonly #send = (): void => {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
-    if (this.#awaitsTurn) return
-    this.#awaitsTurn = true
-    this.#schedule(this.#sendNow)
-  }
+    this.#isSendScheduled = false
+    if (!this.#canWrite || this.#isFinished || this.destroyed) return
 
-  readonly #sendNow = (): void => {
-    this.#awaitsTurn = false
-    if (!this.#isWaiting || this.#isFinished || this.destroyed) return
-    let text: string | null
+    let events: string | null
     try {
-      text = this.#next()
+      events = this.#pullEvents()
     } catch (error) {
       this.destroy(error as Error)
       return
     }
-    if (text === null) this.finish()
-    // The headers are sent with the first text. Clients expect them soon, even if there are no events yet.
-    else this.#write(text === '' && this.#pausedUntilMs < 0 ? heartbeat : text)
+
+    if (events === null) {
+      this.finish()
+    } else if (events !== '') {
+      this.#write(events)
+    } else if (!this.#hasWritten) {
+      // The response headers go out with the first write, and clients expect them even if there are no events
+      // yet.
+      this.#write(heartbeat)
+    }
   }
 
-  #next(): string | null {
+  #pullEvents(): string | null {
     const hadMajority = this.#hasMajority
-    this.#hasMajority = this.#majority?.isPresent !== false
+    this.#hasMajority = this.#majority === null || this.#majority.isPresent
+
     if (this.#hasMajority) return this.#feed.next()
     return hadMajority ? eventText('no-quorum', {}) : ''
   }
 
-  #write(text: string): void {
-    if (text === '' || !this.#isWaiting || this.#isFinished) return
-    this.#isWaiting = false
-    this.#pausedUntilMs = this.#pacer.charge(text)
-    this.push(text)
+  #write(events: string): void {
+    if (!this.#canWrite || this.#isFinished) return
+
+    this.#canWrite = false
+    this.#hasWritten = true
+    this.#pausedUntilMs = this.#pacer.charge(events)
+    this.push(events)
   }
 }

@@ -1,33 +1,35 @@
-// The calls that stay open at a node, whatever their protocol is. A short call ends soon anyway. These need a
-// quota (C6.2), and must be told when the node loses its majority or shuts down (C1.8).
+// Tracks a node's long polls and streams across all protocols. Unlike short calls, which finish soon anyway,
+// they need a quota (C6.2) and must be notified when the node loses its majority or shuts down (C1.8).
 
 import type { QuorateError } from '@quorate/core'
 import { RequestError } from '../../errors.ts'
 import { type HttpLimits, Quota } from '../../overload/limits.ts'
 
-/** A poll waits for at most its `holdMs`. A stream can stay open for ever. */
+/** A poll waits for at most its `holdMs`. A stream can stay open indefinitely. */
 type OpenCallKind = 'poll' | 'stream'
 
 export interface OpenCall {
   readonly kind: OpenCallKind
+
   /** Called when the node shuts down. */
   end(): void
+
   /** Called when the node has lost its majority. Without it, the call stays open. */
   fail?(error: QuorateError): void
 }
 
-const tooManyPolls = (client: string, most: number): RequestError =>
+const tooManyPolls = (client: string, limit: number): RequestError =>
   new RequestError(
     429,
     'too-many-polls',
-    `${most} requests of '${client}' already wait here. Let fewer wait at the same time, or ask another node`,
+    `${limit} requests of '${client}' already wait here. Let fewer wait at the same time, or ask another node`,
   )
 
-const tooManyStreams = (client: string, most: number): RequestError =>
+const tooManyStreams = (client: string, limit: number): RequestError =>
   new RequestError(
     429,
     'too-many-streams',
-    `'${client}' already reads ${most} streams here. Close one, or ask another node`,
+    `'${client}' already reads ${limit} streams here. Close one, or ask another node`,
   )
 
 export class OpenCalls {
@@ -52,17 +54,18 @@ export class OpenCalls {
   }
 
   /**
-   * Counts a call for an identity, until the returned function is called.
+   * Registers a call and counts it toward the identity's quota until the returned function is called.
    *
    * @throws {RequestError} `too-many-polls`, `too-many-streams`
    */
   add(identity: string, call: OpenCall): () => void {
-    const giveBack = this.#quotas[call.kind].take(identity)
+    const releaseQuota = this.#quotas[call.kind].take(identity)
     this.#calls.add(call)
     if (this.#hasEnded) call.end()
+
     return () => {
       this.#calls.delete(call)
-      giveBack()
+      releaseQuota()
     }
   }
 
@@ -71,7 +74,7 @@ export class OpenCalls {
     for (const call of this.#calls) call.fail?.(error)
   }
 
-  /** Ends all calls. Later ones end as soon as they are added. */
+  /** Tells all calls that the node is shutting down. Calls that are added later are told immediately. */
   end(): void {
     this.#hasEnded = true
     for (const call of this.#calls) call.end()

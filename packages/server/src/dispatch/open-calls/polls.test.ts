@@ -17,8 +17,8 @@ function createNode(hasMajority: boolean, deadlineMs = defaultHttpLimits.deadlin
 
 test('if the majority is lost while the answer to a command is delayed, the outcome of the request is unknown', async () => {
   const node = createNode(true)
-  const outcomes = [false, true].map((isCommand) =>
-    holdPoll(node, peer, isCommand, 60_000, (signal) => once(signal, 'abort')).catch(
+  const outcomes = (['queries', 'commands'] as const).map((kind) =>
+    holdPoll(node, peer, kind, 60_000, (signal) => once(signal, 'abort')).catch(
       ({ outcome }: QuorateError) => outcome,
     ),
   )
@@ -28,7 +28,7 @@ test('if the majority is lost while the answer to a command is delayed, the outc
 
 test('an answer that is due while the majority is missing waits until the majority is back', async () => {
   const node = createNode(false)
-  const response = holdPoll(node, peer, true, 1, async (signal) => {
+  const response = holdPoll(node, peer, 'commands', 1, async (signal) => {
     await once(signal, 'abort')
     return 'waiting'
   })
@@ -39,7 +39,7 @@ test('an answer that is due while the majority is missing waits until the majori
 
 test('an answer that is due fails if the majority stays away', async () => {
   const node = createNode(false, 60)
-  const response = holdPoll(node, peer, false, 1, (signal) => once(signal, 'abort'))
+  const response = holdPoll(node, peer, 'queries', 1, (signal) => once(signal, 'abort'))
   equal(await response.catch(({ code }) => code), 'NoQuorum')
 })
 
@@ -47,7 +47,7 @@ test('a delayed answer is not taken from the empty state of a replica that start
   const acts = [async () => 'free', () => Promise.reject(new Rejection('session-ended'))]
   for (const act of acts) {
     const node = createNode(false)
-    const response = holdPoll(node, peer, false, 60_000, async (signal) => {
+    const response = holdPoll(node, peer, 'queries', 60_000, async (signal) => {
       await once(signal, 'abort')
       return act()
     })

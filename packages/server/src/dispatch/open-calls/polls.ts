@@ -1,16 +1,15 @@
-// Requests with delayed responses (long polls). They are resolved when there is news, when their time is
-// over, or when the node shuts down (C1.7).
+// Long polls: requests whose response is delayed until there is something to report, their time is up, or the
+// node shuts down (C1.7).
 
 import { QuorateError } from '@quorate/core'
 import type { HttpLimits } from '../../overload/limits.ts'
+import type { Kind } from '../../service/operation.ts'
 import type { Peer } from '../request.ts'
 import type { OpenCalls } from './open-calls.ts'
 
-const atOnce = AbortSignal.abort()
+const alreadyAborted = AbortSignal.abort()
 
-/**
- * Time between checks for a majority. The majority is missing for a moment whenever a node joins or leaves.
- */
+/** How often an overdue poll checks whether the majority is back. */
 const majorityCheckMs = 50
 
 export interface PollOptions {
@@ -20,52 +19,61 @@ export interface PollOptions {
 }
 
 /**
- * Delays a response for up to `holdMs`. If this node has no majority after that time, the request waits up to
- * `deadlineMs` longer for a majority. Returns the result of `act`.
+ * Lets `run` wait for up to `holdMs`, and returns its result. The majority disappears briefly whenever a node
+ * joins or leaves, so if it is missing at that point, the poll waits up to `deadlineMs` longer for it.
  *
- * @param act waits for news, and returns the response. When the signal fires, it must stop waiting
+ * @param run produces the response, and must stop waiting when the signal fires
  * @throws {RequestError} `too-many-polls`
- * @throws {QuorateError} this node has lost its majority meanwhile. The outcome of a command is then
+ * @throws {QuorateError} if this node lost its majority in the meantime. A command's outcome is then
  * `unknown`
  */
 export async function holdPoll<T>(
   { openCalls, limits, majority }: PollOptions,
   peer: Pick<Peer, 'identity' | 'isClosed' | 'onClose'>,
-  isCommand: boolean,
+  kind: Kind,
   holdMs: number,
-  act: (signal: AbortSignal) => T | Promise<T>,
+  run: (signal: AbortSignal) => T | Promise<T>,
 ): Promise<T> {
-  if (holdMs === 0 || openCalls.hasEnded) return act(atOnce)
+  if (holdMs === 0 || openCalls.hasEnded) return run(alreadyAborted)
+
   const controller = new AbortController()
   const { signal } = controller
-  const end = (): void => controller.abort()
+  const stopWaiting = (): void => controller.abort()
   const fail = (error: QuorateError): void => controller.abort(error)
-  const remove = openCalls.add(peer.identity.name, { kind: 'poll', end, fail })
-  const latestMs = performance.now() + holdMs + limits().deadlineMs
-  const expire = (): void => {
-    if (majority.isPresent || performance.now() >= latestMs) end()
-    else timer = setTimeout(expire, majorityCheckMs)
+  const unregister = openCalls.add(peer.identity.name, { kind: 'poll', end: stopWaiting, fail })
+
+  const giveUpAtMs = performance.now() + holdMs + limits().deadlineMs
+  const onTimeout = (): void => {
+    if (majority.isPresent || performance.now() >= giveUpAtMs) {
+      stopWaiting()
+    } else {
+      timer = setTimeout(onTimeout, majorityCheckMs)
+    }
   }
-  let timer = setTimeout(expire, holdMs)
-  const stopListening = peer.onClose(end)
-  if (peer.isClosed) end()
+  let timer = setTimeout(onTimeout, holdMs)
+
+  const stopListening = peer.onClose(stopWaiting)
+  if (peer.isClosed) stopWaiting()
+
   try {
-    return await act(signal)
+    return await run(signal)
   } finally {
     clearTimeout(timer)
     stopListening()
-    remove()
-    if (signal.aborted) checkMajority(majority.isPresent, signal.reason, isCommand)
+    unregister()
+
+    // This deliberately overrides whatever `run` returned or threw. Without a majority, the local state may
+    // be outdated, and `run` could report that a session or lock does not exist although the group still has
+    // it.
+    if (signal.aborted) throwIfMajorityLost(majority, signal.reason, kind)
   }
 }
 
-/**
- * Throws if this node has lost its majority, whatever `act` has returned or thrown. Its state may be
- * outdated, so `act` may report that a session or lock does not exist, although the group has it.
- */
-function checkMajority(hasMajority: boolean, reason: unknown, isCommand: boolean): void {
-  const isLost = reason instanceof QuorateError
-  if (!isLost && hasMajority) return
-  const { code, message } = isLost ? reason : new QuorateError('NoQuorum', 'This node has no majority')
-  throw new QuorateError(code, message, { outcome: isCommand ? 'unknown' : 'unapplied' })
+function throwIfMajorityLost(majority: PollOptions['majority'], abortReason: unknown, kind: Kind): void {
+  const outcome = kind === 'commands' ? 'unknown' : 'unapplied'
+
+  if (abortReason instanceof QuorateError) {
+    throw new QuorateError(abortReason.code, abortReason.message, { outcome })
+  }
+  if (!majority.isPresent) throw new QuorateError('NoQuorum', 'This node has no majority', { outcome })
 }

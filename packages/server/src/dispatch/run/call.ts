@@ -1,23 +1,30 @@
-// The calls that the code of queries and commands gets. service/call.ts describes them.
+// Implements the `call` object that an operation receives, whose public interface is documented in
+// service/call.ts. Queries get a `ReadCall`. Commands get a `CommandCall`, which can also submit one command
+// and tracks how far that command got.
+//
+// After every wait, the operation resumes in its client's turn, which is the time slice that the
+// `FairScheduler` gives to that client.
 
 import type { Identity, Page } from '@quorate/client'
-import type { Caller, Idempotency } from '@quorate/core'
-import { QuorateError, Rejection } from '@quorate/core'
+import { type Caller, type Idempotency, QuorateError, Rejection } from '@quorate/core'
 import { Scope } from '../../access/prefixes.ts'
 import { callerOf } from '../../access/users.ts'
 import { RequestError, ServiceBug } from '../../errors.ts'
 import type { CommandWindow } from '../../overload/command-window.ts'
-import { clientName, type FairScheduler, type Requester, stopIfLeft } from '../../overload/fair-scheduler.ts'
+import {
+  clientName,
+  type FairScheduler,
+  type Requester,
+  throwIfDisconnected,
+} from '../../overload/fair-scheduler.ts'
 import { hasShare } from '../../overload/limits.ts'
 import type { Call, QueryCall } from '../../service/call.ts'
-import type { AnyOperation } from '../../service/operation.ts'
-import type { PageEntry, PageInput } from '../../service/pages.ts'
-import { fillPage, listAfter } from '../../service/pages.ts'
+import { fillPage, listAfter, type PageEntry, type PageInput } from '../../service/pages.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { checkSynchronous } from '../../service/shorthand.ts'
 import { type Progress, progressAfter } from '../failures.ts'
 import type { CallRequest, CheckedCall, Peer } from '../request.ts'
 import type { Instance } from '../services.ts'
+import { submitBlocking } from './blocking-command.ts'
 import { guardRead } from './guarded-reads.ts'
 import { reportIfSlow } from './slow-queries.ts'
 
@@ -29,11 +36,14 @@ export class ReadCall implements QueryCall {
   readonly context: unknown
   readonly identity: Identity
   readonly isStale: boolean
+
   /** Fires when the call must stop waiting. `null` if the operation never waits. */
   hold: AbortSignal | null = null
+
   protected readonly scheduler: FairScheduler
   protected hasSubmitted = false
   readonly #peer: Peer
+
   /** Name of the operation, for reports. */
   readonly #name: string
 
@@ -46,12 +56,14 @@ export class ReadCall implements QueryCall {
     this.node = node
     this.context = context
     this.identity = peer.identity
-    // While the group runs an older version, only a read can tell whether its state has this version's shape.
+    this.scheduler = scheduler
+    this.#peer = peer
+    this.#name = name
+
+    // While the group runs an older version, only a linearizable read can tell whether its state has this
+    // version's shape.
     const isRunningVersion = machine === undefined || machine.version === node.replica.version
     this.isStale = isStale && isRunningVersion && !node.isBlank
-    this.#peer = peer
-    this.scheduler = scheduler
-    this.#name = name
   }
 
   get caller(): Caller {
@@ -77,7 +89,8 @@ export class ReadCall implements QueryCall {
   /** Linearizable, unless the call is stale (C1.3). */
   async read<T>(select: (state: unknown) => T): Promise<Awaited<T>> {
     const timed = reportIfSlow(this.node, this.#name, select)
-    if (this.isStale) return await this.schedule(() => timed(this.#state))
+    if (this.isStale) return await this.schedule(() => timed(this.#readLocalState()))
+
     // After an `await` in the operation, the scheduler no longer knows the client.
     return await this.scheduler.runFor(this.#requester, () => this.node.read(timed))
   }
@@ -96,87 +109,105 @@ export class ReadCall implements QueryCall {
   until<T>(select: (state: unknown) => T, isDone: (value: T) => boolean): Promise<T> {
     const { hold, node } = this
     if (hold === null) throw new TypeError('An operation that uses until needs the option waits: true')
+
     const timed = reportIfSlow(node, this.#name, select)
-    const tracked = reportIfSlow(
-      node,
-      this.#name,
-      guardRead(this.#name, (state) => void isDone(select(state))),
-    )
-    // Unlike a loop with `await`, callbacks run within the client's turn, and keep no old value alive.
+    const guarded = guardRead(this.#name, (state) => void isDone(select(state)))
+    const readDependencies = reportIfSlow(node, this.#name, guarded)
+
+    // Unlike a loop with `await`, callbacks run within the client's turn and keep no old value alive.
     return new Promise((resolve, reject) => {
-      const ends: (() => void)[] = []
-      const wake = (): void => {
-        if (ends.length === 0) return
-        for (const end of ends.splice(0)) end()
-        this.schedule(lookAgain).catch(reject)
-      }
-      const sleep = (cancel: () => void): void => {
+      // Empty unless the call is asleep, so that only the first of several wake-ups has an effect.
+      const cleanups: (() => void)[] = []
+
+      const sleep = (unsubscribe: () => void): void => {
         hold.addEventListener('abort', wake)
-        ends.push(cancel, node.defer(wake), () => hold.removeEventListener('abort', wake))
+        cleanups.push(unsubscribe, node.defer(wake), () => hold.removeEventListener('abort', wake))
       }
-      const look = (): void => {
-        const value = timed(this.#state)
-        if (isDone(value) || hold.aborted) resolve(value)
-        else sleep(node.waits.track(tracked, wake).wait.cancel)
+
+      const wake = (): void => {
+        if (cleanups.length === 0) return
+
+        for (const cleanup of cleanups.splice(0)) cleanup()
+        this.schedule(reevaluate).catch(reject)
       }
-      // Without a majority, the replica may be starting over, and then has no state.
-      const lookAgain = (): void =>
-        hold.aborted || node.replica.hasQuorum ? look() : sleep(node.replica.on('quorum', wake))
-      this.schedule(look).catch(reject)
+
+      const evaluate = (): void => {
+        const value = timed(this.#readLocalState())
+        if (isDone(value) || hold.aborted) {
+          resolve(value)
+        } else {
+          const { wait } = node.waits.track(readDependencies, wake)
+          sleep(wait.cancel)
+        }
+      }
+
+      const reevaluate = (): void => {
+        if (hold.aborted || node.replica.hasQuorum) {
+          evaluate()
+        } else {
+          // Without a majority, the replica may be starting over and have no state to read.
+          sleep(node.replica.on('quorum', wake))
+        }
+      }
+
+      this.schedule(evaluate).catch(reject)
     })
   }
 
-  /** Runs a task in the client's turn. @throws {RequestError} `cancelled` */
+  /**
+   * Runs a task in the client's turn.
+   *
+   * @throws {RequestError} `cancelled`
+   */
   protected async schedule<T>(task: () => T): Promise<Awaited<T>> {
     return await this.scheduler.call(this.#peer.client, 'handle', () => {
-      stopIfLeft(this.#requester)
+      throwIfDisconnected(this.#requester)
       return task()
     })
   }
 
   /**
-   * After its command, a call continues even without its client, because its code may have to complete the
-   * change (C1.6).
+   * A call that has submitted its command keeps running if the client disconnects, because the operation may
+   * have to complete the change (C1.6). It then runs under the client's bare name, which never counts as
+   * closed.
    */
   get #requester(): Requester {
     return this.hasSubmitted ? clientName(this.#peer.client) : this.#peer.client
   }
 
-  get #state(): unknown {
+  /** @throws {RequestError} `version-too-new` */
+  #readLocalState(): unknown {
     if (this.node.isOutdated) throw versionSwitched()
     return this.node.state
   }
 }
 
-type Retry = NonNullable<AnyOperation['retry']>
-
-/** For each node, settles when the retries that are due so far have their outcomes. */
-const lastRetries = new WeakMap<ServiceNode, Promise<unknown>>()
-
-/** Lets a waiting function depend on the whole state. */
-const readAll = (state: unknown): unknown => Object.keys(Object(state))
-
-/** Returns a promise that tells when somebody awaits it. `await` would bypass the `then` of a native one. */
-function observe<T>(promise: Promise<T>, onAwait: () => void): Promise<T> {
-  const use = (): Promise<T> => {
+/**
+ * Wraps a promise to detect whether anyone waits for it. The wrapper is a plain thenable, because `await`
+ * would bypass the `then` method of a native promise.
+ */
+function detectAwait<T>(promise: Promise<T>, onAwait: () => void): Promise<T> {
+  const markAwaited = (): Promise<T> => {
     onAwait()
     return promise
   }
+
   return {
     // biome-ignore lint/suspicious/noThenProperty: it stands for a promise.
-    then: (resolve, reject) => use().then(resolve, reject),
-    catch: (reject) => use().catch(reject),
-    finally: (end) => use().finally(end),
+    then: (resolve, reject) => markAwaited().then(resolve, reject),
+    catch: (reject) => markAwaited().catch(reject),
+    finally: (onSettled) => markAwaited().finally(onSettled),
     [Symbol.toStringTag]: 'Promise',
   }
 }
 
-const submitters: ProxyHandler<CommandCall> = {
-  // `await` looks up `then` on any object.
-  get: (call, name) =>
-    typeof name === 'symbol' || name === 'then'
-      ? undefined
-      : (input: unknown) => call.submitCommand(name, input),
+/** Turns `call.submit.NAME(input)` into `call.submitCommand(NAME, input)`. */
+const submitHandler: ProxyHandler<CommandCall> = {
+  get(call, name) {
+    // `await` looks up `then` on any object, which must not be mistaken for a command.
+    if (typeof name === 'symbol' || name === 'then') return undefined
+    return (input: unknown) => call.submitCommand(name, input)
+  },
 }
 
 export class CommandCall extends ReadCall implements Call {
@@ -187,8 +218,9 @@ export class CommandCall extends ReadCall implements Call {
   readonly #window: CommandWindow
   readonly #sender: Peer
   #hasFailed = false
-  /** The command's outcome, as long as the operation's code has not asked for it. */
-  #ignored: Promise<unknown> | null = null
+
+  /** The outcome of the submitted command, until the operation awaits it. */
+  #unawaitedOutcome: Promise<unknown> | null = null
 
   /** @param checked `null` in a hand-written route */
   constructor(
@@ -199,31 +231,35 @@ export class CommandCall extends ReadCall implements Call {
     window: CommandWindow,
   ) {
     super(instance, request, checked?.name ?? 'routes', scheduler)
-    const given = request.idempotency
-    this.idempotencyKey = given?.sequence === undefined ? given?.key : `${given.sequence}${given.key}`
     this.#checked = checked
     this.#window = window
     this.#sender = request.peer
-    this.#idempotency = checked?.operation.idempotent ? undefined : request.idempotency
+
+    const { idempotency } = request
+    this.idempotencyKey =
+      idempotency?.sequence === undefined ? idempotency?.key : `${idempotency.sequence}${idempotency.key}`
+
+    // The group need not remember the key of a command that is safe to repeat.
+    this.#idempotency = checked?.operation.idempotent ? undefined : idempotency
   }
 
   get submit(): Call['submit'] {
-    return new Proxy(this, submitters)
+    return new Proxy(this, submitHandler)
   }
 
   /**
-   * Returns how far a call has got that has failed. Its client is told so, and code that still runs must not
-   * change it.
+   * Marks the call as failed and returns how far it got. Because the client is about to be told this, code
+   * that is still running can no longer submit a command.
    */
-  fail(): Progress {
+  markFailed(): Progress {
     this.#hasFailed = true
     return this.progress
   }
 
   /** @throws {ServiceBug} `second-command` */
   submitCommand(name: string, input: unknown): Promise<unknown> {
-    // A retry of the call would get the first command's old outcome, but would compute the second from the
-    // new state (C1.4).
+    // With two commands, a retried call would get the stored outcome of the first but compute the second from
+    // a newer state (C1.4).
     if (this.hasSubmitted) {
       throw new ServiceBug(
         500,
@@ -233,57 +269,67 @@ export class CommandCall extends ReadCall implements Call {
       )
     }
     this.hasSubmitted = true
-    const retry = this.#checked?.operation.retry
-    const submitted =
-      retry === undefined
-        ? this.#submit(name, input)
-        : this.#submitWhenAllowed(retry, (retryOn) => this.#submit(name, input, retryOn))
-    // One log entry can confirm hundreds of commands. Their responses go before the client's new calls.
+
+    // One log entry can confirm hundreds of commands. The `encode` stage puts their responses ahead of the
+    // client's new calls.
+    const submitted = this.#submitWithRetries(name, input)
     const outcome = this.scheduler.after(this.#sender.client, 'encode', submitted, (result) => result)
-    this.#ignored = outcome
-    // Otherwise, a missing `await` would let a client end the process with an unhandled rejection.
+
+    // If the operation forgets to `await`, a client must not be able to crash the process with an unhandled
+    // rejection.
     outcome.catch(() => {})
-    return observe(outcome, () => {
-      this.#ignored = null
+
+    this.#unawaitedOutcome = outcome
+    return detectAwait(outcome, () => {
+      this.#unawaitedOutcome = null
     })
   }
 
   /**
-   * Returns the result of the operation's code. If that has not awaited its command, the call shares its
-   * outcome.
+   * Waits for the operation's result. If the operation did not await its command, this does, and fails if the
+   * command fails.
    */
   async finish(returned: unknown): Promise<unknown> {
     const result = await returned
-    if (this.#ignored !== null) await this.#ignored
+    if (this.#unawaitedOutcome !== null) await this.#unawaitedOutcome
     return result
   }
 
-  /**
-   * Returns the key by which the group recognizes the copies of this call's command; `undefined` if the call
-   * has none.
-   */
+  /** Returns the key by which the group recognizes duplicates of this call's command, if the call has one. */
   identify(command: string, retryOn?: string): Idempotency | undefined {
+    if (this.#idempotency === undefined) return undefined
+    const { key, sequence, notAfterMs } = this.#idempotency
+
+    // Compare the request as the client sent it, because a schema or the operation may add a different random
+    // value to each copy (C1.5).
     const checked = this.#checked
-    return (
-      this.#idempotency && {
-        client: this.identity.name,
-        key: this.#idempotency.key,
-        sequence: this.#idempotency.sequence,
-        notAfterMs: this.#idempotency.notAfterMs,
-        // The request as the client sent it: a schema or the code may add another random value to each copy
-        // (C1.5).
-        fingerprint: checked === null ? undefined : [checked.name, command, checked.input.given],
-        retryOn,
-        isOperator: !hasShare(this.identity),
-      }
-    )
+    const fingerprint = checked === null ? undefined : [checked.name, command, checked.input.original]
+
+    const isOperator = !hasShare(this.identity)
+    return { client: this.identity.name, key, sequence, notAfterMs, fingerprint, retryOn, isOperator }
   }
 
-  async #submit(name: string, input: unknown, retryOn?: string): Promise<unknown> {
+  #submitWithRetries(name: string, input: unknown): Promise<unknown> {
+    const checked = this.#checked
+    if (checked?.operation.retry === undefined) return this.#submitOnce(name, input)
+
+    return submitBlocking(this, {
+      checked,
+      retry: checked.operation.retry,
+      // `retry` implies `waits`, so the dispatcher has set the signal.
+      hold: this.hold as AbortSignal,
+      submit: (retryOn) => this.#submitOnce(name, input, retryOn),
+      schedule: (task) => this.schedule(task),
+    })
+  }
+
+  async #submitOnce(name: string, input: unknown, retryOn?: string): Promise<unknown> {
     if (this.#hasFailed) throw new QuorateError('Aborted', 'The call has already failed')
     if (this.isClosed) throw new QuorateError('Aborted', 'The client has disconnected')
+
     const idempotency = this.identify(name, retryOn)
-    // The code of the operation may fail without awaiting this command.
+
+    // Set this up front, because the operation may fail without waiting for the command.
     this.progress = 'in-doubt'
     try {
       const result = await this.#window.run(this.#sender, this.node.qualify(name), (onApplied) =>
@@ -292,56 +338,19 @@ export class CommandCall extends ReadCall implements Call {
       this.progress = 'applied'
       return result
     } catch (error) {
-      // The group does not remember the rejection that a blocking command waits out.
-      const isRemembered = !(error instanceof Rejection && error.code === retryOn)
-      const progress = progressAfter(error)
-      const isForAll = isRemembered && (idempotency !== undefined || this.idempotencyKey === undefined)
-      this.progress = progress === 'rejected' && !isForAll ? 'untouched' : progress
+      this.progress = this.#progressAfterFailure(error, retryOn)
       throw error
     }
   }
 
-  /**
-   * All attempts share one idempotency key, and the group remembers the rejection only of the last one
-   * (R10.8). So a client that retries gets an earlier success immediately, and no copy succeeds after the
-   * client was told otherwise.
-   */
-  async #submitWhenAllowed(
-    { on, when }: Retry,
-    submit: (retryOn?: string) => Promise<unknown>,
-  ): Promise<unknown> {
-    const { node, caller } = this
-    const { name, input } = this.#checked as CheckedCall
-    const hold = this.hold as AbortSignal
-    const { history } = node.replica
-    let triedIndex = -1
-    const isDue = (state: unknown): boolean => {
-      if (!checkSynchronous(name, when(state, input.parsed, caller))) return false
-      // If `when` disagrees with the reducer, the same state must not cause attempts without end.
-      readAll(state)
-      return history.at(triedIndex) !== node.state
-    }
-    const attempt = async (): Promise<{ readonly result: unknown } | null> => {
-      triedIndex = history.last
-      try {
-        return { result: await submit(on) }
-      } catch (error) {
-        if (error instanceof Rejection && error.code === on) return null
-        throw error
-      }
-    }
-    let success = hold.aborted ? null : await attempt()
-    while (success === null && !hold.aborted) {
-      await this.until(isDue, Boolean)
-      if (hold.aborted) break
-      // The waiting calls take turns. Otherwise, one new task would cost a command for each idle worker.
-      const turn = (lastRetries.get(node) ?? Promise.resolve()).then(() =>
-        this.schedule(() => (!hold.aborted && isDue(node.state) ? attempt() : null)),
-      )
-      lastRetries.set(node, Promise.allSettled([turn]))
-      success = await turn
-    }
-    if (success !== null) return success.result
-    return submit()
+  #progressAfterFailure(error: unknown, retryOn: string | undefined): Progress {
+    const progress = progressAfter(error)
+    if (progress !== 'rejected') return progress
+
+    // A rejection only applies to other copies of the call if the group remembers it. It does not for the
+    // rejection that a blocking command waits out, or if it was never given the client's key.
+    const willRetry = error instanceof Rejection && error.code === retryOn
+    const isKeyWithheld = this.idempotencyKey !== undefined && this.#idempotency === undefined
+    return willRetry || isKeyWithheld ? 'untouched' : 'rejected'
   }
 }

@@ -1,13 +1,11 @@
-// Names the queries and watches that block a node. Core does the same for the machine's functions.
+// Warns about queries and watches that block a node's event loop. `@quorate/core` does the same for the
+// machine's own functions.
 
 import type { NewEvent } from '../../service/reports.ts'
 
-const slowMs = 1000
+const slowThresholdMs = 1000
 
-/**
- * Returns `select` with a stopwatch. A call that takes a second or more becomes a warning in the timeline and
- * the log.
- */
+/** Wraps `select` so that a call that takes a second or more adds a warning to the timeline and the log. */
 export function reportIfSlow<State, T>(
   node: { record(event: NewEvent): void },
   name: string,
@@ -19,15 +17,16 @@ export function reportIfSlow<State, T>(
       return select(state)
     } finally {
       const durationMs = Math.round(performance.now() - startMs)
-      if (durationMs >= slowMs) {
-        const message = `The function of '${name}' has blocked this node for ${durationMs} ms. Use an index, or return pages`
-        node.record({
-          kind: 'warning',
-          level: 'warn',
-          message,
-          facts: { notice: 'slow-query', name, durationMs },
-        })
-      }
+      if (durationMs >= slowThresholdMs) node.record(createWarning(name, durationMs))
     }
+  }
+}
+
+function createWarning(name: string, durationMs: number): NewEvent {
+  return {
+    kind: 'warning',
+    level: 'warn',
+    message: `The function of '${name}' has blocked this node for ${durationMs} ms. Use an index, or return pages`,
+    facts: { notice: 'slow-query', name, durationMs },
   }
 }

@@ -1,22 +1,24 @@
-// Streams that resume. Every replica has the same state after the same entry, and keeps its last states in
-// its history. So a client only needs to know its position in the log: any node can continue from there.
+// Feeds that a client can resume at any node. Every replica has the same state after the same log entry, and
+// keeps its recent states in a history, so the client only has to remember its position in the log.
 //
-// A stream keeps no more than its client does: a position, and a cursor within the current step. It takes
-// each state from the history when it needs it. So a client that reads slowly, or not at all, keeps nothing
-// alive.
+// A feed holds little more than the client does: that position, and its progress toward the next one. Because
+// it fetches states from the history only when it needs them, a client that reads slowly or not at all keeps
+// no old state alive.
 
 import type { History } from '@quorate/core'
 import { RequestError } from '../../errors.ts'
 import type { Wait, Waits } from '../../service/waits.ts'
 import { type EventFeed, eventText } from '../open-calls/event-streams.ts'
 
-/** Returns a value as a server-sent event. */
+/** Formats a value as a server-sent event. */
 export type Format = (name: string, value: unknown) => string
 
 export interface Position {
   /** See `Waits.epoch`. */
   readonly epoch: string
+
   readonly index: number
+
   /** Identifies the selection or the value that the client has. Empty for events. */
   readonly digest: string
 }
@@ -25,56 +27,76 @@ export interface FeedOptions {
   readonly history: History<unknown>
   readonly waits: Waits
   readonly format: Format
+
   /** The client's last position; `undefined` if it has none. */
   readonly position: string | undefined
+
   readonly wake: () => void
 }
 
-/** `next` returns after this many characters, or after this many milliseconds. */
-const part = { length: 65_536, ms: 10 }
+/** `next` returns once it has collected this many characters, or has run for this long. */
+const batchMax = { length: 65_536, ms: 10 }
 
-/** The replica must be up to date when a feed is made: otherwise, the client could go back. */
+/** Matches `EPOCH.INDEX` or `EPOCH.INDEX.DIGEST`. The epoch itself contains a dot. */
+const positionPattern = /^(\w+\.\d+)\.(\d{1,15})(?:\.([\w-]{1,43}))?$/
+
+/** The replica must be up to date when a feed is created, or the client could be taken back in time. */
 export abstract class HistoryFeed implements EventFeed {
   protected readonly options: FeedOptions
-  /** The client is here once it has read all events so far, apart from those of the current step. */
-  protected position: Position | null
-  protected wait: Wait | null = null
-  #isResting = false
 
-  /** @throws {RequestError} `bad-request`: the position is malformed */
+  /** The last position that the feed reached; `null` until a new client has one. */
+  protected position: Position | null
+
+  /** Wakes the stream at the next change that concerns it. */
+  protected wait: Wait | null = null
+
+  #isPaused = false
+
+  /** @throws {RequestError} `bad-request` if the position is malformed */
   constructor(options: FeedOptions) {
     this.options = options
     this.position = options.position === undefined ? null : parsePosition(options.position)
   }
 
   /**
-   * Yields events until the client is up to date, or `''` to allow a pause. The caller can abandon it after
-   * each. So it must note its progress before it yields. `null` ends the stream.
+   * Yields events until the client is up to date. `''` offers a chance to pause, and `null` closes the
+   * stream. The caller may abandon the generator at any point and start a new one later, so progress must be
+   * recorded before each `yield`.
    */
-  protected abstract continue(): Iterable<string | null>
+  protected abstract generateEvents(): Iterable<string | null>
 
-  /** True if the client has all events up to `position`. */
+  /** False while the feed is partway between two positions. */
   protected abstract get isAtPosition(): boolean
 
+  protected get isWaitingForChange(): boolean {
+    return this.wait !== null && !this.wait.isOver
+  }
+
   next(): string | null {
-    if (this.#isResting) return ''
-    const endMs = performance.now() + part.ms
+    if (this.#isPaused) return ''
+
+    const endMs = performance.now() + batchMax.ms
     let text = ''
-    for (const event of this.continue()) {
-      if (event === null) return text || null
+
+    for (const event of this.generateEvents()) {
+      // Deliver the events collected so far before closing the stream.
+      if (event === null) return text === '' ? null : text
+
       text += event
-      if (text.length >= part.length) break
+      if (text.length >= batchMax.length) break
       if (performance.now() > endMs) {
-        this.#rest()
+        this.#pauseUntilNextTurn()
         break
       }
     }
     return text
   }
 
-  /** Otherwise, the position of a quiet stream would drop out of the history. */
+  /** Advances the position of a quiet stream, which would otherwise drop out of the history. */
   heartbeat(): string {
-    if (this.position === null || !this.isAtPosition || this.wait?.isOver !== false) return ''
+    if (this.position === null || !this.isAtPosition) return ''
+    if (this.wait === null || this.wait.isOver) return ''
+
     return this.moveTo({ ...this.position, index: this.wait.index })
   }
 
@@ -85,77 +107,100 @@ export abstract class HistoryFeed implements EventFeed {
   /** Sets the position, and returns the event that tells the client. */
   protected moveTo(position: Position): string {
     this.position = position
+
     const { epoch, index, digest } = position
-    return `id: ${epoch}.${index}${digest && `.${digest}`}\n${eventText('position', {})}`
+    const id = digest === '' ? `${epoch}.${index}` : `${epoch}.${index}.${digest}`
+    return `id: ${id}\n${eventText('position', {})}`
   }
 
-  /** Lets the node do other work, while a client catches up with many changes. */
-  #rest(): void {
-    this.#isResting = true
+  /** Lets the node do other work while a client catches up with many changes. */
+  #pauseUntilNextTurn(): void {
+    this.#isPaused = true
     setImmediate(() => {
-      this.#isResting = false
+      this.#isPaused = false
       this.options.wake()
     })
   }
 }
 
 function parsePosition(position: string): Position {
-  const [, epoch, index, digest = ''] = /^(\w+\.\d+)\.(\d{1,15})(?:\.([\w-]{1,43}))?$/.exec(position) ?? []
+  const [, epoch, index, digest = ''] = positionPattern.exec(position) ?? []
   if (epoch !== undefined) return { epoch, index: Number(index), digest }
   throw new RequestError(400, 'bad-request', `last-event-id must be the id of an event (got '${position}')`)
 }
 
 /**
- * Reports each event that the client may see. It never skips one: if the history lacks an entry, the stream
- * ends (C5.3).
+ * Streams the machine's events that the client may see. It never skips one, so the stream closes if the
+ * history no longer has an entry (C5.3).
  */
 export class MachineEvents extends HistoryFeed {
-  readonly #includes: (event: unknown) => boolean
-  /** Number of events of the next entry that were already sent or left out. */
-  #handled = 0
-  /** True if one of them was sent. Otherwise, a position would tell the client when others have events. */
-  #owesPosition = false
+  readonly #isVisible: (event: unknown) => boolean
+
+  /** Progress within the events of the entry that follows `position`. */
+  #nextEventIndex = 0
+
+  /** True if one of that entry's events was sent to the client. */
+  #hasSentFromEntry = false
 
   /**
-   * @throws {RequestError} `too-old`, `superseded`, `bad-request`: this node cannot continue from the
+   * @throws {RequestError} `too-old`, `superseded`, `bad-request` if this node cannot resume from the
    * position
    */
-  constructor(includes: (event: unknown) => boolean, options: FeedOptions) {
+  constructor(isVisible: (event: unknown) => boolean, options: FeedOptions) {
     super(options)
-    this.#includes = includes
-    const rejection = this.position && this.#checkPosition(this.position)
-    if (rejection) throw rejection
+    this.#isVisible = isVisible
+
+    const error = this.position === null ? null : this.#findResumeError(this.position)
+    if (error !== null) throw error
   }
 
   protected get isAtPosition(): boolean {
-    return this.#handled === 0
+    return this.#nextEventIndex === 0
   }
 
-  protected *continue(): Iterable<string | null> {
+  protected *generateEvents(): Iterable<string | null> {
     const { history, waits, format, wake } = this.options
-    if (this.wait?.isOver === false) return
+    if (this.isWaitingForChange) return
+
+    // A new client starts at the end of the log.
     if (this.position === null) yield this.moveTo({ epoch: waits.epoch, index: history.last, digest: '' })
+
+    // Skip the entries without events that were applied during the wait.
     const { epoch, index, digest } = this.position as Position
     this.position = { epoch, index: this.wait?.index ?? index, digest }
     this.wait = null
-    if (this.#checkPosition(this.position) !== null) return yield null
-    for (const { index, events } of history.since(this.position.index)) {
-      while (this.#handled < events.length) {
-        const event = events[this.#handled++]
-        const isIncluded = this.#includes(event)
-        this.#owesPosition ||= isIncluded
-        yield isIncluded ? format('event', event) : ''
-      }
-      const text = this.moveTo({ epoch, index, digest })
-      const isDue = this.#owesPosition
-      this.#handled = 0
-      this.#owesPosition = false
-      yield isDue ? text : ''
+
+    if (this.#findResumeError(this.position) !== null) {
+      yield null
+      return
     }
+
+    for (const { index: entryIndex, events } of history.since(this.position.index)) {
+      while (this.#nextEventIndex < events.length) {
+        const event = events[this.#nextEventIndex]
+        this.#nextEventIndex += 1
+
+        const isVisible = this.#isVisible(event)
+        if (isVisible) this.#hasSentFromEntry = true
+        yield isVisible ? format('event', event) : ''
+      }
+      yield this.#finishEntry({ epoch, index: entryIndex, digest })
+    }
+
     this.wait = waits.trackEvents(wake)
   }
 
-  #checkPosition({ epoch, index }: Position): RequestError | null {
+  #finishEntry(position: Position): string {
+    const positionEvent = this.moveTo(position)
+    const hasSent = this.#hasSentFromEntry
+    this.#nextEventIndex = 0
+    this.#hasSentFromEntry = false
+
+    // A position without any events would reveal when other clients get theirs.
+    return hasSent ? positionEvent : ''
+  }
+
+  #findResumeError({ epoch, index }: Position): RequestError | null {
     const { history, waits } = this.options
     if (epoch !== waits.epoch || index > history.last) {
       return new RequestError(
@@ -164,6 +209,7 @@ export class MachineEvents extends HistoryFeed {
         'The group was upgraded, forced or restored since this event. Start over without last-event-id',
       )
     }
+
     if (index >= history.first) return null
     return new RequestError(
       410,

@@ -1,5 +1,14 @@
-// The watch of a function of the state. Whenever something has changed that the function has read, it leads
-// the client from its position to this node's current state. So a slow client skips the states in between.
+// Streams the result of a function of the state. Whenever something that the function read has changed, the
+// feed takes the client from its position directly to this node's current state, so a slow client skips the
+// states in between.
+//
+// If the function returns a plain value, that value is sent whole each time it changes. If it returns rows of
+// a table (a selection), the client first gets a listing of all rows, and from then on a diff between two
+// states.
+//
+// Listings and diffs can be long, so the feed records its progress in a `Transfer` and can pause after any
+// row. A slow listing may even outlast the history. It is then interrupted by a diff, which moves the client
+// to a newer state from which the listing continues.
 
 import { createHash } from 'node:crypto'
 import { Selection } from '@quorate/core/internal'
@@ -7,157 +16,220 @@ import { eventText } from '../open-calls/event-streams.ts'
 import { type FeedOptions, HistoryFeed, type Position } from './history-feed.ts'
 import type { ShownRows } from './shown-rows.ts'
 
-/** The rows that are on their way to the client. */
-interface Step {
+/** The rows that are being sent. At least one of `diff` and `listing` is set, and the diff goes first. */
+interface Transfer {
   readonly selection: Selection
-  /** The entry to which the changes lead. `null` while the client's rows are those at its position. */
-  changes: { readonly to: number; lastKey?: string; hasSent?: boolean } | null
-  /** The first list of the rows. `null` once it is complete. */
-  listing: { cursor?: string } | null
+  diff: Diff | null
+  readonly listing: Listing | null
 }
 
-export class LiveQuery extends HistoryFeed {
-  readonly #select: (state: unknown) => unknown
-  /** `null` if the client gets the rows as they are. */
-  readonly #shown: ShownRows | null
-  #step: Step | null = null
-  /**
-   * True until the client knows that it is up to date. It gets a position then, even if nothing has changed.
-   */
-  #isOpening = true
+interface Diff {
+  /** The log entry that the diff leads to, starting from the client's position. */
+  readonly toIndex: number
 
-  constructor(select: (state: unknown) => unknown, shown: ShownRows | null, options: FeedOptions) {
-    super(options)
-    this.#select = select
-    this.#shown = shown
-  }
+  lastKey?: string
+  hasSentChange?: boolean
+}
 
-  protected get isAtPosition(): boolean {
-    return this.#step === null
-  }
-
-  protected *continue(): Iterable<string> {
-    while (this.#step !== null || this.wait?.isOver !== false) {
-      const step = this.#step
-      if (step === null || this.#mustEvaluate(step)) yield this.#evaluate()
-      else if (step.changes !== null) yield* this.#sendChanges(step, step.changes)
-      else yield* this.#sendRows(step)
-    }
-  }
-
-  /**
-   * A slow client may need longer for its first list than the history lasts. It gets the changes in between
-   * then.
-   */
-  #mustEvaluate({ changes }: Step): boolean {
-    const { first, last } = this.options.history
-    if (changes === null) this.#skipUnchanged()
-    const position = this.position as Position
-    if (!this.#isKnown(position) || (changes !== null && changes.to > last)) return true
-    return changes === null && position.index < Math.floor((first + last) / 2)
-  }
-
-  #skipUnchanged(): void {
-    if (this.position !== null && this.wait !== null) {
-      this.position = { ...this.position, index: this.wait.index }
-    }
-  }
-
-  #isKnown({ epoch, index }: Position): boolean {
-    const { waits, history } = this.options
-    return epoch === waits.epoch && history.first <= index && index <= history.last
-  }
-
-  #evaluate(): string {
-    const { history, waits, format, wake } = this.options
-    // After a part of some changes, the client's rows are those of no entry.
-    const isTorn = Boolean(this.#step?.changes)
-    if (!isTorn) this.#skipUnchanged()
-    this.wait?.cancel()
-    const { result, wait } = waits.track((state) => {
-      const value = this.#select(state)
-      const selection = Selection.of(value)
-      if (this.#shown === null) return selection ?? format('value', value)
-      if (selection === null) {
-        throw new TypeError('With show, a watch must return a table, or its range, prefix or where')
-      }
-      this.#shown.trackSample(selection, history.at(history.last), state)
-      return selection
-    }, wake)
-    this.wait = wait
-    const earlier = this.position
-    const isValue = typeof result === 'string'
-    const digest = `${isValue ? 'v' : 'r'}${hash(isValue ? result : result.id + (this.#shown?.id ?? ''))}`
-    if (
-      earlier !== null &&
-      !this.#isOpening &&
-      earlier.epoch === waits.epoch &&
-      earlier.digest[0] !== digest[0]
-    ) {
-      throw new TypeError(
-        "A watch must always return rows of a table, or never. For no rows, return table.range({ below: '' })",
-      )
-    }
-    const now = { epoch: waits.epoch, index: history.last, digest }
-    if (isValue) return this.#sendValue(result, earlier, now)
-    if (earlier?.digest === digest && this.#isKnown(earlier) && !isTorn) {
-      this.#shown?.check(result, { earlier: history.at(earlier.index), later: history.at(now.index) })
-      this.#step = { selection: result, changes: { to: now.index }, listing: this.#step?.listing ?? null }
-      return ''
-    }
-    this.position = now
-    this.#step = { selection: result, changes: null, listing: {} }
-    return earlier === null ? '' : startOver
-  }
-
-  #sendValue(text: string, earlier: Position | null, now: Position): string {
-    const mustStartOver =
-      earlier !== null && (earlier.epoch !== now.epoch || earlier.digest[0] !== now.digest[0])
-    const isNew = mustStartOver || earlier?.digest !== now.digest
-    return `${mustStartOver ? startOver : ''}${isNew ? text : ''}${this.#finish(now, isNew)}`
-  }
-
-  *#sendChanges(step: Step, changes: NonNullable<Step['changes']>): Iterable<string> {
-    const { history, format } = this.options
-    const position = this.position as Position
-    const states = { earlier: history.at(position.index), later: history.at(changes.to) }
-    const compared =
-      this.#shown?.compare(step.selection, states, changes.lastKey, step.listing === null) ??
-      step.selection.compare(states.earlier, states.later, changes.lastKey)
-    for (const change of compared) {
-      const isChange = typeof change !== 'string'
-      changes.lastKey = isChange ? change.key : change
-      changes.hasSent ||= isChange
-      yield isChange ? format('change', change) : ''
-    }
-    step.changes = null
-    this.position = { ...position, index: changes.to }
-    if (step.listing === null) yield this.#finish(this.position, changes.hasSent === true)
-  }
-
-  *#sendRows({ selection, listing }: Step): Iterable<string> {
-    const { history, format } = this.options
-    const position = this.position as Position
-    const progress = listing as NonNullable<Step['listing']>
-    const state = history.at(position.index)
-    for (const [cursor, row, key] of selection.list(state, progress.cursor)) {
-      progress.cursor = cursor
-      const after = this.#shown === null ? row : this.#shown.show(row, key, state)
-      yield after === undefined ? '' : format('change', { key, after })
-    }
-    yield this.#finish(position, true)
-  }
-
-  #finish(position: Position, hasChanged: boolean): string {
-    const text = this.moveTo(position)
-    const isDue = hasChanged || this.#isOpening
-    this.#step = null
-    this.#isOpening = false
-    return isDue ? text : ''
-  }
+interface Listing {
+  cursor?: string
 }
 
 /** Tells the client that the next events describe the whole result again (C5.3). */
 const startOver = eventText('start-over', {})
 
-const hash = (text: string): string => createHash('sha256').update(text).digest('base64url').slice(0, 16)
+/** The first character of a digest, which tells what kind of result the client has. */
+const digestTags = { value: 'v', rows: 'r' }
+
+const hashLength = 16
+
+export class LiveQuery extends HistoryFeed {
+  readonly #select: (state: unknown) => unknown
+
+  /** `null` if the client gets the rows unchanged. */
+  readonly #shownRows: ShownRows | null
+
+  /** While this is set, so is `position`. */
+  #transfer: Transfer | null = null
+
+  /**
+   * True until the client gets its first position, which tells it that it is up to date even if nothing
+   * changed.
+   */
+  #isOpening = true
+
+  constructor(select: (state: unknown) => unknown, shownRows: ShownRows | null, options: FeedOptions) {
+    super(options)
+    this.#select = select
+    this.#shownRows = shownRows
+  }
+
+  protected get isAtPosition(): boolean {
+    return this.#transfer === null
+  }
+
+  protected *generateEvents(): Iterable<string> {
+    while (this.#transfer !== null || !this.isWaitingForChange) {
+      const transfer = this.#transfer
+      if (transfer?.diff === null) this.#skipUnchangedEntries()
+
+      if (transfer === null || !this.#canContinue(transfer)) {
+        yield this.#evaluate()
+      } else if (transfer.diff !== null) {
+        yield* this.#sendDiff(transfer, transfer.diff)
+      } else {
+        yield* this.#sendListing(transfer.selection, transfer.listing as Listing)
+      }
+    }
+  }
+
+  #canContinue({ diff }: Transfer): boolean {
+    const { first, last } = this.options.history
+    const position = this.position as Position
+    if (!this.#isInHistory(position)) return false
+    if (diff !== null) return diff.toIndex <= last
+
+    // Interrupt a listing when its state reaches the older half of the history, while a diff is still
+    // possible.
+    return position.index >= Math.floor((first + last) / 2)
+  }
+
+  /** Advances the position past the entries that did not affect the result. */
+  #skipUnchangedEntries(): void {
+    if (this.position !== null && this.wait !== null) {
+      this.position = { ...this.position, index: this.wait.index }
+    }
+  }
+
+  #isInHistory({ epoch, index }: Position): boolean {
+    const { waits, history } = this.options
+    return epoch === waits.epoch && history.first <= index && index <= history.last
+  }
+
+  /** Runs the function on the current state, and either sends its value or starts to transfer its rows. */
+  #evaluate(): string {
+    const { history, waits, wake } = this.options
+
+    // After an incomplete diff, the client's rows match no state in the log.
+    const isTorn = Boolean(this.#transfer?.diff)
+    if (!isTorn) this.#skipUnchangedEntries()
+
+    this.wait?.cancel()
+    const { result, wait } = waits.track((state) => this.#readResult(state), wake)
+    this.wait = wait
+
+    const from = this.position
+    const to = { epoch: waits.epoch, index: history.last, digest: this.#computeDigest(result) }
+    if (!this.#isOpening && from?.epoch === to.epoch && !isSameKind(from, to)) {
+      throw new TypeError(
+        "A watch must always return rows of a table, or never. For no rows, return table.range({ below: '' })",
+      )
+    }
+
+    if (typeof result === 'string') return this.#sendValue(result, from, to)
+
+    const canDiff = from?.digest === to.digest && this.#isInHistory(from) && !isTorn
+    if (canDiff) {
+      this.#shownRows?.checkSample(result, { earlier: history.at(from.index), later: history.at(to.index) })
+      const listing = this.#transfer?.listing ?? null
+      this.#transfer = { selection: result, diff: { toIndex: to.index }, listing }
+      return ''
+    }
+
+    this.position = to
+    this.#transfer = { selection: result, diff: null, listing: {} }
+    return from === null ? '' : startOver
+  }
+
+  /** Returns the selected rows, or the formatted event for a plain value. */
+  #readResult(trackedState: unknown): Selection | string {
+    const { history, format } = this.options
+    const value = this.#select(trackedState)
+    const selection = Selection.of(value)
+    if (this.#shownRows === null) return selection ?? format('value', value)
+
+    if (selection === null) {
+      throw new TypeError('With show, a watch must return a table, or its range, prefix or where')
+    }
+    this.#shownRows.trackSample(selection, history.at(history.last), trackedState)
+    return selection
+  }
+
+  #computeDigest(result: Selection | string): string {
+    if (typeof result === 'string') return digestTags.value + hash(result)
+    return digestTags.rows + hash(result.id + (this.#shownRows?.id ?? ''))
+  }
+
+  #sendValue(valueEvent: string, from: Position | null, to: Position): string {
+    const mustStartOver = from !== null && (from.epoch !== to.epoch || !isSameKind(from, to))
+    if (mustStartOver) return startOver + valueEvent + this.#finish(to)
+
+    const hasChanged = from?.digest !== to.digest
+    return hasChanged ? valueEvent + this.#finish(to) : this.#finishUnchanged(to)
+  }
+
+  *#sendDiff(transfer: Transfer, diff: Diff): Iterable<string> {
+    const { history, format } = this.options
+    const position = this.position as Position
+    const states = { earlier: history.at(position.index), later: history.at(diff.toIndex) }
+    const hasAllRows = transfer.listing === null
+    const changes =
+      this.#shownRows === null
+        ? transfer.selection.compare(states.earlier, states.later, diff.lastKey)
+        : this.#shownRows.compare(transfer.selection, states, diff.lastKey, hasAllRows)
+
+    for (const change of changes) {
+      if (typeof change === 'string') {
+        // A bare key is not a change, only a chance to pause.
+        diff.lastKey = change
+        yield ''
+      } else {
+        diff.lastKey = change.key
+        diff.hasSentChange = true
+        yield format('change', change)
+      }
+    }
+
+    transfer.diff = null
+    this.position = { ...position, index: diff.toIndex }
+    if (!hasAllRows) return
+
+    yield diff.hasSentChange ? this.#finish(this.position) : this.#finishUnchanged(this.position)
+  }
+
+  *#sendListing(selection: Selection, listing: Listing): Iterable<string> {
+    const { history, format } = this.options
+    const position = this.position as Position
+    const state = history.at(position.index)
+
+    for (const [cursor, row, key] of selection.list(state, listing.cursor)) {
+      listing.cursor = cursor
+      const after = this.#shownRows === null ? row : this.#shownRows.show(row, key, state)
+      yield after === undefined ? '' : format('change', { key, after })
+    }
+
+    yield this.#finish(position)
+  }
+
+  /** Completes an update, and returns the event with the client's new position. */
+  #finish(position: Position): string {
+    this.#transfer = null
+    this.#isOpening = false
+    return this.moveTo(position)
+  }
+
+  /** Completes an update that changed nothing, which only a newly connected client needs to hear about. */
+  #finishUnchanged(position: Position): string {
+    const wasOpening = this.#isOpening
+    const positionEvent = this.#finish(position)
+    return wasOpening ? positionEvent : ''
+  }
+}
+
+function isSameKind(a: Position, b: Position): boolean {
+  return a.digest[0] === b.digest[0]
+}
+
+function hash(text: string): string {
+  return createHash('sha256').update(text).digest('base64url').slice(0, hashLength)
+}

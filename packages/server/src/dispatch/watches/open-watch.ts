@@ -1,14 +1,19 @@
-// Opens the stream of a watch.
+// Opens the event stream of a watch. The watch's `open` function returns one of two sources:
+//
+// - A custom feed, which is a function that produces the values itself.
+// - Something to follow in the log: a function of the state, or the machine's events. Such a stream has
+//   positions, so the client can resume it at any node.
 
 import type { Readable } from 'node:stream'
 import { typedJson } from '@quorate/client/internal'
+import type { Replica } from '@quorate/core'
 import { Selection } from '@quorate/core/internal'
 import type { WatchCall } from '../../service/call.ts'
 import type { Feed, Followed, FollowedEvents, Since, WatchOperation } from '../../service/operation.ts'
 import { checkSynchronous } from '../../service/shorthand.ts'
 import type { Wait } from '../../service/waits.ts'
 import { createFormat } from '../encoding/results.ts'
-import { blameQuery, type Failures } from '../failures.ts'
+import { type Failures, wrapQueryError } from '../failures.ts'
 import type { EventFeed, StreamOptions } from '../open-calls/event-streams.ts'
 import { eventText, openEventStream } from '../open-calls/event-streams.ts'
 import type { CheckedCall } from '../request.ts'
@@ -20,21 +25,40 @@ import { LiveQuery } from './live-query.ts'
 import { ShownRows } from './shown-rows.ts'
 
 class StreamCall extends ReadCall implements WatchCall {
-  readonly ends: (() => void)[] = []
-  wakeStream = (): void => {}
-  readonly wake = (): void => this.wakeStream()
+  readonly #cleanups: (() => unknown)[] = []
+
+  /** Set once the stream exists. The operation can get hold of `wake` before that, hence the indirection. */
+  onWake: (() => void) | null = null
+
+  readonly wake = (): void => this.onWake?.()
 
   follow<Value>(select: (state: unknown) => Value, show?: Followed['show']): Followed<Value> {
     return { select, show }
   }
 
-  defer(end: () => void): void {
-    this.ends.push(end)
+  defer(cleanup: () => void): void {
+    this.#cleanups.push(cleanup)
+  }
+
+  /**
+   * Runs the deferred functions. One that throws or rejects must not crash the node or keep the others from
+   * running.
+   */
+  close(onError: (error: unknown) => void): void {
+    for (const cleanup of this.#cleanups.splice(0)) {
+      try {
+        const result = cleanup()
+        if (result instanceof Promise) result.catch(onError)
+      } catch (error) {
+        onError(error)
+      }
+    }
   }
 }
 
 /**
- * The stream ends when the group switches to another version, and its client then opens that version's watch.
+ * Opens a watch. Its stream closes when the group switches versions, and the client then reopens it with the
+ * new version.
  */
 export async function openWatch(
   checked: CheckedCall<WatchOperation>,
@@ -44,67 +68,95 @@ export async function openWatch(
   const { instance, operation, name, request, input } = checked
   const { node } = instance
   const call = new StreamCall(instance, request, name, scheduler)
-  const close = (): void => {
-    for (const end of call.ends.splice(0)) runCallback(end, failures.log.error)
-  }
+  const close = (): void => call.close(failures.log.error)
+
   try {
-    const opened = await operation.open(input.parsed, call)
+    const source = await operation.open(input.parsed, call)
     const feed =
-      typeof opened === 'function' ? readFeed(opened, checked, call) : await followLog(opened, checked, call)
+      typeof source === 'function'
+        ? adaptCustomFeed(source, checked, call)
+        : await followLog(source, checked, call)
     call.defer(() => feed.close())
+
+    // Also wake the stream when this version of the service closes, and when the majority returns.
     call.defer(node.defer(call.wake))
     call.defer(node.replica.on('quorum', call.wake))
-    let hasFailed = false
-    const next = (): string | null => {
-      try {
-        if (hasFailed || node.isOutdated) return null
-        return node.isReadable ? feed.next() : ''
-      } catch (error) {
-        hasFailed = true
-        const { code, message, details } = failures.describe(blameQuery(name, error), {
-          codec: request.codec,
-        })
-        return eventText('failed', { ...details, code, message })
-      }
+
+    const openFeed = (wake: () => void): EventFeed => {
+      call.onWake = wake
+      return { ...superviseFeed(feed, checked, failures), close }
     }
-    const open = (wake: () => void): EventFeed => {
-      call.wakeStream = wake
-      return { next, close, heartbeat: () => (hasFailed ? '' : (feed.heartbeat?.() ?? '')) }
-    }
-    return openEventStream(options, request.peer, open, !operation.worksWithoutMajority)
+    return openEventStream(options, request.peer, openFeed, {
+      needsMajority: !operation.worksWithoutMajority,
+    })
   } catch (error) {
     close()
     throw error
   }
 }
 
-function readFeed(feed: Feed<unknown>, checked: CheckedCall, { node, wake }: StreamCall): EventFeed {
-  const { name } = checked
-  const { waits } = node
-  const format = createFormat(checked)
-  let last: { readonly epoch: string; readonly wait: Wait } | null = null
-  const read = reportIfSlow(node, name, (state) => {
-    const since = last?.epoch === waits.epoch ? lookBack(node.replica, last.wait.index) : null
-    const values = checkSynchronous(name, feed(state as never, since))
-    return values?.map((value) => format('item', value)).join('') ?? null
-  })
-  const close = (): void => last?.wait.cancel()
-  // The feeds of `admin` must also work while the replica has no state.
-  if (checked.instance.version.machine === undefined) return { next: () => read(undefined), close }
+/** Runs a feed only while its version can read the state, and turns an error into a final `failed` event. */
+function superviseFeed(
+  feed: EventFeed,
+  { instance, name, request }: CheckedCall,
+  failures: Failures,
+): Omit<EventFeed, 'close'> {
+  const { node } = instance
+  let hasFailed = false
+
   return {
     next() {
-      const { result, wait } = waits.track(read, wake)
-      close()
-      last = { epoch: waits.epoch, wait }
-      return result
+      try {
+        if (hasFailed || node.isOutdated) return null
+        return node.isReadable ? feed.next() : ''
+      } catch (error) {
+        hasFailed = true
+        const failure = failures.describe(wrapQueryError(name, error), { codec: request.codec })
+        return eventText('failed', { ...failure.details, code: failure.code, message: failure.message })
+      }
     },
-    close,
+
+    heartbeat() {
+      if (hasFailed) return ''
+      return feed.heartbeat?.() ?? ''
+    },
   }
 }
 
-/** Returns `null` if the history no longer has the entry. */
-function lookBack({ history }: StreamCall['node']['replica'], index: number): Since | null {
+/** Formats the values of a custom feed, and wakes the stream when something that the feed read changes. */
+function adaptCustomFeed(feed: Feed<unknown>, checked: CheckedCall, { node, wake }: StreamCall): EventFeed {
+  const { name } = checked
+  const { waits } = node
+  const format = createFormat(checked)
+
+  let lastRead: { readonly epoch: string; readonly wait: Wait } | null = null
+  const cancelWait = (): void => lastRead?.wait.cancel()
+
+  const read = reportIfSlow(node, name, (state) => {
+    const since = lastRead?.epoch === waits.epoch ? changesSince(node.replica, lastRead.wait.index) : null
+    const values = checkSynchronous(name, feed(state as never, since))
+    return values?.map((value) => format('item', value)).join('') ?? null
+  })
+
+  // The feeds of a stateless service such as `admin` must also work while the replica has no state.
+  const isStateless = checked.instance.version.machine === undefined
+  if (isStateless) return { next: () => read(undefined), close: cancelWait }
+
+  return {
+    next() {
+      const { result, wait } = waits.track(read, wake)
+      cancelWait()
+      lastRead = { epoch: waits.epoch, wait }
+      return result
+    },
+    close: cancelWait,
+  }
+}
+
+/** Returns the changes after a log entry, or `null` if the history no longer has that entry. */
+function changesSince({ history }: Replica, index: number): Since | null {
   if (index < history.first || index > history.last) return null
+
   return {
     entries: () => history.since(index),
     *changes(rows) {
@@ -123,10 +175,12 @@ async function followLog(
 ): Promise<EventFeed> {
   const { node, wake } = call
   const { name, request } = checked
-  // After this read, the replica has applied every entry that the client can have seen at another node
+
+  // After this read, the replica has applied every entry that the client could have seen at another node
   // (C5.1).
   await call.read(() => undefined)
   if (node.isOutdated) throw versionSwitched()
+
   const { waits, replica } = node
   const options = {
     history: replica.history,
@@ -136,32 +190,25 @@ async function followLog(
     wake,
   }
   if ('includesEvent' in followed) return new MachineEvents(followed.includesEvent, options)
+
   const select = guardRead(name, (state) => checkSynchronous(name, followed.select(state as never)))
-  return new LiveQuery(reportIfSlow(node, name, select), showRows(followed, checked, call), options)
+  return new LiveQuery(reportIfSlow(node, name, select), createShownRows(followed, checked, call), options)
 }
 
-function showRows({ show }: Followed, { name, request }: CheckedCall, call: StreamCall): ShownRows | null {
+function createShownRows(
+  { show }: Followed,
+  { name, request }: CheckedCall,
+  call: StreamCall,
+): ShownRows | null {
   if (show === undefined) return null
-  const run = (given: unknown[]) => checkSynchronous(name, show(...(given as Parameters<typeof show>)))
-  const timed = reportIfSlow(call.node, name, guardRead(name, run))
-  const id = JSON.stringify([
-    request.body,
-    typedJson.encode(call.caller),
-    call.identity.role,
-    call.identity.prefixes,
-  ])
-  return new ShownRows((...given) => timed(given), id)
-}
 
-/**
- * Runs a callback of a service. Neither its error nor its rejected promise may stop the node, or other
- * callbacks.
- */
-function runCallback(callback: () => unknown, report: (error: unknown) => void): void {
-  try {
-    const result = callback()
-    if (result instanceof Promise) result.catch(report)
-  } catch (error) {
-    report(error)
-  }
+  const showSynchronously = (args: unknown[]) =>
+    checkSynchronous(name, show(...(args as Parameters<typeof show>)))
+  const timed = reportIfSlow(call.node, name, guardRead(name, showSynchronously))
+
+  // `show` may depend on the input and on the caller, so a stream can only resume if both are unchanged.
+  const { role, prefixes } = call.identity
+  const id = JSON.stringify([request.body, typedJson.encode(call.caller), role, prefixes])
+
+  return new ShownRows((...args) => timed(args), id)
 }

@@ -1,12 +1,13 @@
-// The rows of a watch as its `show` filters and reshapes them.
+// Applies a watch's `show` function, which filters and reshapes its rows.
 //
-// A stream does not remember what it has sent. To learn what the client has, it shows the earlier row again,
-// in the earlier state. So any node can resume the stream, and a change costs the same however many rows are
-// selected.
+// A stream does not remember what it sent. To find out what the client has, it calls `show` again with the
+// earlier row and the earlier state. This lets any node resume the stream, and makes the cost of a change
+// independent of the number of selected rows.
 //
-// In return, `show` runs only for rows that have changed. To notice other changes, each stream would need a
-// read set for each row, or would have to show all rows after each command. So whatever `show` reads of the
-// state must change together with its row. Outside of production, `check` looks for violations in a sample.
+// The trade-off is that `show` only runs for rows that changed. Noticing other changes would take a read set
+// for every row of every stream, or a pass over all rows after each command. Anything that `show` reads from
+// the state must therefore change together with its row. Outside of production, `checkSample` tests a few
+// rows for violations.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Change } from '@quorate/client'
@@ -24,8 +25,10 @@ const sampledRowsMax = 4
 
 export class ShownRows {
   readonly show: Show
-  /** Identifies all that `show` may depend on, apart from its arguments. */
+
+  /** Identifies everything that `show` may depend on, apart from its arguments. */
   readonly id: string
+
   readonly #isGuarded = guardByDefault()
 
   constructor(show: Show, id: string) {
@@ -34,10 +37,10 @@ export class ShownRows {
   }
 
   /**
-   * Like `Selection.compare`, but leaves out the changes that the client cannot see.
+   * Like `Selection.compare`, but yields only a bare key for a change that the client would not notice.
    *
-   * @param hasAllRows false during the first list. A row may then move into the listed part of an index, and
-   * look the same
+   * @param hasAllRows false during the initial listing. A row can then move into the part of an index that
+   * was already listed, and must be sent even if it looks the same
    */
   *compare(
     selection: Selection,
@@ -50,28 +53,35 @@ export class ShownRows {
         yield change
         continue
       }
+
       const { key } = change
       const before = change.before === undefined ? undefined : this.show(change.before, key, earlier)
       const after = change.after === undefined ? undefined : this.show(change.after, key, later)
-      const isKnown = (hasAllRows || after === undefined) && isDeepStrictEqual(before, after)
-      yield isKnown ? key : { key, after }
+
+      const isRedundant = (hasAllRows || after === undefined) && isDeepStrictEqual(before, after)
+      yield isRedundant ? key : { key, after }
     }
   }
 
   /**
-   * Shows the sample with a state that records reads. A change of these then wakes the stream, which calls
-   * `check`.
+   * Runs `show` on the sample with a state that records reads, so that a change to what it read wakes the
+   * stream, which then calls `checkSample`.
    */
-  trackSample(selection: Selection, state: unknown, recording: unknown): void {
-    for (const [key, row] of this.#sample(selection, state)) this.show(row, key, recording)
+  trackSample(selection: Selection, state: unknown, trackedState: unknown): void {
+    for (const [key, row] of this.#sample(selection, state)) this.show(row, key, trackedState)
   }
 
-  /** @throws {TypeError} a row of the sample is unchanged, but is shown differently */
-  check(selection: Selection, { earlier, later }: States): void {
-    const rows = this.#sample(selection, earlier)
+  /** @throws {TypeError} if a sampled row is unchanged but `show` returns something different for it */
+  checkSample(selection: Selection, { earlier, later }: States): void {
+    const earlierRows = this.#sample(selection, earlier)
+
     for (const [key, row] of this.#sample(selection, later)) {
-      if (!isDeepStrictEqual(rows.get(key), row)) continue
-      if (isDeepStrictEqual(this.show(row, key, earlier), this.show(row, key, later))) continue
+      const hasRowChanged = !isDeepStrictEqual(earlierRows.get(key), row)
+      if (hasRowChanged) continue
+
+      const looksTheSame = isDeepStrictEqual(this.show(row, key, earlier), this.show(row, key, later))
+      if (looksTheSame) continue
+
       throw new TypeError(
         'The result of show has changed, but its row has not, so clients would miss this. ' +
           'Let the reducer change the row, too, or follow an array instead of rows',
@@ -79,11 +89,14 @@ export class ShownRows {
     }
   }
 
+  /** Returns the first few selected rows by key, or none in production. */
   #sample(selection: Selection, state: unknown): Map<string, unknown> {
     const rows = new Map<string, unknown>()
     if (!this.#isGuarded) return rows
+
     for (const [, row, key] of selection.list(state, undefined)) {
-      if (rows.set(key, row).size === sampledRowsMax) break
+      rows.set(key, row)
+      if (rows.size === sampledRowsMax) break
     }
     return rows
   }
