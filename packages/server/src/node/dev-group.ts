@@ -1,5 +1,6 @@
-// Three nodes of a service in this process, for development, demonstrations and tests. They need no Corosync.
-// Their disks are in memory, so the state survives any crashes of nodes, but not the end of the process.
+// Runs three nodes of a service in this process, for development, demos and tests, without needing Corosync.
+// Their disks are kept in memory, so the state survives any number of node crashes but is lost when the
+// process exits.
 
 import { type Machine, MemoryDisk, MemoryNetwork, type Transport } from '@quorate/core'
 import type { TokenOptions } from '../access/identities.ts'
@@ -17,14 +18,19 @@ export interface DevOptions<M extends Machine = Machine>
     nodeid: number,
     transport: Transport,
   ) => Partial<NodeOptions> | Promise<Partial<NodeOptions>>
-  /** Called at each start of a node, once it listens. */
+
+  /** Called every time a node starts, as soon as it is listening. */
   onOpen?(node: OpenNode<M>): Promise<void>
+
   /** Default: `dev`. */
   readonly group?: string
-  /** False: requests need a token, as they do outside of development. Default: true. */
+
+  /** If false, requests need a token, as they do outside of development. Default: true. */
   readonly insecure?: boolean | undefined
+
   /** Address to listen on. Default: 127.0.0.1. */
   readonly host?: string | undefined
+
   /**
    * Port of the first node. The other nodes use the next two ports. 0 gives each node any free port.
    * Default: 0.
@@ -34,20 +40,28 @@ export interface DevOptions<M extends Machine = Machine>
 
 const nodeids: readonly number[] = [1, 2, 3]
 
-function checkRuns({ version, previous }: Machine, needed: number): void {
-  if (version <= needed) return
+/**
+ * Throws if a machine is newer than the group's version and its `previous` chain does not reach back that
+ * far.
+ */
+function checkSupportsVersion({ version, previous }: Machine, groupVersion: number): void {
+  if (version <= groupVersion) return
+
   if (previous === undefined) {
-    throw new Error(`The group runs version ${needed}. Give version ${version} of the machine its 'previous'`)
+    throw new Error(
+      `The group runs version ${groupVersion}. Give version ${version} of the machine its 'previous'`,
+    )
   }
-  checkRuns(previous, needed)
+  checkSupportsVersion(previous, groupVersion)
 }
 
 export class DevGroup<M extends Machine> {
   /** Connects the nodes. Tests can use it to inject faults, such as partitions. */
   readonly network = new MemoryNetwork({ nodes: nodeids })
+
   readonly #service: Service<M>
   readonly #options: DevOptions<M>
-  readonly #open = new Map<number, OpenNode<M>>()
+  readonly #running = new Map<number, OpenNode<M>>()
   readonly #urls = new Map<number, string>()
   readonly #disks = new Map(nodeids.map((nodeid) => [nodeid, new MemoryDisk()]))
 
@@ -59,7 +73,7 @@ export class DevGroup<M extends Machine> {
   /**
    * Starts three nodes, and waits until they can commit.
    *
-   * @throws {Error} a port is in use. Nothing is left running then
+   * @throws {Error} if a port is in use, in which case nothing is left running
    */
   static async open<M extends Machine>(
     service: Service<M>,
@@ -68,8 +82,11 @@ export class DevGroup<M extends Machine> {
     const group = new DevGroup(service, options)
     try {
       // Start the nodes together: a node that starts alone warns that the others are missing.
-      const started = await Promise.allSettled(nodeids.map((nodeid) => group.restart(nodeid)))
-      for (const each of started) if (each.status === 'rejected') throw each.reason
+      const results = await Promise.allSettled(nodeids.map((nodeid) => group.restart(nodeid)))
+      for (const result of results) {
+        if (result.status === 'rejected') throw result.reason
+      }
+
       await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
       return group
     } catch (error) {
@@ -78,13 +95,13 @@ export class DevGroup<M extends Machine> {
     }
   }
 
-  /** The nodes that run, sorted by node id. */
+  /** The running nodes, sorted by node id. */
   get nodes(): readonly OpenNode<M>[] {
-    return nodeids.flatMap((nodeid) => this.#open.get(nodeid) ?? [])
+    return nodeids.flatMap((nodeid) => this.#running.get(nodeid) ?? [])
   }
 
   node(nodeid: number): OpenNode<M> {
-    const node = this.#open.get(nodeid)
+    const node = this.#running.get(nodeid)
     if (node === undefined) throw new RangeError(`Node ${nodeid} does not run`)
     return node
   }
@@ -95,7 +112,7 @@ export class DevGroup<M extends Machine> {
   }
 
   /**
-   * Creates a token, and returns it. All nodes that run must have a majority.
+   * Creates and returns a token. All running nodes must have a majority.
    *
    * @param options `token` is the token to use. Default: a random one
    */
@@ -111,23 +128,24 @@ export class DevGroup<M extends Machine> {
   /** Kills a node. Its disk remains for `restart`. */
   async crash(nodeid: number): Promise<void> {
     const node = this.node(nodeid)
-    this.#open.delete(nodeid)
+    this.#running.delete(nodeid)
+
     this.network.killProcess(node.replica.status.self)
     node.app.server.closeAllConnections()
     await node.close()
   }
 
   /**
-   * Starts a node that has crashed. `open` also uses it for the first start.
+   * Restarts a node after `crash`. `open` also uses this for the first start.
    *
-   * @param service another version of the service, to play an upgrade. `node` keeps the types of the first
-   * version
-   * @throws {Error} `service` cannot run the version of the group, so its node could never join. Or the port
-   * is in use
+   * @param service another version of the service, to simulate an upgrade. `node` keeps the types of the
+   * first version
+   * @throws {Error} if the port is in use, or if `service` cannot run the group's version, so that the node
+   * could never join
    */
   async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
     const {
-      port: first = 0,
+      port: firstPort = 0,
       host = '127.0.0.1',
       group = 'dev',
       insecure = true,
@@ -136,14 +154,18 @@ export class DevGroup<M extends Machine> {
       onOpen,
       ...options
     } = this.#options
-    const needed = this.nodes[0]?.replica.version
-    if (service !== undefined && needed) checkRuns(service.machine, needed)
-    if (this.#open.has(nodeid)) throw new RangeError(`Node ${nodeid} still runs. Call crash(${nodeid}) first`)
+
+    const groupVersion = this.nodes[0]?.replica.version
+    if (service !== undefined && groupVersion) checkSupportsVersion(service.machine, groupVersion)
+    if (this.#running.has(nodeid))
+      throw new RangeError(`Node ${nodeid} still runs. Call crash(${nodeid}) first`)
 
     const transport = this.network.node(nodeid)
     const disk = this.#disks.get(nodeid)
-    // The disk is still open if the last start failed early, or used another storage.
+
+    // The disk is still open if the last start failed early, or used a different storage backend.
     disk?.crash()
+
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
       group,
@@ -154,25 +176,32 @@ export class DevGroup<M extends Machine> {
       log: log?.child({}, { msgPrefix: `Node ${nodeid}: ` }) ?? log,
       ...(await optionsOf?.(nodeid, transport)),
     })
-    this.#open.set(nodeid, node)
+    this.#running.set(nodeid, node)
 
-    const before = this.#urls.get(nodeid)
-    const port = before === undefined ? first && first + nodeid - 1 : Number(new URL(before).port)
+    const isFirstStart = !this.#urls.has(nodeid)
+    const port = this.#choosePort(nodeid, firstPort)
     try {
       this.#urls.set(nodeid, await node.listen(port, host))
       await onOpen?.(node)
     } catch (error) {
       // After a failed first start, `open` closes all nodes.
-      if (before !== undefined) await this.crash(nodeid)
+      if (!isFirstStart) await this.crash(nodeid)
       throw error
     }
+  }
+
+  #choosePort(nodeid: number, firstPort: number): number {
+    const previousUrl = this.#urls.get(nodeid)
+    if (previousUrl !== undefined) return Number(new URL(previousUrl).port)
+
+    return firstPort === 0 ? 0 : firstPort + nodeid - 1
   }
 
   async close(): Promise<void> {
     // Respond to all open requests before any replica closes: a response may need the other replicas.
     await Promise.all(this.nodes.map(({ app }) => app.close()))
     await Promise.all(this.nodes.map((node) => node.close()))
-    this.#open.clear()
+    this.#running.clear()
   }
 
   [Symbol.asyncDispose](): Promise<void> {

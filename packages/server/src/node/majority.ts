@@ -1,147 +1,167 @@
-// Decides whether this node has a majority, as far as its clients are concerned.
+// Decides whether this node has a majority, as far as its clients are concerned. This differs from the
+// replica's own view in two ways.
 //
-// The replica learns from Corosync that it has lost its majority. If the daemon hangs, the others exclude
-// this node and continue, but the replica is never told. Its watches would stay quiet, and look like those of
-// an idle group. So a node that applies nothing confirms its majority with a read through the ring (R12.9),
-// which writes nothing.
+// First, the majority disappears briefly whenever a node joins or leaves, so requests are rejected only after
+// a grace period.
+//
+// Second, the replica relies on Corosync to learn that it has lost its majority. If the daemon hangs, the
+// other nodes exclude this one and carry on, but the replica is never told, and its watches would look like
+// those of an idle group. A node that has applied nothing for a while therefore sends a probe, which is a
+// read through the ring (R12.9) and writes nothing. If the silence still lasts too long, the node considers
+// itself cut off.
 
-import type { Replica } from '@quorate/core'
-import { QuorateError } from '@quorate/core'
+import { QuorateError, type Replica } from '@quorate/core'
 import { describeObstacle } from '../admin/status/operator-messages.ts'
 
-/** Silence is counted in ticks, so that a pause of this process does not count. In milliseconds. */
+/** Silence is counted in ticks instead of by the clock, so that a pause of this process does not count. */
 const tickMs = 1_000
 
-/** A node sends a read after this much silence, in milliseconds. */
 const probeAfterMs = 4_000
 
-/** The longest silence with a majority. It covers the stalls after two hosts that die one after the other. */
+/**
+ * The longest silence that is tolerated, as a multiple of the failure detection time and with a lower bound.
+ * It covers the stalls that follow when two hosts die one after the other.
+ */
 const silenceMax = { failureDetections: 3, msMin: 15_000 }
 
-/**
- * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing
- * for a moment. So requests are rejected only after `graceMs`.
- */
 export class Majority {
   readonly #replica: Replica
   readonly #graceMs: () => number
-  readonly #lost: (error: QuorateError) => void
-  readonly #ends: readonly (() => void)[]
+  readonly #onLost: (error: QuorateError) => void
+  readonly #cleanups: readonly (() => void)[]
   readonly #listeners = new Set<() => void>()
-  #timer: NodeJS.Timeout | null = null
+
+  #graceTimer: NodeJS.Timeout | null = null
+
+  /** True from the moment that requests start to be rejected until the majority is back. */
   #isLost = false
-  /** Index of the last applied entry at the last tick. */
-  #applied = 0
-  /** Time since the last applied entry or confirmed read. */
+
+  /** True if the replica still believes that it has a majority, but the silence has lasted too long. */
+  #isCutOff = false
+
+  #appliedAtLastTick = 0
+
+  /** Time since the last applied entry or successful probe. */
   #silenceMs = 0
-  /** True if the replica believes in its majority, but the silence has lasted too long. */
-  #isDeaf = false
-  /** How long the last read took; `null` if the group was not idle then, or has applied an entry since. */
+
+  /** Duration of the last probe; `null` if the group was not idle then, or has applied an entry since. */
   #probeMs: number | null = null
-  /** Aborts the open read; `null` if there is none. */
-  #probing: AbortController | null = null
 
-  /** @param lost called when `check` starts to throw, so that waiting requests can fail with the error */
-  constructor(replica: Replica, graceMs: () => number, lost: (error: QuorateError) => void) {
-    this.#replica = replica
-    this.#graceMs = graceMs
-    this.#lost = lost
-    const begin = (): void => {
-      this.#timer ??= setTimeout(this.#lose, graceMs())
-      this.#notify()
-    }
-    const ticks = setInterval(this.#tick, tickMs)
-    this.#ends = [
-      () => clearInterval(ticks),
-      replica.on('no-quorum', begin),
-      replica.on('down', begin),
-      replica.on('quorum', this.#regain),
-      replica.on('stopped', this.#lose),
-    ]
-    if (!replica.hasQuorum) begin()
-  }
-
-  /** True while this node has a majority. Unlike `check`, this has no grace. */
-  get isPresent(): boolean {
-    return !this.#isDeaf && this.#replica.hasQuorum
-  }
+  #probeInFlight: AbortController | null = null
 
   /**
-   * How long the group has recently needed to commit an entry, or to confirm a read if it is idle, in
-   * milliseconds (C2.7).
+   * @param onLost called when `check` starts to throw, so that waiting requests can fail with the same error
    */
+  constructor(replica: Replica, graceMs: () => number, onLost: (error: QuorateError) => void) {
+    this.#replica = replica
+    this.#graceMs = graceMs
+    this.#onLost = onLost
+
+    const ticker = setInterval(this.#tick, tickMs)
+    this.#cleanups = [
+      () => clearInterval(ticker),
+      replica.on('no-quorum', this.#startGracePeriod),
+      replica.on('down', this.#startGracePeriod),
+      replica.on('quorum', this.#reset),
+      replica.on('stopped', this.#declareLost),
+    ]
+
+    if (!replica.hasQuorum) this.#startGracePeriod()
+  }
+
+  /** True while this node has a majority. Unlike `check`, this ignores the grace period. */
+  get isPresent(): boolean {
+    return !this.#isCutOff && this.#replica.hasQuorum
+  }
+
+  /** How long the group recently took to commit an entry or, if it is idle, to confirm a probe (C2.7). */
   get latencyMs(): number {
-    // The newer measurement counts. In an idle group, one slow commit would otherwise extend the deadlines
-    // for ever.
+    // Use the newer measurement. In an idle group, one slow commit would otherwise extend the deadlines
+    // forever.
     return this.#probeMs ?? this.#replica.internals.commitMs
   }
 
-  /** Calls `listener` whenever `isPresent` may have changed, until the returned function is called. */
+  /** Calls `listener` whenever `isPresent` may have changed. Returns a function that unsubscribes it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
   }
 
-  /** @throws {QuorateError} `NoQuorum`, or the reason why the replica has ended */
+  /** @throws {QuorateError} `NoQuorum` after the grace period, or the reason why the replica stopped */
   check(): void {
-    if (this.#isLost && (this.#replica.status.ended !== null || !this.isPresent)) throw this.#error()
+    if (!this.#isLost) return
+    if (this.#replica.status.ended !== null || !this.isPresent) throw this.#createError()
   }
 
   close(): void {
-    for (const end of this.#ends) end()
-    this.#probing?.abort()
-    this.#regain()
+    for (const cleanup of this.#cleanups) cleanup()
+    this.#probeInFlight?.abort()
+    this.#reset()
   }
 
   readonly #tick = (): void => {
     const { primary, applied, failureDetectionMs } = this.#replica.status
     if (!primary) return
-    if (applied === this.#applied) this.#silenceMs += tickMs
-    else this.#hear(null)
-    this.#applied = applied
+
+    if (applied === this.#appliedAtLastTick) {
+      this.#silenceMs += tickMs
+    } else {
+      this.#recordSignOfLife(null)
+    }
+    this.#appliedAtLastTick = applied
+
     const { failureDetections, msMin } = silenceMax
     const limitMs = Math.max(failureDetections * failureDetectionMs, msMin, this.#graceMs())
-    if (this.#silenceMs >= probeAfterMs && this.#probing === null) void this.#probe()
-    if (this.#silenceMs < limitMs || this.#isDeaf) return
-    this.#isDeaf = true
-    this.#lose()
+    if (this.#silenceMs >= probeAfterMs && this.#probeInFlight === null) void this.#probe()
+    if (this.#silenceMs < limitMs || this.#isCutOff) return
+
+    this.#isCutOff = true
+    this.#declareLost()
     this.#notify()
   }
 
   async #probe(): Promise<void> {
-    this.#probing = new AbortController()
+    this.#probeInFlight = new AbortController()
     const startMs = performance.now()
+
     try {
-      await this.#replica.admin.probe({ deadlineMs: silenceMax.msMin, signal: this.#probing.signal })
-      // A read waits for no disk, so it says nothing about a group that is silent because its disks are still
-      // writing.
+      await this.#replica.admin.probe({ deadlineMs: silenceMax.msMin, signal: this.#probeInFlight.signal })
+
+      // A probe does not wait for any disk, so its duration says nothing about a group that is only silent
+      // because its disks are still writing.
       const { stored, applied } = this.#replica.status
       const isIdle = stored === null || stored.last + stored.waiting.entries <= applied
-      this.#hear(isIdle ? performance.now() - startMs : null)
+      this.#recordSignOfLife(isIdle ? performance.now() - startMs : null)
     } catch (error) {
-      // After a read that has failed, the silence continues, and the next tick sends another.
+      // If a probe fails, the silence continues and the next tick sends another one.
       if (!(error instanceof QuorateError)) throw error
     } finally {
-      this.#probing = null
+      this.#probeInFlight = null
     }
   }
 
-  #hear(probeMs: number | null): void {
+  #recordSignOfLife(probeMs: number | null): void {
     this.#probeMs = probeMs
     this.#silenceMs = 0
-    if (this.#isDeaf && this.#replica.hasQuorum) this.#regain()
+    if (this.#isCutOff && this.#replica.hasQuorum) this.#reset()
   }
 
-  readonly #lose = (): void => {
+  readonly #startGracePeriod = (): void => {
+    this.#graceTimer ??= setTimeout(this.#declareLost, this.#graceMs())
+    this.#notify()
+  }
+
+  readonly #declareLost = (): void => {
     this.#isLost = true
-    this.#lost(this.#error())
+    this.#onLost(this.#createError())
   }
 
-  readonly #regain = (): void => {
-    if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#timer = null
+  readonly #reset = (): void => {
+    if (this.#graceTimer !== null) clearTimeout(this.#graceTimer)
+    this.#graceTimer = null
+
     this.#isLost = false
-    this.#isDeaf = false
+    this.#isCutOff = false
     this.#silenceMs = 0
     this.#notify()
   }
@@ -150,10 +170,11 @@ export class Majority {
     for (const listener of this.#listeners) listener()
   }
 
-  #error(): QuorateError {
+  #createError(): QuorateError {
     const { ended, obstacle } = this.#replica.status
     if (ended !== null) return new QuorateError(ended.code, ended.message, { outcome: 'unapplied' })
-    const why = obstacle === null ? 'This node has no majority' : describeObstacle(obstacle)
-    return new QuorateError('NoQuorum', why, { outcome: 'unapplied' })
+
+    const message = obstacle === null ? 'This node has no majority' : describeObstacle(obstacle)
+    return new QuorateError('NoQuorum', message, { outcome: 'unapplied' })
   }
 }

@@ -1,5 +1,6 @@
-// Sets up the services of a node: each version of each part. A version is closed once the group has left it
-// behind.
+// Sets up and closes the services of a node. To allow rolling upgrades, a service can bring its earlier
+// versions along. Each version gets its own instance, which is closed once the group has switched to a later
+// one.
 
 import { QuorateError, type Replica } from '@quorate/core'
 import type { Registry } from 'prom-client'
@@ -8,28 +9,35 @@ import type { Mount, ServiceVersion } from '../service/define-service.ts'
 import type { NodeHost } from '../service/service-node.ts'
 import { ServiceNode } from '../service/service-node.ts'
 
+/** Default for the number of effects with the same name that a node performs concurrently. */
 const defaultConcurrency = 16
+
+/** The replica's events after which it may be running a later version. */
+const versionEvents = ['migrated', 'current', 'quorum'] as const
 
 export class Services {
   readonly all: OpenService[] = []
-  readonly #whole: Replica
+  readonly #replica: Replica
   readonly #host: NodeHost
   readonly #nodes = new Set<ServiceNode>()
-  #ends: readonly (() => void)[] = []
+  #cleanups: readonly (() => void)[] = []
 
-  constructor(whole: Replica, host: NodeHost) {
-    this.#whole = whole
+  constructor(replica: Replica, host: NodeHost) {
+    this.#replica = replica
     this.#host = host
   }
 
   /**
-   * Runs the `setup` of each version that the group may still run. A bug in a new version thus stops only the
-   * first upgraded node, and not all nodes at the switch.
+   * Runs the `setup` of every version that the group may still run. Doing this up front means that a bug in a
+   * new version stops only the first upgraded node, instead of all nodes at the moment of the switch.
    */
   async open(mounts: readonly Mount[]): Promise<void> {
-    for (const mount of mounts) this.all.push({ ...mount, instances: await this.#setUp(mount) })
-    const follow = (): void => this.#closeOutdated()
-    this.#ends = (['migrated', 'current', 'quorum'] as const).map((name) => this.#whole.on(name, follow))
+    for (const mount of mounts) {
+      const instances = await this.#setUp(mount)
+      this.all.push({ ...mount, instances })
+    }
+
+    this.#cleanups = versionEvents.map((event) => this.#replica.on(event, () => this.#closeOutdated()))
     this.#closeOutdated()
   }
 
@@ -39,45 +47,65 @@ export class Services {
   }
 
   async close(): Promise<void> {
-    for (const end of this.#ends) end()
+    for (const cleanup of this.#cleanups) cleanup()
     await Promise.all([...this.#nodes].map((node) => node.close()))
   }
 
+  /** Sets up the versions of one service, from the newest back to the one that the group runs. */
   async #setUp({ namespace, part, versions }: Mount): Promise<Instance[]> {
     const instances: Instance[] = []
-    const performed = new Set<string>()
-    let replica: Replica = part === null ? this.#whole : this.#whole.part(part as never)
-    for (const [age, version] of versions.entries()) {
-      const { machine, authenticate, perform = {}, concurrency = {} } = version
-      const olderVersion = versions[age + 1]?.machine?.version ?? -1
-      const isRunning = (): boolean => !node.isOutdated && node.replica.version > olderVersion
+    const handledEffects = new Set<string>()
+    let replica: Replica = part === null ? this.#replica : this.#replica.part(part as never)
+
+    for (const [index, version] of versions.entries()) {
+      const { machine, authenticate } = version
+      const previousVersion = versions[index + 1]?.machine?.version ?? -1
+      const isRunning = (): boolean => !node.isOutdated && node.replica.version > previousVersion
       const node: ServiceNode = new ServiceNode(replica, this.#host, { part, machine, isRunning })
       this.#nodes.add(node)
       if (node.isOutdated) break
+
       const users = authenticate === undefined ? null : { namespace, authenticate }
-      instances.push({ version, node, users, context: await runSetup(version, node) })
-      // An effect that several versions have gets the newest handler.
-      for (const [name, handler] of Object.entries(perform).filter(([name]) => !performed.has(name))) {
-        performed.add(name)
-        replica.perform(
-          { [name]: handler },
-          { concurrency: Reflect.get(concurrency, name) ?? defaultConcurrency },
-        )
-      }
+      const context = await runSetup(version, node)
+      instances.push({ version, node, users, context })
+
+      registerEffectHandlers(replica, version, handledEffects)
       replica = replica.previous as Replica
     }
     return instances
   }
 
   #closeOutdated(): void {
-    for (const { instances } of this.all) while (instances.at(-1)?.node.isOutdated) instances.pop()
-    for (const node of this.#nodes) {
-      if (node.isOutdated && this.#nodes.delete(node)) {
-        node
-          .close()
-          .catch((error) => node.log.error(error, 'The previous version of a service has failed to close'))
-      }
+    for (const { instances } of this.all) {
+      while (instances.at(-1)?.node.isOutdated) instances.pop()
     }
+
+    for (const node of this.#nodes) {
+      if (!node.isOutdated) continue
+
+      this.#nodes.delete(node)
+      node
+        .close()
+        .catch((error) => node.log.error(error, 'The previous version of a service has failed to close'))
+    }
+  }
+}
+
+/**
+ * Registers the handlers that are not in `handledEffects` yet and adds them to it, so that the newest handler
+ * of each effect wins.
+ */
+function registerEffectHandlers(
+  replica: Replica,
+  version: ServiceVersion,
+  handledEffects: Set<string>,
+): void {
+  for (const [name, handler] of Object.entries(version.perform ?? {})) {
+    if (handledEffects.has(name)) continue
+    handledEffects.add(name)
+
+    const concurrency = Reflect.get(version.concurrency ?? {}, name) ?? defaultConcurrency
+    replica.perform({ [name]: handler }, { concurrency })
   }
 }
 
@@ -86,6 +114,7 @@ async function runSetup({ setup, machine }: ServiceVersion, node: ServiceNode): 
     return await setup?.(node)
   } catch (cause) {
     if (node.isReadable || !(cause instanceof QuorateError)) throw cause
+
     throw new Error(
       `The setup of version ${machine?.version} of '${machine?.name}' has used the state, which this node does not have yet. ` +
         'Follow the state with node.replica.subscribe, or check node.isReadable first',
