@@ -32,6 +32,7 @@ async function openGroup() {
     log: log.logger,
     limits: { deadlineMs: 60_000 },
   })
+
   for (const [name, permissions] of Object.entries(identities)) {
     await nodes.createToken(name, { ...permissions, token: name })
   }
@@ -40,7 +41,9 @@ async function openGroup() {
     const response = await fetch(nodes.url(1) + path, request)
     return [response.status, await response.text()]
   }
+
   const socket = await RawSocket.open(nodes.url(1))
+
   return {
     url: nodes.url(1),
     send,
@@ -100,23 +103,30 @@ test('a call has the same response, audit and metrics on a WebSocket as over HTT
   await using upgraded = await openGroup()
   const statuses = new Set<unknown>()
   let actions = 0
+
   for (const group of [plain, upgraded]) group.takeAction()
+
   for (const route of await readRoutes(plain.url)) {
     const { method, template: path } = route
     if (method !== 'POST' || !/^\/(commands|queries)\/(locks|store|jobs|admin\/time$)/.test(path)) continue
+
     for (const token of Object.keys(identities)) {
       for (const call of callsOf(route)) {
         const [overHttp, onSocket] = await Promise.all([plain.send(token, call), upgraded.call(token, call)])
+
         const audit = plain.takeAction()
+
         equal(
           [token, call, normalize(onSocket), upgraded.takeAction()],
           [token, call, normalize(overHttp), audit],
         )
+
         statuses.add(overHttp[0])
         actions += audit.length
       }
     }
   }
+
   equal(await upgraded.countRequests(), await plain.countRequests())
   // Later rejections are omitted until a minute ends, which is not at the same call in both groups.
   equal(upgraded.rejections.slice(0, 10), plain.rejections.slice(0, 10))

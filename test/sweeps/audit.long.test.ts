@@ -26,6 +26,7 @@ test('no weak client can flood the log, or keep the changes of an operator out o
     log: log.logger,
     limits: { deadlineMs: 60_000 },
   })
+
   const routes = await readRoutes(nodes.url(1))
   for (const role of ['reader', 'client', 'fencer', 'operator'] as const) {
     await nodes.createToken(role, { role, token: role })
@@ -41,15 +42,19 @@ test('no weak client can flood the log, or keep the changes of an operator out o
     await body?.cancel()
     return status
   }
+
   log.takeOutcomes()
   using socket = await RawSocket.open(nodes.url(1))
+
   for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant']) {
     for (const route of [...routes, ...routes]) {
       await ask(token, sample(route, 7_000))
       await socket.call(route.template, { token, body: sample(route, 0).body })
     }
   }
+
   log.assertBounded(['fencer', 'tenant'])
+
   for (const route of routes.filter(({ role, isRead }) => role === 'operator' && !isRead)) {
     log.takeOutcomes()
     const status = await ask('operator', sample(route, 7_000))

@@ -59,11 +59,13 @@ test.before(async () => {
   isWiped = true
   await nodes.restart(3)
 })
+
 test.after(() => nodes.close())
 
 test("each read of the group's data is unavailable, even if it may be stale", async () => {
   const exemptRoutes = Object.values(exempt).flat()
   const served: string[] = []
+
   for (const { isRead, method, template, schema } of await readRoutes(nodes.url(1))) {
     if (!isRead) continue
 
@@ -83,6 +85,7 @@ test("each read of the group's data is unavailable, even if it may be stale", as
       served.push(template)
     }
   }
+
   equal(served, [])
 })
 

@@ -24,6 +24,7 @@ let stage: Stage
 test.before(async () => {
   stage = await Stage.open()
 })
+
 test.after(() => stage.close())
 
 /**
@@ -33,8 +34,10 @@ test.after(() => stage.close())
 interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
   readonly session: Session
   readonly signal: AbortSignal
+
   /** @param field the name of the parameter, and other words by which a refusal may name it */
   text(field: string): string
+
   number(field: string, plain: number): number
 }
 
@@ -217,6 +220,7 @@ async function attempt(clients: Clients, call: Call, odd: string | null, value?:
   const end = new AbortController()
   await using session = await clients.locks.openSession({ ttlMs: 60_000 })
   stage.received.length = 0
+
   try {
     const text = (field: string): string => take(field, stage.newName())
     await call({ ...clients, session, signal: end.signal, text, number: take })
@@ -238,9 +242,11 @@ async function sweep<T>(
 ): Promise<Faults> {
   const faults = new Faults()
   await using clients = new Clients(url)
+
   for (const [title, call] of calls) {
     const plain = await attempt(clients, call, null)
     if (plain.rejection !== null) faults.add(`${title} refuses plain values`, null, plain.rejection)
+
     for (const [field] of [...plain.fields].filter((each) => each[1] === kind)) {
       for (const value of values) {
         const { rejection } = await attempt(clients, call, field, value)
@@ -248,6 +254,7 @@ async function sweep<T>(
       }
     }
   }
+
   return faults
 }
 
@@ -277,6 +284,7 @@ test('a number counts exactly, or is refused', async () => {
     if (overflows.splice(0).length > 0) return false
     return value >= 2 ** 53 ? mayBeEndless.includes(field) : !isSenseless(Math.ceil(value), field)
   }
+
   // A node that has 1.5 ms for its answer cannot be told from one that fails.
   const numbers = [...oddNumbers.map((value) => (value === 1.5 ? 30_000.5 : value)), ...largeNumbers]
   ;(await sweep(stage.url, 'number', numbers, isExact)).assertNone(200)
@@ -285,6 +293,7 @@ test('a number counts exactly, or is refused', async () => {
 test('a missing name or value is not sent as a text', async () => {
   const faults = new Faults()
   await using clients = new Clients(stage.url)
+
   for (const [title, call] of calls) {
     for (const [field, kind] of (await attempt(clients, call, null)).fields) {
       // These have a default, or are the keys of an object.
@@ -295,6 +304,7 @@ test('a missing name or value is not sent as a text', async () => {
       faults.judge(`${title} ${field}`, field.split(' '), undefined, rejection, isExact)
     }
   }
+
   faults.assertNone(20)
 })
 

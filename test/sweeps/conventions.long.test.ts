@@ -33,6 +33,7 @@ test.before(async () => {
   Object.assign(process.env, { QUORATE_URL: nodes.url(1), QUORATE_TOKEN: token })
   tree = listCommands(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))
 })
+
 test.after(() => nodes.close())
 
 /** Runs a command that must succeed. Returns its output. */
@@ -46,6 +47,7 @@ const readUsage = async (...args: string[]): Promise<string | undefined> => (awa
 
 test('all nouns accept the same verbs, and completion knows them', async () => {
   let cases = 0
+
   for (const verbs of [
     ['ls', 'list'],
     ['get', 'show'],
@@ -56,28 +58,37 @@ test('all nouns accept the same verbs, and completion knows them', async () => {
     for (const { words } of tree.filter(({ command }) => verbs.includes(command.name()))) {
       for (const verb of verbs.slice(0, 4)) {
         const noun = words.slice(0, -1)
+
         is(await readUsage(...noun, verb, '--help'), await readUsage(...words, '--help'))
         match(await run(['complete', '--', ...noun, verb]), verb)
         is(await run(['complete', '--', ...noun, verb, '--he']), '--help')
+
         cases++
       }
     }
   }
+
   ok(cases >= 50, `Only ${cases} cases`)
 })
 
 test('help COMMAND prints the help of each command, and completion follows it', async () => {
   is(await run(['help']), await run(['--help']))
+
   const visible = tree.filter(({ command }) =>
     command.parent?.createHelp().visibleCommands(command.parent).includes(command),
   )
+
   for (const { words } of visible.filter(({ words }) => words[0] !== 'help')) {
-    const [noun, verb] = [words.slice(0, -1), `${words.at(-1)}`]
+    const noun = words.slice(0, -1)
+    const verb = `${words.at(-1)}`
+
     const usage = await readUsage(...words, '--help')
+
     is(await readUsage('help', ...words), usage)
     is(await readUsage(...noun, 'help', verb), usage)
     match(await run(['complete', '--', 'help', ...words]), verb)
   }
+
   is((await finish('help', 'kv', 'nothing')).code, 2)
 })
 
@@ -88,7 +99,9 @@ test('version prints the version', async () => {
 test("the CLI of a user's service has the same conventions", async () => {
   const main = fileURLToPath(new URL('../../examples/live-limits/main.ts', import.meta.url))
   const args = [...process.execArgv, main, 'help', 'token', 'list']
+
   const { stdout } = await promisify(execFile)(process.execPath, args)
+
   match(stdout, /^Usage: \S+ token ls/)
 })
 
@@ -103,10 +116,13 @@ const durations = {
 
 test('each duration option accepts the same units', async () => {
   let cases = 0
+
   for (const { words, command } of tree) {
     for (const { flags, long, required, description, parseArg } of command.options) {
       const title = `${words.join(' ')} ${flags}`
+
       ok(!/-(ms|seconds|bytes|mb)$/.test(`${long}`), `${title} has a unit in its name`)
+
       const isDuration = /<(duration|s|ms)>|ttl|timeout/.test(flags) || /seconds(?! since)/.test(description)
       if (!required || !isDuration) continue
       match(title, /<duration>$/)
@@ -115,30 +131,39 @@ test('each duration option accepts the same units', async () => {
         // The job's schema parses these, and each field has a range.
         else if (ms >= 60_000) await run([...words, '--replace', `${long}=${text}`, 'units', '--', 'true'])
       }
+
       cases++
     }
   }
+
   ok(cases >= 14, `Only ${cases} options`)
 })
 
 test('each setting that is a duration or size accepts units, from the CLI and from the map', async () => {
   const settings: Setting[] = JSON.parse(await run(['config', 'ls', '--json']))
   let cases = 0
+
   for (const { name, key, description, default: initial } of settings) {
     const isSize = /bytes|size|characters|quota/i.test(`${name} ${description}`)
+
     if (typeof initial !== 'number' || !(isSize || name.includes('Ms'))) continue
     const unit = name.includes('Ms') ? { symbol: 's', factor: 1_000 } : { symbol: 'KiB', factor: 1_024 }
     const format = (value: number): string => `${value / unit.factor}${unit.symbol}`
     await run(['config', 'set', name, format(initial)])
+
     is(await run(['config', 'get', name]), `${initial}`, name)
+
     if (['http.deadlineMs', 'limits.logBytesMax', 'store.bytesMax'].includes(name)) {
       await map.set(key, 'string', format(initial * 2))
       const read = async (): Promise<Setting> => JSON.parse(await run(['config', 'get', name, '--json']))
       await waitUntil(() => read().then(({ value, rejection }) => value !== initial || rejection !== null))
+
       is((await read()).value, initial * 2, name)
     }
+
     cases++
   }
+
   ok(cases >= 23, `Only ${cases} settings`)
   for (const [name, value] of [
     ['store.bytesMax', '5h'],
@@ -163,6 +188,7 @@ test('each command that deletes many things has --dry-run, which changes nothing
   const readers = ['kv ls', 'kv history dry/a', 'token ls', 'job export']
   const readAll = () => Promise.all(readers.map((line) => run(line.split(' '))))
   const before = await readAll()
+
   const samples: Readonly<Record<string, readonly [args: string, output: RegExp, input?: string]>> = {
     'kv delete': ['--prefix dry/', /^dry\/a\ndry\/b\nWould delete 2 keys$/],
     'kv compact': ['', /^Would drop the history before revision \d+$/],
@@ -170,11 +196,13 @@ test('each command that deletes many things has --dry-run, which changes nothing
     'token revoke': ['dry', /^Would revoke.*\ndry +\w+ +token/s],
     'job apply': ['- --prune --yes', /dry/, 'other: { command: date }'],
   }
+
   const deleting = tree.filter(({ command }) =>
     [command.description(), ...command.options.map(({ description }) => description)].some((text) =>
       /\b(delete|drop|revoke)\b.* all (?!nodes)/.test(text),
     ),
   )
+
   equal(deleting.map(({ words }) => words.join(' ')).sort(), Object.keys(samples).sort())
   for (const [name, [args, output, input]] of Object.entries(samples)) {
     match(await run(`${name} --dry-run ${args}`.trim().split(' '), input), output)

@@ -30,8 +30,10 @@ test.before(async () => {
   routes = (await readRoutes(url)).filter(
     ({ schema, isBodyText }) => schema.properties?.['body'] && !isBodyText,
   )
+
   ok(routes.length > 40)
 })
+
 test.after(async () => {
   child.kill()
   await exited
@@ -124,6 +126,7 @@ test('the largest valid requests are accepted, also with JSON in their values', 
       (await send({ method: 'POST', template: `/commands/store/${name}` }, JSON.stringify(input))).status,
       200,
     )
+
   await put('put', { key: 'a\\', value: list('{"\\\\":["\\""]}', 100_000) })
   await put('putAll', { keys: Array.from({ length: 10_000 }, (_, key) => ({ key: `${key}`, value: '' })) })
 })

@@ -18,8 +18,10 @@ import { createQuorate } from '../../services/quorate/src/program.ts'
 interface Case {
   readonly args: string
   readonly input?: string
+
   /** Name of the identity. Default: an operator without restrictions. */
   readonly as?: keyof typeof identities
+
   readonly settings?: Readonly<Record<string, number>>
   readonly error: RegExp
 }
@@ -48,18 +50,25 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   'kv import': [
     { args: '-', input: keysAnd({ key: 'k'.repeat(1_001) }), error: /line 1002: key/ },
     {
-      ...{ args: '-', input: keysAnd({ key: 'app/big', value: 'x'.repeat(20_001) }) },
-      ...{ settings: { 'store.requestBytesMax': 20_000 }, error: /'app\/big' cannot be imported/ },
+      args: '-',
+      input: keysAnd({ key: 'app/big', value: 'x'.repeat(20_001) }),
+      settings: { 'store.requestBytesMax': 20_000 },
+      error: /'app\/big' cannot be imported/,
     },
     { args: '-', input: keysAnd({ key: 'foreign' }), as: 'tenant', error: /'foreign'/ },
     { args: '-', input: keysAnd({ key: 'app/x' }), as: 'reader', error: /role/ },
     ...['store.bytesMax', 'store.bytesPerClientMax', 'limits.stateBytesMax'].map((name) => ({
-      ...{ args: '-', input: keysAnd({ key: 'app/x', value: 'x'.repeat(1_200_000) }), as: 'client' as const },
-      ...{ settings: { [name]: name.startsWith('store') ? 100_000 : 1_500_000 }, error: new RegExp(name) },
+      args: '-',
+      input: keysAnd({ key: 'app/x', value: 'x'.repeat(1_200_000) }),
+      as: 'client' as const,
+      settings: { [name]: name.startsWith('store') ? 100_000 : 1_500_000 },
+      error: new RegExp(name),
     })),
     {
-      ...{ args: '-', input: `${keysAnd({ key: 'app/x' })}\n${keysAnd({ key: 'app/y' })}` },
-      ...{ settings: { 'limits.stateBytesMax': 1_300_000 }, error: /limits.stateBytesMax/ },
+      args: '-',
+      input: `${keysAnd({ key: 'app/x' })}\n${keysAnd({ key: 'app/y' })}`,
+      settings: { 'limits.stateBytesMax': 1_300_000 },
+      error: /limits.stateBytesMax/,
     },
   ],
   'kv delete': [
@@ -80,11 +89,13 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     { ...applying({ 'app/x': { ...late, lock: 'foreign' } }), as: 'tenant', error: /app\/x.*'foreign'/ },
     {
       ...applying({ 'app/x': { command: 'date', after: 'app/first' } }),
-      ...{ as: 'tenant', error: /app\/x.*command or request/ },
+      as: 'tenant',
+      error: /app\/x.*command or request/,
     },
     {
       ...applying({ 'app/x': { ...late, input: 'x'.repeat(2_000) } }),
-      ...{ settings: { 'jobs.jobSizeMax': 1_000 }, error: /'app\/x' has 2\d+ characters/ },
+      settings: { 'jobs.jobSizeMax': 1_000 },
+      error: /'app\/x' has 2\d+ characters/,
     },
     ...Object.entries({
       jobsMax: 4,
@@ -93,7 +104,9 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
       specBytesPerClientMax: 1_000,
     }).map(([name, value]) => ({
       ...applying({ 'app/w': late, 'app/x': late, 'app/y': late, 'app/z': late }),
-      ...{ as: 'tenant' as const, settings: { [`jobs.${name}`]: value }, error: /'app\/[w-z]'/ },
+      as: 'tenant' as const,
+      settings: { [`jobs.${name}`]: value },
+      error: /'app\/[w-z]'/,
     })),
     { ...applying({ 'app/old': { ...late, after: 'app/next' } }, '--yes'), error: /after itself/ },
     {
@@ -133,6 +146,7 @@ test.before(async () => {
       addCommands(command, `${above}${command.name()} `)
     }
   }
+
   addCommands(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io), '')
   nodes = await openNodes()
   process.env['QUORATE_URL'] = nodes.url(1)
@@ -146,6 +160,7 @@ test.before(async () => {
   await jobs.put('app/old', { handler: 'app/work' })
   await jobs.put('app/next', { handler: 'app/work', after: 'app/old' })
 })
+
 test.after(async () => {
   await Promise.all([store.close(), jobs.close()])
   await nodes.close()
@@ -181,11 +196,13 @@ for (const [name, each] of Object.entries(cases)) {
       for (const [setting, value] of Object.entries(settings)) {
         equal(await run(`config set ${setting} ${value}`), { code: 0, problems: '' })
       }
+
       await using _ = {
         async [Symbol.asyncDispose]() {
           for (const setting of Object.keys(settings)) is((await run(`config unset ${setting}`)).code, 0)
         },
       }
+
       const before = await capture()
       const dry = hasOption(name, /^--dry-run$/) && (await run(`${name} --dry-run ${given.args}`, given))
       const real = await run(`${name} ${given.args}`, given)

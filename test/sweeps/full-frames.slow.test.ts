@@ -50,6 +50,7 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
   let started = 0
   let isWrapped = false
   const { prepare } = Dispatcher.prototype
+
   mock.method(
     Dispatcher.prototype,
     'prepare',
@@ -58,16 +59,19 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
       const name = newest.kind === 'watches' ? 'open' : 'run'
       const operation = newest as unknown as Record<typeof name, (...given: unknown[]) => unknown>
       const code = operation[name]
+
       if (!isWrapped) {
         mock.method(operation, name, (...given: unknown[]) => {
           started += 1
           return (async () => code(...given))().finally(turns.step)
         })
       }
+
       isWrapped = true
       return prepare.apply(this, given)
     },
   )
+
   try {
     socket.sendFrame(frameLimits.messagesMax, route.template, { token, body: makeCostliest(route) })
     await waitUntil(() => socket.heads.length > awaitedCalls)
@@ -84,6 +88,7 @@ test('a full frame of an operation takes turns with the other work of its node',
   await using nodes = await openNodes()
   const url = nodes.url(1)
   using socket = await RawSocket.open(url)
+
   for (const [name, input] of Object.entries({
     'jobs/put': { job: 'large', spec: { handler: 'absent', cron: '0 2 * * *' } },
     'jobs/run': { job: 'large' },
@@ -96,8 +101,10 @@ test('a full frame of an operation takes turns with the other work of its node',
     const [status, body] = await socket.call(`/commands/${name}`, { token, body: JSON.stringify(input) })
     is(status, 200, body)
   }
+
   const routes = (await readRoutes(url)).filter(isOperation)
   ok(routes.length > 70)
+
   // Commands come last, because they change what the reads select.
   routes.sort((a, b) => Number(b.isRead) - Number(a.isRead))
   const faults: string[] = []

@@ -27,12 +27,14 @@ test.before(async () => {
     ({ template }) => !/admin\/(force|delegate|endDelegation)/.test(template),
   )
 })
+
 test.after(() => stage.close())
 
 interface Case {
   readonly route: Route
   readonly field: Field
   readonly title: string
+
   /** Words by which a refusal may name the field. */
   readonly names: readonly string[]
 }
@@ -73,17 +75,20 @@ const denialOf = ({ status, body }: HttpResponse): string | null =>
 
 test('each field accepts a plain value, so the other sweeps send requests that are otherwise valid', async () => {
   const faults = new Faults()
+
   for (const each of cases('text', 'number', 'duration', 'any')) {
     const name = stage.newName()
     const value = sampleOf(each.field.schema, each.field.place.at(-1) as string, `${name}a`)
     const rejection = denialOf(await send(stage.url, each.route, partsOf(each, value, name)))
     faults.judge(each.title, [], value, rejection, true)
   }
+
   faults.assertNone(100)
 })
 
 test('a text reaches its route exactly, or is refused', async () => {
   const faults = new Faults()
+
   // A proxy may change a path before the node sees it. So names must be sent in the query there.
   for (const [way, url] of stage.ways) {
     for (const namesIn of url === stage.url ? (['path', 'query'] as const) : (['query'] as const)) {
@@ -94,8 +99,10 @@ test('a text reaches its route exactly, or is refused', async () => {
           stage.received.length = 0
           const parts = partsOf(each, text, stage.newName())
           const rejection = denialOf(await send(url, each.route, parts, namesIn))
+
           // A refusal of bytes that are not UTF-8 quotes them where they were sent.
           const names = isInPath && text === '\ud83d' ? ['url', 'name'] : each.names
+
           faults.judge(
             `${each.title}, ${way}, names in the ${namesIn},`,
             names,
@@ -108,6 +115,7 @@ test('a text reaches its route exactly, or is refused', async () => {
       }
     }
   }
+
   faults.assertNone(5_000)
 })
 
@@ -118,9 +126,11 @@ async function createAll(name: string): Promise<void> {
     const response = await send(stage.url, { method, template, isBodyText }, { body, query })
     if (response.status >= 300) throw new Error(`${method} ${template}: ${response.body?.error?.message}`)
   }
+
   await create('PUT', `/keys/${name}`, 'a', { ttlMs: 60_000 })
   await create('POST', '/commands/jobs/put', { job: name, spec: { handler: name } })
   await create('POST', '/commands/locks/openSession', { id: name })
+
   // Another session holds the lock, so requests for it wait.
   await create('POST', '/commands/locks/openSession', { id: `${name}-holder` })
   const wants = [{ mode: 'exclusive', lock: name }]
@@ -153,19 +163,25 @@ async function echoesOf({ route, field }: Case, parts: Parts, response: HttpResp
   const needed = reading?.schema.properties?.['body']?.required
   const body = needed && Object.fromEntries(needed.map((key) => [key, Reflect.get(known, key)]))
   const shown = reading && (await send(stage.url, reading, { path: { ...parts.path }, body }))
+
   ok(shown === undefined || shown.status === 200 || route.method === 'DELETE', JSON.stringify(shown))
+
   return valuesOf([response.body, shown?.body], field.place.at(-1) as string)
 }
 
 test('a number or duration counts exactly, or is refused', async () => {
   const faults = new Faults()
+
   for (const each of cases('number', 'duration', 'any')) {
     const { field, route } = each
+
     // The schema of each setting checks its numbers: see `sweepSettings`.
     if (/setting$/i.test(route.template)) continue
     const last = field.place.at(-1) as string
+
     // An empty parameter is what a script sends if its variable is unset.
     const blanks = field.place[0] === 'body' ? [] : ['', ' ']
+
     for (const number of [...oddNumbers, ...largeNumbers, ...blanks]) {
       const name = stage.newName()
       const value = field.kind === 'duration' ? `${number}ms` : number
@@ -178,15 +194,18 @@ test('a number or duration counts exactly, or is refused', async () => {
         (field.kind === 'any'
           ? Math.abs(number) <= Number.MAX_SAFE_INTEGER
           : !isSenseless(number, last, field.kind === 'duration' || last.endsWith('Ms')))
+
       const isExact =
         isAllowed &&
         stage.received.includes(value) &&
         (await echoesOf(each, parts, response)).every((echo) => echo === value)
+
       // JSON has no NaN, so such a body has no fields.
       const names = field.place[0] === 'body' && Number.isNaN(value) ? ['JSON'] : each.names
       faults.judge(each.title, names, value, denialOf(response), isExact)
     }
   }
+
   faults.assertNone(500)
 })
 

@@ -54,6 +54,7 @@ test.before(async () => {
   stage = await Stage.open()
   routes = (await readRoutes(stage.url)).filter(({ isRead }) => !isRead)
 })
+
 test.after(() => stage.close())
 
 const titleOf = ({ method, template }: Route): string => `${method} ${template}`
@@ -75,6 +76,7 @@ async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<P
   await session.acquire(name)
   const parts = sampleOf(route.schema, '', name) as Parts
   if (typeof parts.body !== 'object') return parts
+
   // An import takes only new keys, and compacts the history.
   if (route.template.endsWith('/import')) return sampleOf(route.schema, '', stage.newName()) as Parts
   const revision = (await store.get(name))?.revision
@@ -95,14 +97,19 @@ async function countCommands(): Promise<number> {
 
 test('with one key, a request has one effect and the same answer at two nodes', async () => {
   await using clients = new Clients(stage.url)
+
   const keyed = routes.filter((route) => acceptsKey(route) && !isAdmin(route))
+
   ok(keyed.length >= 12)
+
   for (const route of keyed) {
     const parts = { ...(await prepare(route, clients)), headers: { 'idempotency-key': stage.newName() } }
     const before = await countCommands()
     const first = await send(stage.nodes.url(1), route, parts)
     const second = await send(stage.nodes.url(2), route, parts)
+
     const title = `${titleOf(route)}: ${JSON.stringify([first, second])}`
+
     ok(first.status < 300, title)
     equal(second, first, title)
     is((await countCommands()) - before, 1, title)
@@ -111,7 +118,9 @@ test('with one key, a request has one effect and the same answer at two nodes', 
 
 test('with one key, a command of admin other than revoke has the same answer at two nodes', async () => {
   const identity = stage.newName()
+
   await stage.nodes.createToken(identity, { role: 'reader' })
+
   const bodies: Readonly<Record<string, object | undefined>> = {
     drain: { node: 3 },
     resume: { node: 3 },
@@ -121,16 +130,20 @@ test('with one key, a command of admin other than revoke has the same answer at 
     unsetSetting: { name: 'locks.auditMax' },
     revoke: { identity },
   }
+
   // These would end plain HTTP for the other tests. The server's tls.slow.test.ts repeats them.
   const testedElsewhere = ['enableTls', 'disableTls']
   const keyed = routes.filter((route) => acceptsKey(route) && isAdmin(route))
   const nameOf = ({ template }: Route): string => template.slice('/commands/admin/'.length)
   equal(keyed.map(nameOf).toSorted(), [...Object.keys(bodies), ...testedElsewhere].toSorted())
+
   for (const [name, body] of Object.entries(bodies)) {
     const route = keyed.find((each) => nameOf(each) === name) as Route
     const parts = { body, headers: { 'idempotency-key': stage.newName() } }
+
     const first = await send(stage.nodes.url(1), route, parts)
     ok(first.status < 300, `${name}: ${JSON.stringify(first)}`)
+
     const second = await send(stage.nodes.url(2), route, parts)
     // The identity is gone, so a copy cannot describe it again (C4.7 of docs/internals/calls.md).
     if (name === 'revoke') is(second.status, 404)
@@ -149,8 +162,10 @@ async function openLossyProxy() {
         result.resume().on('end', () => response.destroy())
       }
     })
+
     incoming.pipe(sent)
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
@@ -169,6 +184,7 @@ test('if the answer to a change is lost, a client gets the first outcome from th
     [({ jobs }) => jobs.delete(name), true],
     [({ locks }) => locks.forceRelease(name), 1],
   ]
+
   for (const [change, expected] of changes) {
     await using clients = new Clients(proxy.url, stage.nodes.url(2))
     const before = await countCommands()
@@ -181,7 +197,9 @@ test('a session is opened once, even if the limits change before the request is 
   const parts = { body: { ttlMs: 60_000 }, headers: { 'idempotency-key': stage.newName() } }
   const first = await send(stage.nodes.url(1), route, parts)
   const locks = stage.nodes.node(2).replica.part('locks')
+
   await locks.submit.$settings({ ...locks.state.settings, ttlMsMax: 50_000 })
+
   equal(await send(stage.nodes.url(2), route, parts), first)
   is((await send(stage.nodes.url(2), route, { body: parts.body })).status, 400)
 })

@@ -35,6 +35,7 @@ function acquire({ submit, state }: Stage, id: string, names: string[], more: ob
     reentrant: false,
     detectDeadlock: false,
   }
+
   return submit['locks/acquire']({ ...request, session: client, ...more })
 }
 
@@ -79,6 +80,7 @@ const steps: { readonly [Part in keyof typeof parts]: Readonly<Record<string, St
     waits: (stage, name) => acquire(stage, name, ['a']),
     values(stage, name) {
       acquire(stage, 'a', [name])
+
       stage.submit['locks/setValue']({
         session: 'ann',
         id: 'a',
@@ -86,6 +88,7 @@ const steps: { readonly [Part in keyof typeof parts]: Readonly<Record<string, St
         name,
         value: long('', 1_000, '€'),
       })
+
       stage.submit['locks/release']({ session: 'ann', id: 'a' })
     },
   },
@@ -116,6 +119,7 @@ function fill(stage: Stage, step: Step): string | null {
   for (let count = 0, bytes = -1; ; count++) {
     if (count % 200 === 0 && stage.memory.bytes < bytes + 10_000 && count > 0) return null
     if (count % 200 === 0) bytes = stage.memory.bytes
+
     try {
       step(stage, `${count}`)
     } catch (error) {
@@ -139,13 +143,17 @@ for (const [part, ofPart] of Object.entries(steps)) {
     test(`${part}: a client's ${name} stop at its default share, which counts what the group counts`, () => {
       const stage = openStage()
       const before = stage.memory.bytes
+
       const code = fill(stage, step)
       ok([null, 'full', 'too-many-bytes', 'not-startable'].includes(code), `${code}`)
+
       const bytes = stage.memory.bytes - before
       ok(bytes > stateBytesMax / 100 && bytes < 0.26 * stateBytesMax, `${bytes} bytes`)
+
       for (const { name, size } of listTables(stage)) if (size > 0) filledTables.add(name)
       if (part === 'jobs') return
       const charged = part === 'store' ? stage.state.store.bytes : stage.state.locks.bytes
+
       // A request for a lock is charged for its wait and its hold, so that the grant cannot fail.
       const excessMax = part === 'store' ? 1.05 : 2
       ok(charged > 0.98 * bytes && charged < excessMax * bytes, `${charged} are charged for ${bytes}`)
@@ -163,18 +171,23 @@ test('the cases fill each table that a client can fill', () => {
 
 test('a share that an operator has set applies', () => {
   const stage = openStage()
+
   stage.submit['store/$settings']({ bytesPerClientMax: stateBytesMax / 2 })
+
   is(fill(stage, steps.store['long leased keys'] as Step), 'full')
   ok(Math.abs(stage.memory.bytes / stateBytesMax - 1 / 2) < 0.02, `${stage.memory.bytes}`)
 })
 
 test('a full store leaves room for locks and jobs, and can be emptied', () => {
   const stage = openStage()
+
   const root = { name: 'root', hasShare: false }
+
   is(
     fill(stage, (_, name) => put(stage, long(name, 1_000), { ttlMs: 60_000, caller: root })),
     'full',
   )
+
   for (const part of ['locks', 'jobs'] as const) {
     for (const [place, step] of Object.values(steps[part]).entries()) step(stage, `${place}`)
   }
@@ -186,7 +199,9 @@ test('a full store leaves room for locks and jobs, and can be emptied', () => {
 
 test('while the memory is full, a node gets the locks of its runs, and a client gets none', () => {
   const stage = openStage()
+
   stage.setMemoryFull(true)
+
   is(acquire(stage, 'a', ['a'], {}, 'node 1').status, 'granted')
   is(acquire(stage, 'a', ['a'], {}, 'node 2').status, 'waiting')
   is(

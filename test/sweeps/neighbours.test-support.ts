@@ -28,8 +28,10 @@ const isOwn = /app\/|(client|operator):/
 
 export class Neighbours {
   readonly nodes: Nodes
+
   /** Token of `rival`, an operator without restrictions, who owns all foreign things. */
   readonly rival: string
+
   readonly #end = new AbortController()
   readonly #working: Promise<void>[] = []
   #stirred = 0
@@ -56,6 +58,7 @@ export class Neighbours {
       headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
       body: body === undefined ? null : JSON.stringify(body),
     })
+
     const text = await response.text()
     if (!response.ok) throw new Error(`${method} ${target}: ${text}`)
     return text === '' ? (undefined as T) : JSON.parse(text)
@@ -105,6 +108,7 @@ export class Neighbours {
       .filter((table) => table !== state.jobs.nodes)
       .flatMap((table) => (table instanceof Table ? [...table] : []))
       .map((entry) => JSON.stringify(entry, (_, part) => (typeof part === 'bigint' ? `${part}` : part)))
+
     return {
       entries: entries.filter((entry) => /other\/|hushed|rival/.test(entry) && !isOwn.test(entry)),
       paused: state.locks.paused,
@@ -140,6 +144,7 @@ export class Neighbours {
       },
       { signal: end },
     )
+
     this.#working.push(working.finally(() => client.close()))
     const [run] = await client.run(name)
     await waitUntil(async () => (await client.output(run as number)) !== '')

@@ -30,21 +30,27 @@ const roundsMin = { routes: 280, websocket: 280, gateway: 100, http2: 100, uploa
 
 export function sweepAttacks(front: Front): void {
   const test = suite(`sweep of attacks on ${front}`)
+
   test(`${front}: a node grows by less than ${growthMbMax[front]} MB, and keeps nothing once the attackers have gone`, async () => {
     await using overload = await OverloadTest.open()
     const refused: string[] = []
     let rounds = 0
+
     for await (const { title, name, attack } of overload.listRounds(front)) {
       rounds += 1
       const { growthMb, statuses } = await overload.run(attack).catch((error: Error) => {
         throw new Error(`${title}, ${name}: ${error.message}`, { cause: error })
       })
+
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
+
       if (name === 'unread' && /^(GET |POST \/(queries|watches))\//.test(title) && !statuses.has(200)) {
         refused.push(title)
       }
     }
+
     ok(rounds > roundsMin[front], `There were only ${rounds} attacks`)
+
     // The group has no authority at that time, and `quorate cluster` does not manage it.
     const expected =
       front === 'routes'
@@ -55,15 +61,18 @@ export function sweepAttacks(front: Front): void {
             'POST /queries/cluster/tokens',
           ]
         : []
+
     equal(
       refused.sort(),
       expected,
       'These reads have not reached the state. Add values for them to `adjustments`',
     )
+
     await waitUntil(async () => {
       const metrics = await overload.ask('GET', '/metrics')
       return ['call_memory_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
     })
   })
+
   test.run()
 }

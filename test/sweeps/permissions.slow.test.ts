@@ -22,12 +22,16 @@ const test = suite('sweep of permissions')
 let group: Neighbours
 let socket: RawSocket
 let routes: readonly Route[]
+
 /** Tokens of identities with the prefix `app/`. Each is named like its role. */
 const tokens = {} as Record<Role, string>
+
 /** Fencing token of the foreign run 1. */
 let runToken: number
+
 /** Index of the last entry that `plantOwn` has caused. */
 let plantedIndex = 0
+
 /** All answers of the present test. Streams stay open, and their texts grow. */
 let responses: HttpResponse[] = []
 
@@ -39,10 +43,12 @@ test.before(async () => {
   }
   runToken = (await group.call<RunInfo>(group.rival, 'queries/jobs/getRun', { run: 1 })).token
 })
+
 test.after.each(() => {
   for (const { stream } of responses) stream?.destroy()
   responses = []
 })
+
 test.after(() => group.close())
 
 interface HttpResponse {
@@ -62,8 +68,10 @@ async function start(route: Route, parts: Parts, token: string, namesIn?: 'query
       options: { ...parts.query },
     })
   }
+
   const headers = { authorization: token && `Bearer ${token}` }
   const body = await begin(group.nodes.url(1), route, { ...parts, headers }, namesIn)
+
   return {
     status: body.statusCode ?? 0,
     isStream: body.headers['content-type'] === 'text/event-stream',
@@ -80,6 +88,7 @@ async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query')
     text: isStream ? '' : await readText(body),
     stream,
   }
+
   stream?.on('data', (part) => {
     result.text += part
   })
@@ -91,6 +100,7 @@ async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query')
 function complete(route: Route, given: unknown, sender: string): Parts {
   const parts = JSON.parse(JSON.stringify(given).replaceAll('"ann:', `"${sender}:`))
   const { body } = parts
+
   if (body?.spec !== undefined) {
     const { spec } = body
     if (spec.request !== undefined && !('urlFile' in spec.request)) spec.request.url ??= 'http://127.0.0.1:1/'
@@ -98,6 +108,7 @@ function complete(route: Route, given: unknown, sender: string): Parts {
     if (isCommand) spec.command = 'true'
     if (!('command' in spec || 'request' in spec)) spec.handler ??= names.own
   }
+
   if (route.template === '/commands/cluster/join') body.name = 'host'
   if (typeof body?.token === 'number') body.token = runToken
   return parts
@@ -136,6 +147,7 @@ async function plantOwn(): Promise<void> {
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
   const calls = routes.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
+
   for (const route of [...routes, ...calls]) {
     // The node closes a connection that is idle for long.
     if (route === calls[0]) socket = await RawSocket.open(group.nodes.url(1))
@@ -146,10 +158,12 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
       faults.push(`${titleOf(route)} has changed foreign things`)
     }
   }
+
   await stirStreams()
   for (const { title, text } of responses) {
     if (text.includes(secret)) faults.push(`${title} shows ${text.match(`.{0,60}${secret}.{0,20}`)}`)
   }
+
   equal(faults, [])
   ok(responses.length > routes.length)
 }
@@ -158,12 +172,14 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
 async function stirStreams(): Promise<void> {
   const streams = responses.filter(({ stream }) => stream !== null)
   if (streams.length === 0) return
+
   // The changes of jobs are the news that a node holds back longest.
   const witness = await ask(
     routes.find(({ template }) => template === '/watches/jobs/changes') as Route,
     {},
     group.rival,
   )
+
   responses.pop()
   const name = await group.stir()
   await waitUntil(() => witness.text.includes(name))
@@ -176,7 +192,9 @@ async function stirStreams(): Promise<void> {
 
 test('each route is public, or states its role and how it treats prefixes', () => {
   const silent = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
+
   equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
+
   const changing = routes.filter(({ isRead, role = 'reader' }) => !isRead && role === 'reader')
   // A reader's delegation renews and revokes itself. A joining host has its join token in the input.
   equal(
@@ -196,6 +214,7 @@ test('only public routes answer without a token, or with an expired or revoked o
   const expired = await group.nodes.createToken('late', { ...permissions, expiresAtMs: Date.now() })
   const revoked = await group.nodes.createToken('gone', permissions)
   await group.call(group.rival, 'commands/admin/revoke', { identity: 'gone' })
+
   await sweep(async (route, fault) => {
     for (const [kind, token] of Object.entries({ missing: '', expired, revoked })) {
       const { status, title } = await ask(route, sampleRequest(route, names.foreign, 'rival'), token)
@@ -208,16 +227,20 @@ test('only public routes answer without a token, or with an expired or revoked o
 
 test('a fencer may report a fencing and nothing else, and only an operator may do that, too', async () => {
   const create = (role: Role | 'fencer') => group.nodes.createToken(`whole-${role}`, { role, prefixes: null })
-  const [fencer, client] = [await create('fencer'), await create('client')]
+  const fencer = await create('fencer')
+  const client = await create('client')
+
   await sweep(async (route, fault) => {
     const request = sampleRequest(route, names.own, 'rival')
     const { status, title } = await ask(route, request, fencer)
+
     if (
       (status !== 403) !==
       (route.role === undefined || route.template === '/commands/admin/reportFenced')
     ) {
       fault(`${title} answers ${status}`)
     }
+
     if (
       route.template === '/commands/admin/reportFenced' &&
       (await ask(route, request, client)).status !== 403
@@ -262,10 +285,12 @@ test('each field refuses a foreign name, in the same words whether it exists or 
     for (const field of fieldsOf(route.schema)) {
       const place = field.place.join('.')
       if (field.kind !== 'text') continue
+
       // A public route knows no identity.
       if (route.role === undefined) continue
       const isSession = place.endsWith('.session')
       const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
+
       for (const role of fieldRoles) {
         for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
           const askFor = async (name: string): Promise<HttpResponse> => {
@@ -274,6 +299,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
           }
           const { status, text, title } = await askFor(names.foreign)
           if (isPlain) continue
+
           // The status 400 means that the field takes no names, but a time, for example.
           if (status !== 403 && status !== 400) fault(`${title} answers ${role} with ${status} ${text}`)
           if ((await askFor(names.unused)).text.replaceAll(names.unused, names.foreign) !== text) {

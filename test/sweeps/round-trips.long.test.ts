@@ -21,6 +21,7 @@ test.before(async () => {
   stage = await Stage.open()
   process.env['QUORATE_TOKEN'] = token
 })
+
 test.after(() => stage.close())
 
 /** Runs `quorate` in this process. Returns its output. */
@@ -47,6 +48,7 @@ const trips: Readonly<Record<string, Trip>> = {
   async value(value, { store }) {
     const key = stage.newName()
     await store.put(key, value)
+
     return [
       (await store.get(key))?.value,
       (await collect(store.list(key)))[0]?.value,
@@ -55,6 +57,7 @@ const trips: Readonly<Record<string, Trip>> = {
   },
   async 'value from the standard input'(input, { store }) {
     const key = stage.newName()
+
     // A pipe carries bytes, so it cannot carry half of a pair.
     if (!isWellFormed(input)) return []
     await shell(['kv', 'put', key], input)
@@ -104,9 +107,11 @@ const trips: Readonly<Record<string, Trip>> = {
 
 test('what is stored comes back exactly, or is refused', async () => {
   const faults = new Faults()
+
   for (const [way, url] of stage.ways) {
     process.env['QUORATE_URL'] = url
     await using clients = new Clients(url)
+
     for (const [title, trip] of Object.entries(trips)) {
       for (const text of oddTexts) {
         const judge = (rejection: string | null, found: readonly unknown[]): void =>
@@ -127,6 +132,7 @@ test('what is stored comes back exactly, or is refused', async () => {
       }
     }
   }
+
   faults.assertNone(400)
 })
 
@@ -142,6 +148,7 @@ async function script(lines: string) {
     readText(child.stderr),
     once(child, 'exit'),
   ])
+
   return { code, hex: out.toString('hex'), problem }
 }
 
@@ -153,6 +160,7 @@ test('the real program prints a value byte for byte', async () => {
 
 test('an argument that is not UTF-8 is refused, but U+FFFD itself is passed on', async () => {
   const latin = await script(String.raw`quorate lock run a -- printf %s "$(printf 'caf\351')"`)
+
   equal([latin.code, latin.hex], [2, ''])
   match(latin.problem, /caf.* UTF-8/)
   is((await script('quorate lock run a -- printf %s \ufffd')).hex, 'efbfbd')
@@ -160,6 +168,7 @@ test('an argument that is not UTF-8 is refused, but U+FFFD itself is passed on',
 
 test('a file of jobs that is not UTF-8 is refused', async () => {
   process.env['QUORATE_URL'] = stage.url
+
   const running = start(['job', 'apply', '--yes', '-'], {
     input: Buffer.from('a: { command: ls caf\xe9 }', 'latin1'),
   })

@@ -14,6 +14,7 @@ const formatJson = (body: unknown): string =>
 
 export interface HttpResponse {
   readonly status: number
+
   /** The parsed JSON, or `undefined` for other types. */
   readonly body: { readonly error?: { code: string; message: string } } | undefined
 }
@@ -41,6 +42,7 @@ export async function begin(
     path: `${pathname.replace(/\/$/, '')}${formatTarget(template, { path, query }, namesIn)}`,
     headers: { authorization: `Bearer ${token}`, ...type, ...headers },
   })
+
   sent.end(body === undefined ? body : isBodyText ? bytesOf(body) : formatJson(body))
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   return response

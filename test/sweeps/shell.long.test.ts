@@ -38,21 +38,27 @@ const leavesOf = (command: AnyCommand, words: readonly string[] = []): Leaf[] =>
 
 test.before(async () => {
   stage = await Stage.open()
+
   // Some commands write files.
   process.chdir(temporaryFolder('sweep'))
   process.env['QUORATE_TOKEN'] = token
+
   // Without an authority, `tls client` refuses every name.
   is((await finish('tls', 'enable', '--url', stage.url)).code, 0)
+
   commands = leavesOf(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))
 })
+
 test.after(() => stage.close())
 
 /** An argument, or an option with a value. */
 interface Field extends Leaf {
   readonly own: Argument | Option
   readonly title: string
+
   /** Words by which a refusal may name the field. */
   readonly names: readonly string[]
+
   readonly kind: 'text' | 'number' | 'seconds' | 'duration' | 'other'
 }
 
@@ -78,6 +84,7 @@ function* fields(): Iterable<Field> {
 function kindOf(own: Field['own'], title: string): Field['kind'] {
   if (title.endsWith('<duration>') && own.parseArg === undefined) return 'duration'
   if (own.parseArg === undefined) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
+
   try {
     const [parsed] = [own.parseArg('1', undefined as never)].flat()
     return parsed === 1 ? 'number' : parsed === 1_000 ? 'seconds' : 'other'
@@ -111,15 +118,18 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
         each.required || at <= place || (each.name() === 'value' && (place === -1 || words.includes('put'))),
     )
     .map((each) => (each === own ? value : (each.argChoices?.[0] ?? sampleOf(each, name))))
+
   const options = command.options.flatMap((each) => {
     if (each === own) return [`${each.long}=${value}`]
     if (each.mandatory && each.required) return [`${each.long}=${name}`]
+
     // This --replace needs an etcd.
     if (words.join(' ') === 'kv import') return []
     return each.mandatory || ['--yes', '--prune', '--replace'].includes(`${each.long}`)
       ? [`${each.long}`]
       : []
   })
+
   const isList = all[1]?.variadic === true
   const rest = isList ? [...given.slice(0, 1), '--', ...given.slice(1)] : given
   return [...words, ...options, ...(companions[title] ?? []), '--', ...rest]
@@ -131,6 +141,7 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
  */
 async function denialOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
   stage.received.length = 0
+
   // Backups are streamed from the real standard input.
   Object.defineProperty(process, 'stdin', { value: Readable.from([Buffer.from(input)]), configurable: true })
   const running = start(args, { input })
@@ -143,8 +154,10 @@ async function denialOf(args: readonly string[], value: unknown, input = ''): Pr
   const hasBegun = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
   await waitUntil(() => code !== undefined || (isEndless && hasBegun()))
   running.interrupt()
+
   // 3 and 4 say that something does not exist, or has another revision.
   if ([0, 3, 4, 130].includes(await running.code)) return null
+
   // The last line only names the help, and contains the name of the command.
   return running.problems.join('\n').replace(/\nSee .*$/, '')
 }
@@ -153,8 +166,10 @@ const asksNodes = ({ command }: Leaf): boolean => command.options.some(({ long }
 
 test('a text reaches its route exactly, or is refused', async () => {
   const faults = new Faults()
+
   // The operating system cannot pass the others as arguments.
   const texts = oddTexts.filter((text) => isWellFormed(text) && !text.includes('\0'))
+
   for (const [way, url] of stage.ways) {
     process.env['QUORATE_URL'] = url
     for (const field of fields()) {
@@ -175,6 +190,7 @@ test('a text reaches its route exactly, or is refused', async () => {
       }
     }
   }
+
   faults.assertNone(1_000)
 })
 
@@ -195,18 +211,22 @@ function parserRefusalOf({ own }: Field, text: string): string | null {
 test('a number or duration counts exactly, or is refused', async () => {
   const faults = new Faults()
   process.env['QUORATE_URL'] = stage.url
+
   for (const field of fields()) {
     const { kind, own, title } = field
     if (kind === 'text' || kind === 'other') continue
+
     for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) {
       const text = kind === 'duration' ? `${number}ms` : `${number}`
       const subject = stage.newName() + (title.startsWith('kv follow') ? '/' : '')
+
       // This group refuses every fencing, because of its policy.
       const rejection =
         asksNodes(field) && title !== 'fenced --at <time>'
           ? await denialOf(argsOf(field, text, subject), subject)
           : parserRefusalOf(field, text)
       const value = kind === 'seconds' ? number * 1_000 : number
+
       // Except in a job, --timeout limits a wait, and 0 does not wait.
       const isWait = kind === 'seconds' && own.name() === 'timeout'
       const name = 'flags' in own ? own.flags : own.name()
@@ -218,6 +238,7 @@ test('a number or duration counts exactly, or is refused', async () => {
       faults.judge(title, field.names, text, rejection, isSensible && isParsed)
     }
   }
+
   faults.assertNone(250)
 })
 
@@ -238,6 +259,7 @@ async function createAll({ store, jobs, locks }: Clients, name: string): Promise
 
 test('an empty argument or option, as from an unset variable, is refused', async () => {
   const faults = new Faults()
+
   for (const field of fields()) {
     // An empty prefix selects everything, and only commands that read have one. An empty value is a value.
     // Completion begins with an empty word.
@@ -245,16 +267,19 @@ test('an empty argument or option, as from an unset variable, is refused', async
     const rejection = await denialOf(argsOf(field, '', stage.newName()), '')
     faults.judge(field.title, field.names, '', rejection, false)
   }
+
   faults.assertNone(150)
 })
 
 test('a command whose input is empty, as from a failed program, fails and changes nothing', async () => {
   const faults = new Faults()
   await using clients = new Clients(stage.url)
+
   // The commands of `cluster` need systemd. test/deploy gives them an empty input.
   const readers = [...fields()].filter(
     ({ own, words }) => own.description.includes('standard input') && words[0] !== 'cluster',
   )
+
   for (const field of readers) {
     const isFile = field.own.name() === 'file'
     for (const input of isFile ? ['', '\n', '# Generated\n', '---\n', 'null\n', '{}\n', '[]\n'] : ['']) {
@@ -267,6 +292,7 @@ test('a command whose input is empty, as from a failed program, fails and change
       if ((await readAll(clients, name)) !== before) faults.add(`${field.title} has made a change for`, input)
     }
   }
+
   faults.assertNone(15)
 })
 
@@ -282,6 +308,7 @@ test('each command survives a stall of the group and the handshake after it, and
     response.writeHead(status, { 'quorate-node': 1, 'content-type': 'application/json' })
     response.end(JSON.stringify({ error: { code, message: `The node says ${code}` } }))
   })
+
   await once(node.listen(0, '127.0.0.1'), 'listening')
   const base = `http://127.0.0.1:${(node.address() as AddressInfo).port}`
   const all = [...fields()].filter(
@@ -297,6 +324,7 @@ test('each command survives a stall of the group and the handshake after it, and
         : []
     }),
   ).finally(() => node.close())
+
   equal(faulty.flat(), [])
   ok(asked.size >= 45, `Only ${asked.size} of ${all.length} commands have asked`)
 })

@@ -31,12 +31,16 @@ export class Clients implements AsyncDisposable {
 
 export class Stage {
   readonly nodes: Nodes
+
   /** URL of node 1. */
   readonly url: string
+
   /** URLs of node 1, by the way to it. */
   readonly ways: ReadonlyMap<string, string>
+
   /** Strings and numbers that operations and other routes have received. Empty it before a request. */
   readonly received: unknown[] = []
+
   readonly #nginx: Nginx | null
   #names = 0
 
@@ -46,9 +50,11 @@ export class Stage {
     this.#nginx = nginx
     this.ways = new Map([['directly', this.url], ...(nginx ? [['through nginx', nginx.url] as const] : [])])
     observeInputs((input) => this.received.push(...leavesOf(input)))
+
     subscribe('tracing:fastify.request.handler:start', (message) => {
       const { params, query, body, headers } = (message as { request: Record<string, unknown> }).request
       const { 'if-match': tag = '' } = headers as Record<string, string>
+
       this.received.push(
         ...leavesOf([params, query]),
         ...(Buffer.isBuffer(body) ? [body, body.toString()] : leavesOf(body)),

@@ -21,8 +21,10 @@ export interface Stalled {
 
 export class StalledNode implements AsyncDisposable {
   readonly url: string
+
   /** The HTTP statuses and codes of gRPC that the stalled calls have received so far. */
   readonly outcomes = new Set<string>()
+
   readonly #child: ChildProcess
   readonly #path: string
   readonly #disconnects: (() => void)[] = []
@@ -87,12 +89,14 @@ export class StalledNode implements AsyncDisposable {
   async stallHttp({ method, path, body, token, holdMs }: Stalled, count: number): Promise<void> {
     const head = `${method} ${path}${holdMs ? `?holdMs=${holdMs}` : ''} HTTP/1.1\r\nhost: localhost\r\n`
     const headers = `authorization: Bearer ${token}\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`
+
     for (let left = count; left > 0; left--) {
       // The kernel queues only 511 connections that the node has not accepted yet.
       if (left % 250 === 0) await this.send('GET', '/readyz')
       const socket = connect(this.#path)
       await once(socket, 'connect')
       this.#disconnects.push(() => socket.destroy())
+
       // The node may disconnect an attacker at any time.
       socket.on('error', () => {}).write(`${head}${headers}\r\n\r\n${body}`)
       socket.once('data', (bytes: Buffer) => {
@@ -114,6 +118,7 @@ export class StalledNode implements AsyncDisposable {
     const socket = await this.openWebSocket()
     socket.webSocket.on('error', () => {})
     this.#disconnects.push(() => socket.webSocket.terminate())
+
     for (let left = count; left > 0; left--) {
       void socket.begin(path, { token, body, options: { holdMs } }).then(({ status }) => {
         if (status !== 0) this.outcomes.add(`${status}`)
@@ -130,6 +135,7 @@ export class StalledNode implements AsyncDisposable {
     const head = Buffer.alloc(5)
     head.writeUInt32BE(bytes.length, 1)
     const headers = { ':method': 'POST', ':path': grpcPath, 'content-type': 'application/grpc', token }
+
     for (let left = count; left > 0; left--) {
       const stream = session.request(headers).on('error', () => {})
       stream.on('response', (fields) => this.outcomes.add(`grpc ${fields['grpc-status'] ?? 0}`))

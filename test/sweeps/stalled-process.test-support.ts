@@ -79,6 +79,7 @@ async function respond(question: Question): Promise<number> {
   if (question === 'memory') gc?.()
   await sleep(20)
   if (question === 'load') return performance.eventLoopUtilization(before).utilization
+
   // V8 frees the buffers of the first collection in the background.
   gc?.()
   const { heapUsed, external } = process.memoryUsage()

@@ -22,20 +22,27 @@ type Change = (node: StalledNode, round: number) => Promise<object | undefined>
 interface Case {
   /** A route such as `GET /backup`, or a method of etcd such as `KV/Txn`. */
   readonly kind: string
+
   readonly remark?: string
   readonly input?: object
   readonly change: Change
+
   /** Calls of each client. Default: its quota. */
   readonly count?: number
+
   /** Default: one operator. */
   readonly tokens?: readonly string[]
+
   /**
    * Each round changes the state, and adds two calls, which could keep that state. All other calls follow.
    */
   readonly rounds?: number
+
   /** The change that follows the last call. Default: `change`. */
   readonly finish?: Change
+
   readonly heapMib?: number
+
   /** True if the node may reject the calls, because it has no room for such a response. */
   readonly isTooLarge?: true
 }
@@ -98,11 +105,13 @@ const readTag: Change = async (node) => {
 
 const proclaimOften: Change = async (node) => {
   using socket = await node.openWebSocket()
+
   const send = (_: unknown, value: number) =>
     socket.call('/commands/locks/proclaim', {
       token: 'bob',
       body: JSON.stringify({ ...holder, value: `${value}` }),
     })
+
   for (const [status, body] of await Promise.all(Array.from({ length: 2_000 }, send))) is(status, 200, body)
 }
 
@@ -241,11 +250,13 @@ async function stall(node: StalledNode, kind: string, input: unknown, token: str
   const body = JSON.stringify(input) ?? ''
   const half = Math.floor(count / 2)
   const [method = '', template] = kind.split(' ')
+
   if (template === undefined) {
     const target = makeTarget(kind, input as object)
     await node.stallGrpc(target, token, count - half)
     return node.stallHttp({ method: 'POST', path: target.gatewayPath, body, token }, half)
   }
+
   const holdMs = (await kinds).get(kind)?.isPoll ? holdMsMax : undefined
   const call = { method, path: template.replace('{*}', 'app/large'), body, token, holdMs }
   if (!isOperation({ method, template })) return node.stallHttp(call, count)
@@ -266,6 +277,7 @@ async function listKinds(): Promise<Map<string, { readonly isPoll: boolean }>> {
       found.set(`${method} ${template}`, { isPoll })
     }
   }
+
   return found
 }
 
@@ -327,6 +339,7 @@ export function sweepStalls(group: keyof typeof groups): void {
   for (const each of groups[group]) {
     const name = each.remark === undefined ? each.kind : `${each.kind} with ${each.remark}`
     if (!new RegExp(process.argv[2] ?? '').test(name)) continue
+
     test(`${name}: the node survives, responds, and keeps little for the stalled calls`, async () => {
       await using node = await StalledNode.open(each.heapMib ?? 256)
       await play(node, each)

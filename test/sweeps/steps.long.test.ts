@@ -53,6 +53,7 @@ async function openCluster() {
         }
       }
     }
+
     intercept(replica, 'barrier')
     intercept(replica.admin, 'drain', 'resume', 'changeVoters', 'holdUpgrades', 'releaseUpgrades')
     intercept(replica.metadata, 'update')
@@ -78,6 +79,7 @@ test('a command that fails after its first change is in doubt', async () => {
     /^\/commands\/(admin|cluster)\//.test(template),
   )
   const inDoubt = new Set<string>()
+
   for (const route of routes) {
     for (let step = 1; ; step++) {
       await using cluster = await openCluster()
@@ -88,31 +90,41 @@ test('a command that fails after its first change is in doubt', async () => {
         ...parts,
         body: bodies[route.template] ?? parts.body,
       })
+
       if (!hasFailed()) break
       if (cluster.describe() === before) continue
+
       is(status, 504, `step ${step} of ${route.template} has the status ${status}`)
+
       inDoubt.add(route.template)
     }
   }
+
   equal([...inDoubt].sort(), Object.keys(bodies))
 })
 
 for (const group of ['members', 'cluster']) {
   test(`\`${group} remove\` survives a slow round that it has caused`, async () => {
     let completed = 0
+
     for (let step = 1; ; step++) {
       await using cluster = await openCluster()
       const before = cluster.describe()
+
       // Without a sign of a stall, the shell gives up after 1 s.
       const { hasFailed } = cluster.loseMajority(step, 2_000)
       const { code, problems } = await finish(group, 'remove', '3', '--url', cluster.url, '--token', token)
+
       if (!hasFailed()) break
       if (cluster.describe() === before) continue
+
       is(code, 0, `step ${step}: ${problems}`)
       equal(cluster.node.replica.status.voters.nodeids, [1, 2])
       equal(readRoster(cluster.node).removed, group === 'cluster' ? [3] : [])
+
       completed++
     }
+
     ok(completed > 0)
   })
 }

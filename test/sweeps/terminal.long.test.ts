@@ -32,6 +32,7 @@ const findControls = (shown: string): string[] =>
 test.before(async () => {
   nodes = await openJobNodes()
 })
+
 test.after(() => nodes.close())
 
 /** Returns what the terminal shows. Interrupts a command that runs forever once it shows `last`. */
@@ -43,6 +44,7 @@ async function show(args: string, last?: RegExp, main?: string): Promise<string>
     shown += more
     if (!wasShown && last?.test(shown)) terminal.stdin.write('\x03')
   })
+
   await once(terminal, 'close')
   return shown
 }
@@ -55,6 +57,7 @@ const leavesOf = (command: AnyCommand, words: readonly string[] = []): [string, 
 test('no command lets a stored string control the terminal', async () => {
   await using clients = new Clients(nodes.url(1))
   const { store, locks, jobs } = clients
+
   for (const key of [name, name + evil]) await store.put(key, evil)
   await (await locks.openSession({ ttlMs: 300_000 })).acquire(name, { value: evil })
   await jobs.put(name, { command: `printf %s '${evil}'; false`, description: evil })
@@ -69,18 +72,21 @@ test('no command lets a stored string control the terminal', async () => {
     const line = `${words}${registeredArguments.length === 0 ? '' : ` ${name}`}`
     return options.some(({ long }) => long === '--json') ? [line, `${line} --json`] : [line]
   })
+
   lines.push(
     `job logs ${name} --follow`,
     `job run ${name} --wait`,
     `replay ${folder}/backup`,
     `replay ${folder}/backup --json`,
   )
+
   let quoting = 0
   for (const line of lines) {
     const shown = await show(line, /watch|leader/.test(line) ? /\n/ : undefined)
     equal([line, findControls(shown)], [line, []])
     if (shown.includes('evil')) quoting++
   }
+
   ok(quoting >= 20, `Only ${quoting} of ${lines.length} commands show a stored string`)
 })
 
@@ -114,8 +120,10 @@ test("the responses of a node cannot control the terminal, also in the CLI of a 
       }),
     )
   })
+
   await once(node.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(node.address() as AddressInfo).port}`
+
   try {
     for (const [args, main] of [
       [`kv get a --url ${url}/failing`, undefined],
@@ -135,9 +143,11 @@ test("the responses of a node cannot control the terminal, also in the CLI of a 
 test("a client cannot control the terminal that shows a node's log", async () => {
   const terminal = openTerminal('serve --dev --port 0')
   let shown = ''
+
   terminal.stdout.setEncoding('utf8').on('data', (more) => {
     shown += more
   })
+
   try {
     await waitUntil(() => shown.includes('in a browser'))
     await using clients = new Clients(`${/listens on (\S+)/.exec(shown)?.[1]}`)
@@ -155,6 +165,7 @@ test("a client cannot control the terminal that shows a node's log", async () =>
     terminal.stdin.write('\x03')
     await once(terminal, 'close')
   }
+
   equal(findControls(shown), [])
 })
 
