@@ -1,5 +1,5 @@
-// Sends each call of the OpenAPI document to two equal groups: over HTTP to one, and on a WebSocket to the
-// other. The responses, the audits and the metrics must be equal.
+// Sends every call in the OpenAPI document to two identical groups, one over HTTP and the other over a
+// WebSocket. Their responses, audit logs and metrics must match.
 
 import { DevGroup } from '@quorate/server'
 import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
@@ -36,6 +36,7 @@ async function openGroup() {
   for (const [name, permissions] of Object.entries(identities)) {
     await nodes.createToken(name, { ...permissions, token: name })
   }
+
   const send = async (token: string, { method, path, headers, body }: Call): Promise<[number, string]> => {
     const request = { method, headers: { ...headers, authorization: token }, body: body ?? null }
     const response = await fetch(nodes.url(1) + path, request)
@@ -50,6 +51,7 @@ async function openGroup() {
     call: (token: string, { path, body, headers }: Call) =>
       socket.call(path, { token, body, options: toOptions(headers) }),
     rejections,
+
     /** Returns the audit of the last call if it was an action. Otherwise, adds it to `rejections`. */
     takeAction(): object[] {
       const lines = log.lines.splice(0).flatMap(({ audit }) => (audit?.from === undefined ? [] : [audit]))
@@ -57,12 +59,14 @@ async function openGroup() {
       rejections.push(...lines)
       return []
     },
+
     async countRequests(): Promise<string[]> {
       const metrics = await nodes.node(1).service.metrics.metrics()
       return [
         ...(metrics.match(/^quorate_request_duration_seconds_count.*route="\/(commands|queries).*/gm) ?? []),
       ]
     },
+
     [Symbol.asyncDispose]: () => nodes.close(),
   }
 }
@@ -70,11 +74,12 @@ async function openGroup() {
 const json = { 'content-type': 'application/json' }
 
 /** Yields a valid call, and calls with one odd field or header. */
-function* callsOf({ method, template: path, schema }: Route): Iterable<Call> {
+function* generateCalls({ method, template: path, schema }: Route): Iterable<Call> {
   const call = (parts: unknown, headers: object = {}): Call => {
     const body = JSON.stringify((parts as Parts).body)
     return { method, path, headers: { ...(body && json), ...headers }, body }
   }
+
   const valid = sampleOf(schema, '', 'app/thing')
   const keyed = { 'idempotency-key': path }
   for (const headers of [keyed, keyed, { 'idempotency-key': 'a b' }, { 'quorate-deadline': '1' }]) {
@@ -84,6 +89,7 @@ function* callsOf({ method, template: path, schema }: Route): Iterable<Call> {
   yield call(sampleOf(schema, '', 'other/thing'), keyed)
   yield call({ body: { $date: 7 } }, { 'content-type': 'application/vnd.quorate+json' })
   yield call({ body: { unknown: 1 } })
+
   for (const { place, fill } of fieldsOf(schema)) {
     if (place[0] === 'body' && place.length <= 2) yield call(fill([], 'app/thing'))
   }
@@ -111,9 +117,8 @@ test('a call has the same response, audit and metrics on a WebSocket as over HTT
     if (method !== 'POST' || !/^\/(commands|queries)\/(locks|store|jobs|admin\/time$)/.test(path)) continue
 
     for (const token of Object.keys(identities)) {
-      for (const call of callsOf(route)) {
+      for (const call of generateCalls(route)) {
         const [overHttp, onSocket] = await Promise.all([plain.send(token, call), upgraded.call(token, call)])
-
         const audit = plain.takeAction()
 
         equal(

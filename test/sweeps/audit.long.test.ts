@@ -10,7 +10,7 @@ import { equal } from 'uvu/assert'
 import { service } from '../../services/quorate/src/serve.ts'
 import { prefixesOf } from './neighbours.test-support.ts'
 
-function sample({ method, template, schema }: Route, padding: number) {
+function buildPaddedRequest({ method, template, schema }: Route, padding: number) {
   const parts = sampleOf(schema, '', 'app/thing') as Parts
   return {
     method,
@@ -19,7 +19,7 @@ function sample({ method, template, schema }: Route, padding: number) {
   }
 }
 
-test('no weak client can flood the log, or keep the changes of an operator out of it', async () => {
+test("no unprivileged client can flood the log, or keep an operator's changes out of it", async () => {
   const log = new RecordingLog()
   await using nodes = await DevGroup.open(service, {
     insecure: false,
@@ -32,8 +32,12 @@ test('no weak client can flood the log, or keep the changes of an operator out o
     await nodes.createToken(role, { role, token: role })
   }
   await nodes.createToken('tenant', { role: 'operator', prefixes: prefixesOf('app/'), token: 'tenant' })
+
   const headers = { 'content-type': 'application/json' }
-  const ask = async (token: string, { path, ...request }: ReturnType<typeof sample>): Promise<number> => {
+  const send = async (
+    token: string,
+    { path, ...request }: ReturnType<typeof buildPaddedRequest>,
+  ): Promise<number> => {
     const authorization = token && `Bearer ${token}`
     const { body, status } = await fetch(nodes.url(1) + path, {
       ...request,
@@ -48,8 +52,8 @@ test('no weak client can flood the log, or keep the changes of an operator out o
 
   for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant']) {
     for (const route of [...routes, ...routes]) {
-      await ask(token, sample(route, 7_000))
-      await socket.call(route.template, { token, body: sample(route, 0).body })
+      await send(token, buildPaddedRequest(route, 7_000))
+      await socket.call(route.template, { token, body: buildPaddedRequest(route, 0).body })
     }
   }
 
@@ -57,7 +61,7 @@ test('no weak client can flood the log, or keep the changes of an operator out o
 
   for (const route of routes.filter(({ role, isRead }) => role === 'operator' && !isRead)) {
     log.takeOutcomes()
-    const status = await ask('operator', sample(route, 7_000))
+    const status = await send('operator', buildPaddedRequest(route, 7_000))
     equal([route.template, log.takeOutcomes().at(-1)], [route.template, status])
   }
 })

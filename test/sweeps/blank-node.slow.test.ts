@@ -8,7 +8,7 @@ import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { type Nodes, openNodes, timeouts } from '../../services/quorate/src/program.test-support.ts'
 
-/** The routes that a blank node responds to, by the reason. */
+/** The routes that a blank node responds to, grouped by the reason. */
 const exempt: Readonly<Record<string, readonly string[]>> = {
   'It uses no state': ['/admin/openapi.json', '/openapi.json', '/websocket', '/queries/admin/identity'],
   'It describes the node, or its own log': [
@@ -51,6 +51,7 @@ test.before(async () => {
   nodes = await openNodes({
     optionsOf: () => (isWiped ? { storage: new MemoryDisk().open(), limits: { deadlineMs: 100 } } : {}),
   })
+
   await using store = new StoreClient({ urls: [nodes.url(1)], ...timeouts })
   await store.put(name, 'confirmed')
 
@@ -76,8 +77,10 @@ test("each read of the group's data is unavailable, even if it may be stale", as
       { path, query: mayBeStale ? { ...query, stale: true } : query },
       'path',
     )
+
     const headers = body === undefined ? {} : { 'content-type': 'application/json' }
     const response = await fetch(nodes.url(3) + target, { method, headers, body: JSON.stringify(body) })
+
     if (exemptRoutes.includes(template)) {
       is.not(response.status, 503, template)
       await response.body?.cancel()

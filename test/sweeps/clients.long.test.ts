@@ -1,5 +1,5 @@
-// Gives odd texts and numbers to every parameter of the client libraries. The compiler checks that the list
-// of calls has every method and every option that takes a text or a number.
+// Passes odd strings and numbers to every parameter of the client libraries. The compiler checks that the
+// list of calls covers every method and option that takes a string or a number.
 
 import {
   type AcquireOptions,
@@ -35,7 +35,7 @@ interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
   readonly session: Session
   readonly signal: AbortSignal
 
-  /** @param field the name of the parameter, and other words by which a refusal may name it */
+  /** @param field the name of the parameter, and other words by which a rejection may name it */
   text(field: string): string
 
   number(field: string, plain: number): number
@@ -45,12 +45,12 @@ type Call = (tools: Tools) => Promise<unknown>
 
 type HasData<T> = [Extract<T, string | number>] extends [never] ? false : true
 
-/** The options that take any text or number. */
+/** The options that take any string or number. */
 type All<T> = {
   [Name in keyof T as string extends T[Name] ? Name : number extends T[Name] ? Name : never]-?: T[Name]
 }
 
-/** A call for each method whose first parameter is a text or a number. */
+/** A call for each method whose first parameter is a string or a number. */
 type Calls<T> = Record<string, Call> & {
   [Name in keyof T as T[Name] extends (...args: infer Args) => unknown
     ? HasData<Args[0]> extends true
@@ -59,13 +59,13 @@ type Calls<T> = Record<string, Call> & {
     : never]: Call
 }
 
-/** Begins to read a stream, and ends it. */
-async function first(stream: AsyncGenerator<unknown>): Promise<void> {
+/** Reads the first item of a stream, and closes it. */
+async function readFirst(stream: AsyncGenerator<unknown>): Promise<void> {
   await stream.next()
   await stream.return(undefined)
 }
 
-const connect = ({ options, number }: Tools) => ({
+const buildConnectOptions = ({ options, number }: Tools) => ({
   ...options,
   ...({
     responseTimeoutMs: number('responseTimeoutMs', 60_000),
@@ -77,12 +77,12 @@ const connect = ({ options, number }: Tools) => ({
 
 const storeCalls: Calls<StoreClient> = {
   async new(tools) {
-    await using client = new StoreClient(connect(tools))
-    await first(client.watch('none', { signal: tools.signal }))
+    await using client = new StoreClient(buildConnectOptions(tools))
+    await readFirst(client.watch('none', { signal: tools.signal }))
   },
   get: ({ store, text }) => store.get(text('key')),
-  list: ({ store, text }) => first(store.list(text('prefix'))),
-  history: ({ store, text }) => first(store.history(text('key'))),
+  list: ({ store, text }) => readFirst(store.list(text('prefix'))),
+  history: ({ store, text }) => readFirst(store.history(text('key'))),
   putAll: ({ store, text }) => store.putAll([{ key: text('key'), value: text('value') }]),
   import({ store, text, number }) {
     const content = { key: text('key'), value: text('value') }
@@ -91,7 +91,7 @@ const storeCalls: Calls<StoreClient> = {
   },
   deletePrefix: ({ store, text }) => store.deletePrefix(text('prefix')),
   compact: ({ store, number }) => store.compact(number('revision', 1)),
-  watch: ({ store, text, signal }) => first(store.watch(text('prefix'), { signal })),
+  watch: ({ store, text, signal }) => readFirst(store.watch(text('prefix'), { signal })),
   put: ({ store, text, number }) =>
     store.put(text('key'), text('value'), {
       condition: number('condition', 1),
@@ -102,7 +102,7 @@ const storeCalls: Calls<StoreClient> = {
 
 const lockCalls: Calls<LockClient> = {
   async new(tools) {
-    await using client = new LockClient(connect(tools))
+    await using client = new LockClient(buildConnectOptions(tools))
     await client.get('none')
   },
   async acquire({ locks, text, number }) {
@@ -123,9 +123,9 @@ const lockCalls: Calls<LockClient> = {
     } satisfies All<SessionOptions>)
   },
   validate: ({ locks, text, number }) => locks.validate(text('lock'), number('token', 1)),
-  observe: ({ locks, text }) => first(locks.observe(text('election lock'))),
+  observe: ({ locks, text }) => readFirst(locks.observe(text('election lock'))),
   get: ({ locks, text }) => locks.get(text('lock')),
-  list: ({ locks, text }) => first(locks.list(text('prefix'))),
+  list: ({ locks, text }) => readFirst(locks.list(text('prefix'))),
   async watch({ locks, text, signal }) {
     const prefix = text('prefix lock')
     const watch = locks.watch(prefix, { signal })
@@ -155,10 +155,10 @@ const heldCalls: Calls<Lock> = {
 
 const jobCalls: Calls<JobClient> = {
   async new(tools) {
-    await using client = new JobClient(connect(tools))
+    await using client = new JobClient(buildConnectOptions(tools))
     await client.get('none')
   },
-  list: ({ jobs, text }) => first(jobs.list(text('prefix'))),
+  list: ({ jobs, text }) => readFirst(jobs.list(text('prefix'))),
   get: ({ jobs, text }) => jobs.get(text('job')),
   // The sweep of the HTTP interface covers the other fields of a job.
   put: ({ jobs, text, number }) =>
@@ -174,14 +174,14 @@ const jobCalls: Calls<JobClient> = {
   run: ({ jobs, text }) => jobs.run(text('job')),
   stop: ({ jobs, number }) => jobs.stop(number('run', 1)),
   runs: ({ jobs, text }) =>
-    first(
+    readFirst(
       jobs.runs({ job: text('job'), text: text('text') } satisfies All<
         Parameters<JobClient['runs']>[0] & {}
       >),
     ),
   getRun: ({ jobs, number }) => jobs.getRun(number('run', 1)),
   output: ({ jobs, number }) => jobs.output(number('run', 1)),
-  follow: ({ jobs, number }) => first(jobs.follow(number('run', 1))),
+  follow: ({ jobs, number }) => readFirst(jobs.follow(number('run', 1))),
   schedule: ({ jobs, number }) =>
     jobs.schedule({
       fromMs: number('fromMs', 1),
@@ -200,36 +200,34 @@ const calls = Object.entries({
   Session: sessionCalls,
   Lock: heldCalls,
   JobClient: jobCalls,
-}).flatMap(([owner, own]) =>
-  Object.entries<Call>(own).map(([name, call]) => [`${owner}.${name}`, call] as const),
+}).flatMap(([owner, methods]) =>
+  Object.entries<Call>(methods).map(([name, call]) => [`${owner}.${name}`, call] as const),
 )
 
 /** Codes that say something about the state of the service, and not about the parameters. */
-const aboutState = ['not-found', 'no-lock', 'revision-mismatch']
+const stateErrorCodes = ['not-found', 'no-lock', 'revision-mismatch']
 
-/**
- * Makes a call with `value` in the field `odd`. Returns the message of its refusal, and the fields that it
- * has.
- */
+/** Makes a call with `value` in the field `odd`. Returns the call's fields, and its rejection message. */
 async function attempt(clients: Clients, call: Call, odd: string | null, value?: unknown) {
   const fields = new Map<string, 'text' | 'number'>()
-  const take = <T>(field: string, plain: T): T => {
+  const chooseValue = <T>(field: string, plain: T): T => {
     fields.set(field, typeof plain === 'string' ? 'text' : 'number')
     return field === odd ? (value as T) : plain
   }
-  const end = new AbortController()
+
+  const controller = new AbortController()
   await using session = await clients.locks.openSession({ ttlMs: 60_000 })
   stage.received.length = 0
 
   try {
-    const text = (field: string): string => take(field, stage.newName())
-    await call({ ...clients, session, signal: end.signal, text, number: take })
+    const text = (field: string): string => chooseValue(field, stage.newName())
+    await call({ ...clients, session, signal: controller.signal, text, number: chooseValue })
     return { fields, rejection: null }
   } catch (error) {
-    const isAccepted = error instanceof ServiceError && aboutState.includes(error.code)
+    const isAccepted = error instanceof ServiceError && stateErrorCodes.includes(error.code)
     return { fields, rejection: isAccepted ? null : (error as Error).message }
   } finally {
-    end.abort()
+    controller.abort()
   }
 }
 
@@ -247,7 +245,7 @@ async function sweep<T>(
     const plain = await attempt(clients, call, null)
     if (plain.rejection !== null) faults.add(`${title} refuses plain values`, null, plain.rejection)
 
-    for (const [field] of [...plain.fields].filter((each) => each[1] === kind)) {
+    for (const [field] of [...plain.fields].filter(([, fieldKind]) => fieldKind === kind)) {
       for (const value of values) {
         const { rejection } = await attempt(clients, call, field, value)
         faults.judge(`${title} ${field} at ${url}`, field.split(' '), value, rejection, isExact(value, field))
@@ -258,14 +256,15 @@ async function sweep<T>(
   return faults
 }
 
-test('a text reaches its route exactly, or is refused', async () => {
+test('a string reaches its route unchanged, or is rejected', async () => {
   for (const url of stage.ways.values()) {
-    ;(await sweep(url, 'text', oddTexts, (text) => stage.received.includes(text))).assertNone(1_000)
+    const faults = await sweep(url, 'text', oddTexts, (text) => stage.received.includes(text))
+    faults.assertNone(1_000)
   }
 })
 
 /** Durations that only the client counts. It may compute them from a clock, so they can have a fraction. */
-const ownDurations = [
+const clientSideDurations = [
   'responseTimeoutMs',
   'deadlineMs',
   'outageDeadlineMs',
@@ -275,22 +274,26 @@ const ownDurations = [
 ]
 const mayBeEndless = ['deadlineMs', 'outageDeadlineMs', 'waitMs']
 
-test('a number counts exactly, or is refused', async () => {
+test('a number is used exactly as given, or is rejected', async () => {
   const overflows: Error[] = []
   process.on('warning', (warning) => warning.name.startsWith('Timeout') && overflows.push(warning))
+
   const isExact = (value: number, field: string): boolean => {
     if (field === 'input') return stage.received.includes(value)
-    if (!ownDurations.includes(field)) return !isSenseless(value, field) && stage.received.includes(value)
+    if (!clientSideDurations.includes(field))
+      return !isSenseless(value, field) && stage.received.includes(value)
     if (overflows.splice(0).length > 0) return false
     return value >= 2 ** 53 ? mayBeEndless.includes(field) : !isSenseless(Math.ceil(value), field)
   }
 
-  // A node that has 1.5 ms for its answer cannot be told from one that fails.
+  // With a timeout of 1.5 ms, a healthy node would look like a failed one.
   const numbers = [...oddNumbers.map((value) => (value === 1.5 ? 30_000.5 : value)), ...largeNumbers]
-  ;(await sweep(stage.url, 'number', numbers, isExact)).assertNone(200)
+  const faults = await sweep(stage.url, 'number', numbers, isExact)
+
+  faults.assertNone(200)
 })
 
-test('a missing name or value is not sent as a text', async () => {
+test('a missing name or value is not sent as a string', async () => {
   const faults = new Faults()
   await using clients = new Clients(stage.url)
 

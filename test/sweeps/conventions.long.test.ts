@@ -20,9 +20,9 @@ const map = new MemoryMap()
 let nodes: Nodes
 let tree: { words: string[]; command: AnyCommand }[]
 
-const listCommands = (parent: AnyCommand, above: readonly string[] = []): typeof tree =>
+const listCommands = (parent: AnyCommand, parentWords: readonly string[] = []): typeof tree =>
   parent.commands.flatMap((command) => {
-    const words = [...above, command.name()]
+    const words = [...parentWords, command.name()]
     return [{ words, command }, ...listCommands(command, words)]
   })
 
@@ -81,7 +81,6 @@ test('help COMMAND prints the help of each command, and completion follows it', 
   for (const { words } of visible.filter(({ words }) => words[0] !== 'help')) {
     const noun = words.slice(0, -1)
     const verb = `${words.at(-1)}`
-
     const usage = await readUsage(...words, '--help')
 
     is(await readUsage('help', ...words), usage)
@@ -126,6 +125,7 @@ test('each duration option accepts the same units', async () => {
       const isDuration = /<(duration|s|ms)>|ttl|timeout/.test(flags) || /seconds(?! since)/.test(description)
       if (!required || !isDuration) continue
       match(title, /<duration>$/)
+
       for (const [text, ms] of Object.entries({ ...durations, '90': 90_000 })) {
         if (parseArg !== undefined) is(parseArg(text, undefined), ms, `${title}: ${text}`)
         // The job's schema parses these, and each field has a range.
@@ -145,8 +145,8 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
 
   for (const { name, key, description, default: initial } of settings) {
     const isSize = /bytes|size|characters|quota/i.test(`${name} ${description}`)
-
     if (typeof initial !== 'number' || !(isSize || name.includes('Ms'))) continue
+
     const unit = name.includes('Ms') ? { symbol: 's', factor: 1_000 } : { symbol: 'KiB', factor: 1_024 }
     const format = (value: number): string => `${value / unit.factor}${unit.symbol}`
     await run(['config', 'set', name, format(initial)])
@@ -165,6 +165,7 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
   }
 
   ok(cases >= 23, `Only ${cases} settings`)
+
   for (const [name, value] of [
     ['store.bytesMax', '5h'],
     ['locks.ttlMsMax', '2GiB'],
@@ -185,6 +186,7 @@ test('each command that deletes many things has --dry-run, which changes nothing
   }
   await run(['token', 'create', 'dry', '--role', 'reader'])
   await run(['job', 'add', 'dry', '--', 'true'])
+
   const readers = ['kv ls', 'kv history dry/a', 'token ls', 'job export']
   const readAll = () => Promise.all(readers.map((line) => run(line.split(' '))))
   const before = await readAll()
@@ -207,10 +209,12 @@ test('each command that deletes many things has --dry-run, which changes nothing
   for (const [name, [args, output, input]] of Object.entries(samples)) {
     match(await run(`${name} --dry-run ${args}`.trim().split(' '), input), output)
   }
+
   is(await run(['kv', 'delete', 'dry/a', '--dry-run']), 'dry/a\nWould delete 1 key')
   is((await finish('kv', 'delete', 'dry/a', '--dry-run', '--if-revision', '1')).code, 4)
   is((await finish('kv', 'delete', 'dry/none', '--dry-run')).code, 3)
   is((await finish('token', 'revoke', 'dry', '--dry-run', '--id', 'none')).code, 3)
+
   equal(await readAll(), before)
 })
 

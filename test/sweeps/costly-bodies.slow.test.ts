@@ -26,7 +26,9 @@ test.before(async () => {
     execArgv: [...process.execArgv, `--max-old-space-size=${heapMiB}`],
   })
   exited = once(child, 'exit')
-  ;[url] = await once(child, 'message')
+  const [message] = await once(child, 'message')
+  url = message
+
   routes = (await readRoutes(url)).filter(
     ({ schema, isBodyText }) => schema.properties?.['body'] && !isBodyText,
   )
@@ -41,15 +43,17 @@ test.after(async () => {
 
 type Target = Pick<Route, 'method' | 'template'>
 
-/** @param body a number only announces this length */
+/** If `body` is a number, the request announces that length but sends nothing. */
 async function send({ method, template }: Target, body: string | number, type = plainJson.mediaType) {
   const length = typeof body === 'number' ? body : body.length
   const headers = { authorization: `Bearer ${token}`, 'content-type': type, 'content-length': length }
   const sent = request(url + template.replaceAll(/{.*?}/g, '1'), { method, headers, agent: false })
   sent.write(typeof body === 'number' ? '' : body)
+
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   const message = await text(response)
   sent.destroy()
+
   return { status: response.statusCode ?? 0, message }
 }
 
@@ -65,15 +69,15 @@ async function expectRejection(route: Target, body: string, type?: string): Prom
   ok([400, 413].includes(status) && message.length <= errorLengthMax, title)
 }
 
-const list = (item: string, count: number): string => `[${`${item},`.repeat(count - 1)}${item}]`
+const jsonList = (item: string, count: number): string => `[${`${item},`.repeat(count - 1)}${item}]`
 
-const fields = (count: number): string =>
-  `{${Array.from({ length: count }, (_, place) => `"-${place.toString(36)}":0`)}}`
+const jsonObject = (count: number): string =>
+  `{${Array.from({ length: count }, (_, index) => `"-${index.toString(36)}":0`)}}`
 
-const fill = (bytes: number): string[] => [
+const buildCostlyBodies = (bytes: number): string[] => [
   '['.repeat(bytes / 2) + ']'.repeat(bytes / 2),
-  list('{}', bytes / 3 - 1),
-  fields(Math.min(bytes / 10, 200_000)),
+  jsonList('{}', bytes / 3 - 1),
+  jsonObject(Math.min(bytes / 10, 200_000)),
   `{"${'k'.repeat(bytes - 10)}":0}`,
 ]
 
@@ -83,16 +87,19 @@ const fill = (bytes: number): string[] => [
  */
 function* listInvalid(schema: Schema, count: number): Iterable<string> {
   const { properties = {}, additionalProperties: others, items, anyOf, oneOf } = schema
-  for (const each of anyOf ?? oneOf ?? []) yield* listInvalid(each, count)
+
+  for (const alternative of anyOf ?? oneOf ?? []) yield* listInvalid(alternative, count)
   for (const [key, inner] of Object.entries(properties)) {
     for (const body of listInvalid(inner, count)) yield `{"${key}":${body}}`
   }
+
   if (items !== undefined) {
-    yield list('{}', count)
+    yield jsonList('{}', count)
     for (const body of listInvalid(items, count)) yield `[${body}]`
   }
+
   if (typeof others !== 'object') return
-  yield fields(count / 3)
+  yield jsonObject(count / 3)
   for (const body of listInvalid(others, count / 2)) yield `{"${'k'.repeat(count)}":${body}}`
 }
 
@@ -107,15 +114,16 @@ test('a list or a record of invalid items gets a short error', async () => {
 
 test('each route rejects the deepest and the widest JSON that fits into its body', async () => {
   for (const route of routes) {
-    for (const body of fill(await findBytesMax(route))) await expectRejection(route, body)
+    for (const body of buildCostlyBodies(await findBytesMax(route))) await expectRejection(route, body)
   }
-  for (const body of fill(12e6)) {
+
+  for (const body of buildCostlyBodies(12e6)) {
     await expectRejection({ method: 'POST', template: '/commands/store/put' }, body, typedJson.mediaType)
   }
 })
 
 test("etcd's gateway rejects such JSON even in a field that it ignores", async () => {
-  for (const body of [...fill(2e6).slice(0, 3), list('0', 1e6)]) {
+  for (const body of [...buildCostlyBodies(2e6).slice(0, 3), jsonList('0', 1e6)]) {
     await expectRejection({ method: 'POST', template: '/v3/kv/txn' }, `{"other":${body}}`)
   }
 })
@@ -127,7 +135,7 @@ test('the largest valid requests are accepted, also with JSON in their values', 
       200,
     )
 
-  await put('put', { key: 'a\\', value: list('{"\\\\":["\\""]}', 100_000) })
+  await put('put', { key: 'a\\', value: jsonList('{"\\\\":["\\""]}', 100_000) })
   await put('putAll', { keys: Array.from({ length: 10_000 }, (_, key) => ({ key: `${key}`, value: '' })) })
 })
 

@@ -1,5 +1,5 @@
-// Sends a full WebSocket frame of each operation in the OpenAPI document. The end of each call counts as a
-// whole turn of work. So one call may end in each turn of the event loop, and one more may pass a long read.
+// Sends a full WebSocket frame of each operation in the OpenAPI document. The test charges each finished call
+// a whole turn of work, so only one call may finish per event loop turn, plus one that overtakes a long read.
 
 import { mock } from 'node:test'
 import { frameLimits } from '@quorate/client/internal'
@@ -12,26 +12,28 @@ import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { openNodes, token } from '../../services/quorate/src/program.test-support.ts'
 
-/** The client leaves after this many calls have ended. */
+/** The client disconnects after this many calls have finished. */
 const awaitedCalls = 16
 
 /**
- * These calls may end together. Renewals share one command, and only look up their result after it. The
+ * These calls may finish together. Renewals share one command, and only look up their result after it. The
  * administration awaits the bare replica, for operators who could stop the group anyway.
  */
-const mayEndTogether = ({ template, role, prefixes }: Route): boolean =>
+const mayFinishTogether = ({ template, role, prefixes }: Route): boolean =>
   template === '/commands/locks/keepAlive' ||
   (template.startsWith('/commands/admin/') && role === 'operator' && prefixes === 'unrestricted')
 
 /** Returns a valid input that selects as much as the schema allows. */
-function makeCostliest({ schema, isRead, template }: Route): string {
+function buildCostliestInput({ schema, isRead, template }: Route): string {
   const body = schema.properties?.['body']
   if (body === undefined) return ''
+
   const input = sampleOf(body, '', isRead ? 'large' : 'small') as Record<string, unknown>
   for (const [field, { minimum, maximum }] of Object.entries(body.properties ?? {})) {
     if (field === 'limit' || field === 'untilMs') input[field] = maximum
     if (field === 'fromMs') input[field] = minimum
   }
+
   return JSON.stringify(inputs[template] ?? input)
 }
 
@@ -40,10 +42,7 @@ const inputs: Readonly<Record<string, object>> = {
   '/commands/jobs/put': { job: 'small', spec: { handler: 'absent' } },
 }
 
-/**
- * Returns the maximum number of calls that have ended in one turn; 0 if none has reached the operation's
- * code.
- */
+/** Returns the maximum number of calls that finished in one turn, or 0 if none reached the operation. */
 async function sendFullFrame(url: string, route: Route): Promise<number> {
   using socket = await RawSocket.open(url)
   using turns = new ScarceTurns(FairScheduler)
@@ -54,27 +53,28 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
   mock.method(
     Dispatcher.prototype,
     'prepare',
-    function (this: Dispatcher, ...given: Parameters<typeof prepare>) {
-      const [{ newest }] = given
+    function (this: Dispatcher, ...prepareArgs: Parameters<typeof prepare>) {
+      const [{ newest }] = prepareArgs
       const name = newest.kind === 'watches' ? 'open' : 'run'
-      const operation = newest as unknown as Record<typeof name, (...given: unknown[]) => unknown>
+      const operation = newest as unknown as Record<typeof name, (...args: unknown[]) => unknown>
       const code = operation[name]
 
       if (!isWrapped) {
-        mock.method(operation, name, (...given: unknown[]) => {
+        mock.method(operation, name, (...args: unknown[]) => {
           started += 1
-          return (async () => code(...given))().finally(turns.step)
+          return (async () => code(...args))().finally(turns.step)
         })
       }
 
       isWrapped = true
-      return prepare.apply(this, given)
+      return prepare.apply(this, prepareArgs)
     },
   )
 
   try {
-    socket.sendFrame(frameLimits.messagesMax, route.template, { token, body: makeCostliest(route) })
+    socket.sendFrame(frameLimits.messagesMax, route.template, { token, body: buildCostliestInput(route) })
     await waitUntil(() => socket.heads.length > awaitedCalls)
+
     socket.webSocket.terminate()
     await socket.closed
     await waitUntil(() => turns.steps === started)
@@ -84,7 +84,7 @@ async function sendFullFrame(url: string, route: Route): Promise<number> {
   }
 }
 
-test('a full frame of an operation takes turns with the other work of its node', async () => {
+test('a full frame does not starve other requests', async () => {
   await using nodes = await openNodes()
   const url = nodes.url(1)
   using socket = await RawSocket.open(url)
@@ -93,7 +93,7 @@ test('a full frame of an operation takes turns with the other work of its node',
     'jobs/put': { job: 'large', spec: { handler: 'absent', cron: '0 2 * * *' } },
     'jobs/run': { job: 'large' },
     'store/putAll': {
-      keys: Array.from({ length: 1_000 }, (_, place) => ({ key: `large${place || ''}`, value: 'x' })),
+      keys: Array.from({ length: 1_000 }, (_, index) => ({ key: `large${index || ''}`, value: 'x' })),
     },
     'locks/openSession': { id: 'large', ttlMs: 300_000 },
     'locks/acquire': { session: 'ann:large', id: 'large', wants: [{ lock: 'large', mode: 'shared' }] },
@@ -110,8 +110,9 @@ test('a full frame of an operation takes turns with the other work of its node',
   const faults: string[] = []
   for (const route of routes) {
     const count = await sendFullFrame(url, route)
-    if (count === 0 || (count > 2 && !mayEndTogether(route))) faults.push(`${route.template}: ${count}`)
+    if (count === 0 || (count > 2 && !mayFinishTogether(route))) faults.push(`${route.template}: ${count}`)
   }
+
   equal(faults, [])
 })
 

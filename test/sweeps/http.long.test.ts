@@ -1,4 +1,4 @@
-// Sends odd texts and numbers to every field of every route in the OpenAPI document.
+// Sends odd strings and numbers to every field of every route in the OpenAPI document.
 
 import {
   bytesOf,
@@ -21,8 +21,8 @@ let routes: readonly Route[]
 
 test.before(async () => {
   stage = await Stage.open()
-  // Only the operator's socket answers `force` and creates delegations. The sweep of the shell covers the
-  // numbers of force.
+
+  // Only the operator socket serves `force` and delegations. The shell sweep covers the numbers of `force`.
   routes = (await readRoutes(stage.url)).filter(
     ({ template }) => !/admin\/(force|delegate|endDelegation)/.test(template),
   )
@@ -35,40 +35,53 @@ interface Case {
   readonly field: Field
   readonly title: string
 
-  /** Words by which a refusal may name the field. */
+  /** Words by which a rejection may name the field. */
   readonly names: readonly string[]
+}
+
+function listFieldNames(field: Field): string[] {
+  const name = field.place.at(-1) as string
+  if (name === '*') return ['key']
+  if (name === 'body') return ['body', 'value']
+  return [name]
 }
 
 function* cases(...kinds: Field['kind'][]): Iterable<Case> {
   for (const route of routes) {
     for (const field of fieldsOf(route.schema)) {
-      const last = field.place.at(-1) as string
-      const names = last === '*' ? ['key'] : last === 'body' ? ['body', 'value'] : [last]
+      const names = listFieldNames(field)
       const title = `${route.method} ${route.template} ${field.place.join('.')}`
       if (kinds.includes(field.kind)) yield { route, field, title, names }
     }
   }
 }
 
+/** Returns the handler or command that a job needs to be valid, unless it already has something to do. */
+function chooseWork(spec: object, name: string): object {
+  if ('request' in spec || 'handler' in spec) return {}
+  return 'input' in spec ? { handler: name } : { command: 'true' }
+}
+
 /**
  * Returns a request with `value` in the field. Adds the fields that jobs and prefixes need: the document
  * lacks these rules.
  */
-function partsOf({ field }: Case, value: unknown, name: string): Parts {
+function buildRequest({ field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
   if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
   if (!Object.hasOwn(parts.body ?? {}, 'spec')) return parts
+
   const { spec, ...body } = parts.body as { spec: { request?: object } }
   if (spec.request !== undefined && !('urlFile' in spec.request)) {
     spec.request = { url: 'http://127.0.0.1:1/', ...spec.request }
   }
-  const work =
-    'request' in spec || 'handler' in spec ? {} : 'input' in spec ? { handler: name } : { command: 'true' }
+
+  const work = chooseWork(spec, name)
   const cron = 'timeZone' in spec && { cron: '0 2 1 1 *' }
   return { ...parts, body: { ...body, spec: { ...work, ...cron, ...spec } } }
 }
 
-const denialOf = ({ status, body }: HttpResponse): string | null =>
+const readRejection = ({ status, body }: HttpResponse): string | null =>
   status < 500 && ![400, 403].includes(status) && body?.error?.code !== 'no-such-route'
     ? null
     : `${status} ${body?.error?.message}`
@@ -76,43 +89,53 @@ const denialOf = ({ status, body }: HttpResponse): string | null =>
 test('each field accepts a plain value, so the other sweeps send requests that are otherwise valid', async () => {
   const faults = new Faults()
 
-  for (const each of cases('text', 'number', 'duration', 'any')) {
+  for (const testCase of cases('text', 'number', 'duration', 'any')) {
     const name = stage.newName()
-    const value = sampleOf(each.field.schema, each.field.place.at(-1) as string, `${name}a`)
-    const rejection = denialOf(await send(stage.url, each.route, partsOf(each, value, name)))
-    faults.judge(each.title, [], value, rejection, true)
+    const value = sampleOf(testCase.field.schema, testCase.field.place.at(-1) as string, `${name}a`)
+    const rejection = readRejection(
+      await send(stage.url, testCase.route, buildRequest(testCase, value, name)),
+    )
+    faults.judge(testCase.title, [], value, rejection, true)
   }
 
   faults.assertNone(100)
 })
 
-test('a text reaches its route exactly, or is refused', async () => {
+async function sendOddStrings(
+  faults: Faults,
+  testCase: Case,
+  via: string,
+  url: string,
+  namesIn: 'path' | 'query',
+): Promise<void> {
+  // On a direct connection, the pass with names in the path already covered all other fields.
+  const isInPath = testCase.field.place[0] === 'path'
+  if (url === stage.url && namesIn === 'query' && !isInPath) return
+
+  for (const text of oddTexts) {
+    stage.received.length = 0
+    const parts = buildRequest(testCase, text, stage.newName())
+    const rejection = readRejection(await send(url, testCase.route, parts, namesIn))
+
+    // The rejection of invalid UTF-8 names the part of the URL that contained it.
+    const names = isInPath && text === '\ud83d' ? ['url', 'name'] : testCase.names
+
+    // A value in the store may contain any bytes, including invalid UTF-8.
+    const isExact = stage.received.some((value) =>
+      Buffer.isBuffer(value) ? value.equals(bytesOf(text)) : value === text,
+    )
+    faults.judge(`${testCase.title}, ${via}, names in the ${namesIn},`, names, text, rejection, isExact)
+  }
+}
+
+test('a string reaches its route unchanged, or is rejected', async () => {
   const faults = new Faults()
 
-  // A proxy may change a path before the node sees it. So names must be sent in the query there.
-  for (const [way, url] of stage.ways) {
-    for (const namesIn of url === stage.url ? (['path', 'query'] as const) : (['query'] as const)) {
-      for (const each of cases('text')) {
-        for (const text of oddTexts) {
-          const isInPath = each.field.place[0] === 'path'
-          if (url === stage.url && namesIn === 'query' && !isInPath) continue
-          stage.received.length = 0
-          const parts = partsOf(each, text, stage.newName())
-          const rejection = denialOf(await send(url, each.route, parts, namesIn))
-
-          // A refusal of bytes that are not UTF-8 quotes them where they were sent.
-          const names = isInPath && text === '\ud83d' ? ['url', 'name'] : each.names
-
-          faults.judge(
-            `${each.title}, ${way}, names in the ${namesIn},`,
-            names,
-            text,
-            rejection,
-            // A value of the store may have any bytes, also some that are not UTF-8.
-            stage.received.some((got) => (Buffer.isBuffer(got) ? got.equals(bytesOf(text)) : got === text)),
-          )
-        }
-      }
+  for (const [via, url] of stage.ways) {
+    // A proxy may rewrite the path before the node sees it, so names must go into the query there.
+    const locations = url === stage.url ? (['path', 'query'] as const) : (['query'] as const)
+    for (const namesIn of locations) {
+      for (const testCase of cases('text')) await sendOddStrings(faults, testCase, via, url, namesIn)
     }
   }
 
@@ -137,15 +160,14 @@ async function createAll(name: string): Promise<void> {
   await create('POST', '/commands/locks/acquire', { session: `ann:${name}-holder`, id: name, wants })
 }
 
-/** Returns the values that an answer has under this name, at any depth. */
-const valuesOf = (response: unknown, name: string): unknown[] =>
+/** Returns the values that a response has under this name, at any depth. */
+const findValues = (response: unknown, name: string): unknown[] =>
   typeof response === 'object' && response !== null
-    ? Object.entries(response).flatMap(([key, value]) => (key === name ? [value] : valuesOf(value, name)))
+    ? Object.entries(response).flatMap(([key, value]) => (key === name ? [value] : findValues(value, name)))
     : []
 
 /**
- * The reads that show what a change has made. Each gets the fields of the change and of its result that it
- * needs.
+ * Maps each write to the read that shows its effect. The read takes its input from the write and its result.
  */
 const readings: Readonly<Record<string, string>> = {
   '/keys/{*}': '/keys/{*}',
@@ -153,11 +175,10 @@ const readings: Readonly<Record<string, string>> = {
   '/commands/locks/openSession': '/queries/locks/session',
 }
 
-/**
- * Returns what the node says about a field after a change: in its answer, and when it is asked for the thing.
- */
-async function echoesOf({ route, field }: Case, parts: Parts, response: HttpResponse): Promise<unknown[]> {
+/** Returns the values that the node reports for a field, both in its response and in a later read. */
+async function readEchoes({ route, field }: Case, parts: Parts, response: HttpResponse): Promise<unknown[]> {
   if (route.isRead || response.status >= 300) return []
+
   const reading = routes.find(({ isRead, template }) => isRead && template === readings[route.template])
   const known = { ...(parts.body as object), ...(response.body as { result?: object }).result }
   const needed = reading?.schema.properties?.['body']?.required
@@ -166,18 +187,25 @@ async function echoesOf({ route, field }: Case, parts: Parts, response: HttpResp
 
   ok(shown === undefined || shown.status === 200 || route.method === 'DELETE', JSON.stringify(shown))
 
-  return valuesOf([response.body, shown?.body], field.place.at(-1) as string)
+  return findValues([response.body, shown?.body], field.place.at(-1) as string)
 }
 
-test('a number or duration counts exactly, or is refused', async () => {
+function isAcceptable(field: Field, value: number | string): boolean {
+  if (typeof value !== 'number') return false
+  if (field.kind === 'any') return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+
+  const name = field.place.at(-1) as string
+  return !isSenseless(value, name, field.kind === 'duration' || name.endsWith('Ms'))
+}
+
+test('a number or duration is used exactly as given, or is rejected', async () => {
   const faults = new Faults()
 
-  for (const each of cases('number', 'duration', 'any')) {
-    const { field, route } = each
+  for (const testCase of cases('number', 'duration', 'any')) {
+    const { field, route } = testCase
 
     // The schema of each setting checks its numbers: see `sweepSettings`.
     if (/setting$/i.test(route.template)) continue
-    const last = field.place.at(-1) as string
 
     // An empty parameter is what a script sends if its variable is unset.
     const blanks = field.place[0] === 'body' ? [] : ['', ' ']
@@ -187,22 +215,18 @@ test('a number or duration counts exactly, or is refused', async () => {
       const value = field.kind === 'duration' ? `${number}ms` : number
       if (!route.isRead && Number.isSafeInteger(number)) await createAll(name)
       stage.received.length = 0
-      const parts = partsOf(each, value, name)
+
+      const parts = buildRequest(testCase, value, name)
       const response = await send(stage.url, route, parts)
-      const isAllowed =
-        typeof number === 'number' &&
-        (field.kind === 'any'
-          ? Math.abs(number) <= Number.MAX_SAFE_INTEGER
-          : !isSenseless(number, last, field.kind === 'duration' || last.endsWith('Ms')))
 
       const isExact =
-        isAllowed &&
+        isAcceptable(field, number) &&
         stage.received.includes(value) &&
-        (await echoesOf(each, parts, response)).every((echo) => echo === value)
+        (await readEchoes(testCase, parts, response)).every((echo) => echo === value)
 
       // JSON has no NaN, so such a body has no fields.
-      const names = field.place[0] === 'body' && Number.isNaN(value) ? ['JSON'] : each.names
-      faults.judge(each.title, names, value, denialOf(response), isExact)
+      const names = field.place[0] === 'body' && Number.isNaN(value) ? ['JSON'] : testCase.names
+      faults.judge(testCase.title, names, value, readRejection(response), isExact)
     }
   }
 

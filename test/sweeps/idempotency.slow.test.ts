@@ -1,5 +1,4 @@
-// Takes all routes that change something from the OpenAPI document. A client must be able to repeat each of
-// them.
+// Checks that a client can safely retry every route in the OpenAPI document that changes something.
 
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
@@ -10,9 +9,9 @@ import { equal, is, ok } from 'uvu/assert'
 import { send } from './send.test-support.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 
-/** The routes that need no `Idempotency-Key`, by the reason. */
+/** The routes that need no `Idempotency-Key`, grouped by the reason. */
 const withoutKey: Readonly<Record<string, readonly string[]>> = {
-  'The client names the request by an id, and `generation` refuses late copies': [
+  'The client names the request by an id, and `generation` rejects late copies': [
     'POST /commands/locks/acquire',
     'POST /commands/locks/release',
     'POST /commands/locks/proclaim',
@@ -74,18 +73,20 @@ async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<P
   const [run] = await jobs.run(name)
   const session = await locks.openSession({ ttlMs: 60_000 })
   await session.acquire(name)
+
   const parts = sampleOf(route.schema, '', name) as Parts
   if (typeof parts.body !== 'object') return parts
 
   // An import takes only new keys, and compacts the history.
   if (route.template.endsWith('/import')) return sampleOf(route.schema, '', stage.newName()) as Parts
+
   const revision = (await store.get(name))?.revision
-  const made: Record<string, unknown> = { run, session: session.id, spec: { handler: name }, revision }
-  const fields = Object.entries(parts.body as object).map(([key, value]) => [key, made[key] ?? value])
+  const created: Record<string, unknown> = { run, session: session.id, spec: { handler: name }, revision }
+  const fields = Object.entries(parts.body as object).map(([key, value]) => [key, created[key] ?? value])
   return { ...parts, body: Object.fromEntries(fields) }
 }
 
-/** Commands that nodes and sessions submit by themselves. */
+/** Commands that nodes and sessions submit automatically. */
 const background = /^(\$.*|announce|report|configure|keepAlive)$/
 
 async function countCommands(): Promise<number> {
@@ -95,11 +96,10 @@ async function countCommands(): Promise<number> {
   return records.filter(({ kind, name }) => kind === 'command' && !background.test(name)).length
 }
 
-test('with one key, a request has one effect and the same answer at two nodes', async () => {
+test('a request that is repeated at another node has one effect and gets the same response', async () => {
   await using clients = new Clients(stage.url)
 
   const keyed = routes.filter((route) => acceptsKey(route) && !isAdmin(route))
-
   ok(keyed.length >= 12)
 
   for (const route of keyed) {
@@ -107,7 +107,6 @@ test('with one key, a request has one effect and the same answer at two nodes', 
     const before = await countCommands()
     const first = await send(stage.nodes.url(1), route, parts)
     const second = await send(stage.nodes.url(2), route, parts)
-
     const title = `${titleOf(route)}: ${JSON.stringify([first, second])}`
 
     ok(first.status < 300, title)
@@ -116,9 +115,8 @@ test('with one key, a request has one effect and the same answer at two nodes', 
   }
 })
 
-test('with one key, a command of admin other than revoke has the same answer at two nodes', async () => {
+test('a repeated admin command other than revoke gets the same response at another node', async () => {
   const identity = stage.newName()
-
   await stage.nodes.createToken(identity, { role: 'reader' })
 
   const bodies: Readonly<Record<string, object | undefined>> = {
@@ -131,14 +129,14 @@ test('with one key, a command of admin other than revoke has the same answer at 
     revoke: { identity },
   }
 
-  // These would end plain HTTP for the other tests. The server's tls.slow.test.ts repeats them.
+  // These would disable plain HTTP for the other tests. The server's tls.slow.test.ts repeats them.
   const testedElsewhere = ['enableTls', 'disableTls']
   const keyed = routes.filter((route) => acceptsKey(route) && isAdmin(route))
   const nameOf = ({ template }: Route): string => template.slice('/commands/admin/'.length)
   equal(keyed.map(nameOf).toSorted(), [...Object.keys(bodies), ...testedElsewhere].toSorted())
 
   for (const [name, body] of Object.entries(bodies)) {
-    const route = keyed.find((each) => nameOf(each) === name) as Route
+    const route = keyed.find((candidate) => nameOf(candidate) === name) as Route
     const parts = { body, headers: { 'idempotency-key': stage.newName() } }
 
     const first = await send(stage.nodes.url(1), route, parts)
@@ -151,7 +149,7 @@ test('with one key, a command of admin other than revoke has the same answer at 
   }
 })
 
-/** Starts a proxy for node 1 that loses the answer to each command. */
+/** Starts a proxy for node 1 that loses the response to each command. */
 async function openLossyProxy() {
   const server = createServer((incoming, response) => {
     const { method, headers, url } = incoming
@@ -171,11 +169,12 @@ async function openLossyProxy() {
   return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
 }
 
-test('if the answer to a change is lost, a client gets the first outcome from the next node', async () => {
+test('if the response to a write is lost, the client gets the original outcome from the next node', async () => {
   using proxy = await openLossyProxy()
   await using direct = new Clients(stage.url)
   const name = stage.newName()
   await (await direct.locks.openSession({ ttlMs: 60_000 })).acquire(name)
+
   const changes: readonly (readonly [(clients: Clients) => Promise<unknown>, unknown])[] = [
     [async ({ store }) => typeof (await store.put(name, 'a', { condition: 'absent' })), 'number'],
     [({ store }) => store.delete(name), true],

@@ -16,15 +16,22 @@ type Step = (stage: Stage, name: string) => unknown
 
 const caller = { name: 'ann', hasShare: true }
 const value = new Uint8Array(0)
-const long = (name: string, length: number, filler = 'x'): string => name.padEnd(length, filler)
+const pad = (name: string, length: number, filler = 'x'): string => name.padEnd(length, filler)
 
-const put = ({ submit }: Stage, key: string, more: object = {}) =>
-  submit['store/put']({ key, value, condition: 'any', ttlMs: null, caller, ...more })
+const put = ({ submit }: Stage, key: string, overrides: object = {}) =>
+  submit['store/put']({ key, value, condition: 'any', ttlMs: null, caller, ...overrides })
 
-function acquire({ submit, state }: Stage, id: string, names: string[], more: object = {}, client = 'ann') {
+function acquire(
+  { submit, state }: Stage,
+  id: string,
+  names: string[],
+  overrides: object = {},
+  client = 'ann',
+) {
   if (!state.locks.sessions.has(client)) {
     submit['locks/openSession']({ id: client, client, ttlMs: null, lockDelayMs: 0 })
   }
+
   const wants = names.map((lock) => ({ lock, mode: 'exclusive' as const }))
   const request = {
     id,
@@ -36,17 +43,18 @@ function acquire({ submit, state }: Stage, id: string, names: string[], more: ob
     detectDeadlock: false,
   }
 
-  return submit['locks/acquire']({ ...request, session: client, ...more })
+  return submit['locks/acquire']({ ...request, session: client, ...overrides })
 }
 
 const putJob = ({ submit }: Stage, name: string, spec: object = {}) =>
   submit['jobs/put']({ name, spec: { handler: 'h', ...spec }, condition: 'any', by: 'ann', hasShare: true })
 
-/** Ends a new run. Old runs make room for new ones, so nothing rejects this. */
+/** Starts and finishes a run. Old runs make room for new ones, so nothing rejects this. */
 function finishRun(stage: Stage, name: string, output: string): void {
   const job = `job${Number(name) % 10}`
   putJob(stage, job, { keepRuns: 1_000 })
   stage.submit['jobs/run']({ name: job, by: 'ann', hasShare: true })
+
   stage.endEffect(stage.effects[0] as string, {
     status: 'done',
     result: { ok: true, exitCode: 0, message: '', output },
@@ -58,24 +66,24 @@ function finishRun(stage: Stage, name: string, output: string): void {
 const steps: { readonly [Part in keyof typeof parts]: Readonly<Record<string, Step>> } = {
   store: {
     'short keys': (stage, name) => put(stage, name),
-    'long leased keys': (stage, name) => put(stage, long(name, 1_000), { ttlMs: 60_000 }),
+    'long leased keys': (stage, name) => put(stage, pad(name, 1_000), { ttlMs: 60_000 }),
     'long values': (stage, name) => put(stage, name, { value: new Uint8Array(600) }),
     history: (stage) => put(stage, 'a'),
     tombstones(stage, name) {
-      put(stage, long(name, 1_000))
-      stage.submit['store/delete']({ key: long(name, 1_000), condition: 'any', caller })
+      put(stage, pad(name, 1_000))
+      stage.submit['store/delete']({ key: pad(name, 1_000), condition: 'any', caller })
     },
     leases: ({ submit }) => submit['store/grant']({ id: null, ttlMs: 60_000, caller }),
   },
   locks: {
     sessions: ({ submit }, name) =>
-      submit['locks/openSession']({ id: long(name, 128, '€'), client: 'ann', ttlMs: null, lockDelayMs: 0 }),
+      submit['locks/openSession']({ id: pad(name, 128, '€'), client: 'ann', ttlMs: null, lockDelayMs: 0 }),
     holds: (stage, name) => acquire(stage, name, [name]),
     'holds of many long names': (stage, name) =>
       acquire(
         stage,
-        long(name, 128, '€'),
-        [...'abcdefgh'].map((each) => long(name + each, 512, '€')),
+        pad(name, 128, '€'),
+        [...'abcdefgh'].map((letter) => pad(name + letter, 512, '€')),
       ),
     waits: (stage, name) => acquire(stage, name, ['a']),
     values(stage, name) {
@@ -86,7 +94,7 @@ const steps: { readonly [Part in keyof typeof parts]: Readonly<Record<string, St
         id: 'a',
         lock: name,
         name,
-        value: long('', 1_000, '€'),
+        value: pad('', 1_000, '€'),
       })
 
       stage.submit['locks/release']({ session: 'ann', id: 'a' })
@@ -101,7 +109,7 @@ const steps: { readonly [Part in keyof typeof parts]: Readonly<Record<string, St
       stage.submit['jobs/run']({ name: job, by: 'ann', hasShare: true })
     },
     'ended runs': (stage, name) => finishRun(stage, name, ''),
-    output: (stage, name) => finishRun(stage, name, long('', 10_000, '€')),
+    output: (stage, name) => finishRun(stage, name, pad('', 10_000, '€')),
   },
 }
 
@@ -138,9 +146,9 @@ const listTables = ({ state }: Stage) =>
     ),
   )
 
-for (const [part, ofPart] of Object.entries(steps)) {
-  for (const [name, step] of Object.entries(ofPart)) {
-    test(`${part}: a client's ${name} stop at its default share, which counts what the group counts`, () => {
+for (const [part, partSteps] of Object.entries(steps)) {
+  for (const [name, step] of Object.entries(partSteps)) {
+    test(`${part}: a client's ${name} stop at its default quota, which tracks the real memory use`, () => {
       const stage = openStage()
       const before = stage.memory.bytes
 
@@ -169,7 +177,7 @@ test('the cases fill each table that a client can fill', () => {
   )
 })
 
-test('a share that an operator has set applies', () => {
+test('a quota that an operator set is enforced', () => {
   const stage = openStage()
 
   stage.submit['store/$settings']({ bytesPerClientMax: stateBytesMax / 2 })
@@ -180,17 +188,17 @@ test('a share that an operator has set applies', () => {
 
 test('a full store leaves room for locks and jobs, and can be emptied', () => {
   const stage = openStage()
-
   const root = { name: 'root', hasShare: false }
 
   is(
-    fill(stage, (_, name) => put(stage, long(name, 1_000), { ttlMs: 60_000, caller: root })),
+    fill(stage, (_, name) => put(stage, pad(name, 1_000), { ttlMs: 60_000, caller: root })),
     'full',
   )
 
   for (const part of ['locks', 'jobs'] as const) {
-    for (const [place, step] of Object.values(steps[part]).entries()) step(stage, `${place}`)
+    for (const [index, step] of Object.values(steps[part]).entries()) step(stage, `${index}`)
   }
+
   stage.submit['store/deleteFirst']({ range: { from: '' }, caller: root })
   stage.submit['store/compact']({ revision: stage.state.store.revision })
   stage.advance(5_000)

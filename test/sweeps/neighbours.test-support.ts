@@ -1,5 +1,5 @@
-// A group that two applications share. The sweep of permissions acts as the one with the prefix `app/`, and
-// must neither see nor change the things of the other.
+// A group that two tenants share. The permission sweep acts as the tenant with the prefix `app/`, and must
+// neither see nor change the *foreign* keys, locks and jobs of the other tenant.
 
 import { type Identity, JobClient } from '@quorate/client'
 import { Table } from '@quorate/core'
@@ -11,7 +11,7 @@ import { service } from '../../services/quorate/src/serve.ts'
 /** Occurs in the names and values of foreign things, and in no request of the sweep. */
 export const secret = 'hushed'
 
-/** Each of these names a key, lock, session, job and handler at once. */
+/** Each name is used for a key, a lock, a session, a job and a handler. */
 export const names = { own: 'app/thing', foreign: 'other/thing', unused: 'other/empty' } as const
 
 /** Foreign names that sort directly before and after the prefix `app/`. */
@@ -23,7 +23,7 @@ export const prefixesOf = (prefix: string): NonNullable<Identity['prefixes']> =>
   jobs: [prefix],
 })
 
-/** Finds the names and sessions of `app/`, whose texts may mention foreign things. */
+/** Finds the names and sessions of `app/`, whose contents may mention foreign things. */
 const isOwn = /app\/|(client|operator):/
 
 export class Neighbours {
@@ -51,7 +51,7 @@ export class Neighbours {
     return neighbours
   }
 
-  /** Sends a request to node 1, and returns its parsed answer. @throws {Error} it is refused */
+  /** Sends a request to node 1, and returns the parsed response. Throws if it is rejected. */
   async ask<T>(token: string, method: string, target: string, body?: unknown): Promise<T> {
     const response = await fetch(`${this.nodes.url(1)}${target}`, {
       method,
@@ -67,7 +67,7 @@ export class Neighbours {
   /**
    * Calls an operation, such as `commands/jobs/run`, and returns its result.
    *
-   * @throws {Error} it is refused
+   * @throws {Error} it is rejected
    */
   async call<T>(token: string, operation: string, input: object): Promise<T> {
     return (await this.ask<{ result: T }>(token, 'POST', `/${operation}`, input)).result
@@ -75,8 +75,9 @@ export class Neighbours {
 
   /** Creates one thing of each kind with this name, or restores it. `text` becomes its content. */
   async plant(token: string, name: string, text: string): Promise<void> {
-    const put = (job: string, more: object) =>
-      this.call(token, 'commands/jobs/put', { job, spec: { handler: name, input: text, ...more } })
+    const put = (job: string, fields: object) =>
+      this.call(token, 'commands/jobs/put', { job, spec: { handler: name, input: text, ...fields } })
+
     await this.ask(token, 'PUT', `/keys/${encodeURIComponent(name)}?ttlMs=3600000`, text)
     await put(name, { overlap: 'allow' })
     await put(`${name}/hourly`, { every: '50m' })
@@ -87,11 +88,14 @@ export class Neighbours {
   async hold(token: string, name: string, text: string): Promise<void> {
     const opening = { id: name, ttlMs: 300_000 }
     const { session } = await this.call<{ session: string }>(token, 'commands/locks/openSession', opening)
+
     const wants = [{ mode: 'shared', lock: name }]
     await this.call(token, 'commands/locks/acquire', { session, id: 'held', wants, value: text })
   }
 
-  /** Makes news of each kind about foreign things. Returns their name. */
+  /**
+   * Creates foreign things of every kind, so that every watch has something to report. Returns their name.
+   */
   async stir(): Promise<string> {
     const name = `other/${secret}${++this.#stirred}`
     await this.plant(this.rival, name, secret)
@@ -102,6 +106,7 @@ export class Neighbours {
   async capture(): Promise<unknown> {
     const { replica, service } = this.nodes.node(1)
     const state = await replica.read((state) => state)
+
     const entries = Object.values(state)
       .flatMap((part) => Object.values(part))
       // The labels of a node have the handlers of all applications.
@@ -134,18 +139,19 @@ export class Neighbours {
 
   async #startRun(nodeid: number, name: string): Promise<void> {
     const client = new JobClient({ urls: [this.nodes.url(nodeid)], token: this.rival, ...timeouts })
-    const end = this.#end.signal
+    const closed = this.#end.signal
     const working = client.work(
       {
         [name]: ({ log }) => {
           log(secret)
-          return new Promise((resolve) => end.addEventListener('abort', resolve))
+          return new Promise((resolve) => closed.addEventListener('abort', resolve))
         },
       },
-      { signal: end },
+      { signal: closed },
     )
 
     this.#working.push(working.finally(() => client.close()))
+
     const [run] = await client.run(name)
     await waitUntil(async () => (await client.output(run as number)) !== '')
   }

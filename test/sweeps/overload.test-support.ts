@@ -1,4 +1,4 @@
-// Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once,
+// Attacks every route in the OpenAPI document, and every method of etcd: without a token, many concurrently,
 // without reading, and slowly. It also floods the node with frames of HTTP/2 and WebSocket. A well-behaved
 // client must get its responses meanwhile. `npm run bench -- overload` shows how long it waits.
 
@@ -33,7 +33,7 @@ export function sweepAttacks(front: Front): void {
 
   test(`${front}: a node grows by less than ${growthMbMax[front]} MB, and keeps nothing once the attackers have gone`, async () => {
     await using overload = await OverloadTest.open()
-    const refused: string[] = []
+    const rejectedReads: string[] = []
     let rounds = 0
 
     for await (const { title, name, attack } of overload.listRounds(front)) {
@@ -45,13 +45,13 @@ export function sweepAttacks(front: Front): void {
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
 
       if (name === 'unread' && /^(GET |POST \/(queries|watches))\//.test(title) && !statuses.has(200)) {
-        refused.push(title)
+        rejectedReads.push(title)
       }
     }
 
     ok(rounds > roundsMin[front], `There were only ${rounds} attacks`)
 
-    // The group has no authority at that time, and `quorate cluster` does not manage it.
+    // The group has no CA at that time, and `quorate cluster` does not manage it.
     const expected =
       front === 'routes'
         ? [
@@ -63,7 +63,7 @@ export function sweepAttacks(front: Front): void {
         : []
 
     equal(
-      refused.sort(),
+      rejectedReads.sort(),
       expected,
       'These reads have not reached the state. Add values for them to `adjustments`',
     )

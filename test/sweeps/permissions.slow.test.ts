@@ -1,10 +1,17 @@
-// Sends every route of the OpenAPI document requests that it must refuse, or must answer without foreign
-// names: from each role with prefixes, without a token, and with expired and revoked ones.
+// Calls every route in the OpenAPI document as each role with prefixes, without a token, and with expired and
+// revoked tokens. The route must either deny the request, or respond without revealing foreign names.
 
 import type { Readable } from 'node:stream'
 import { text as readText } from 'node:stream/consumers'
 import type { RunInfo } from '@quorate/client'
-import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '@quorate/test-support/openapi'
+import {
+  type Field,
+  fieldsOf,
+  type Parts,
+  type Route,
+  readRoutes,
+  sampleOf,
+} from '@quorate/test-support/openapi'
 import { isOperation, RawSocket } from '@quorate/test-support/raw-socket'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -32,7 +39,7 @@ let runToken: number
 /** Index of the last entry that `plantOwn` has caused. */
 let plantedIndex = 0
 
-/** All answers of the present test. Streams stay open, and their texts grow. */
+/** All responses in the current test. Streams stay open, and their `text` keeps growing. */
 let responses: HttpResponse[] = []
 
 test.before(async () => {
@@ -79,7 +86,7 @@ async function start(route: Route, parts: Parts, token: string, namesIn?: 'query
   }
 }
 
-async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<HttpResponse> {
+async function send(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<HttpResponse> {
   const { status, isStream, body } = await start(route, parts, token, namesIn)
   const stream: Readable | null = isStream ? body : null
   const result = {
@@ -97,8 +104,8 @@ async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query')
 }
 
 /** Adds what a valid request needs beyond its schema, and lets it use the session of its sender. */
-function complete(route: Route, given: unknown, sender: string): Parts {
-  const parts = JSON.parse(JSON.stringify(given).replaceAll('"ann:', `"${sender}:`))
+function complete(route: Route, sample: unknown, sender: string): Parts {
+  const parts = JSON.parse(JSON.stringify(sample).replaceAll('"ann:', `"${sender}:`))
   const { body } = parts
 
   if (body?.spec !== undefined) {
@@ -114,7 +121,7 @@ function complete(route: Route, given: unknown, sender: string): Parts {
   return parts
 }
 
-/** Returns the least that a route needs, with this name in all its texts. */
+/** Returns a minimal request for a route, with `name` in all its strings. */
 const sampleRequest = (route: Route, name: string, sender: string): Parts =>
   complete(route, sampleOf(route.schema, '', name), sender)
 
@@ -133,17 +140,17 @@ const isOpenTo = ({ role: needed, prefixes, template }: Route, role: Role): bool
 async function plantOwn(): Promise<void> {
   const { replica } = group.nodes.node(1)
   if (replica.status.applied === plantedIndex) return
+
   for (const role of ['client', 'operator'] as const) {
     await group.call(tokens[role], 'commands/locks/closeSession', { session: `${role}:${names.own}` })
   }
+
   await group.plant(tokens.operator, names.own, 'plain')
   await group.hold(tokens.client, names.own, 'plain')
   plantedIndex = replica.status.applied
 }
 
-/**
- * Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret.
- */
+/** Calls `act` for each route. The foreign state must not change, and no response may contain the secret. */
 async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
   const faults: string[] = []
   const calls = routes.filter(isOperation).map((route) => ({ ...route, method: webSocketMethod }))
@@ -151,6 +158,7 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
   for (const route of [...routes, ...calls]) {
     // The node closes a connection that is idle for long.
     if (route === calls[0]) socket = await RawSocket.open(group.nodes.url(1))
+
     await plantOwn()
     const before = JSON.stringify(await group.capture())
     await act(route, (problem) => faults.push(problem))
@@ -168,25 +176,29 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
   ok(responses.length > routes.length)
 }
 
-/** Makes foreign news, and waits until each open stream has sent something after it, at least a heartbeat. */
+/**
+ * Changes foreign things, and waits until every open stream has sent something since, if only a heartbeat.
+ */
 async function stirStreams(): Promise<void> {
   const streams = responses.filter(({ stream }) => stream !== null)
   if (streams.length === 0) return
 
-  // The changes of jobs are the news that a node holds back longest.
-  const witness = await ask(
+  // A node delays the changes of jobs longer than any other notification.
+  const witness = await send(
     routes.find(({ template }) => template === '/watches/jobs/changes') as Route,
     {},
     group.rival,
   )
 
   responses.pop()
+
   const name = await group.stir()
   await waitUntil(() => witness.text.includes(name))
   witness.stream?.destroy()
+
   const lengths = streams.map(({ text }) => text.length)
   await waitUntil(() =>
-    streams.every(({ text, stream }, at) => stream?.closed || text.length > (lengths[at] as number)),
+    streams.every(({ text, stream }, index) => stream?.closed || text.length > (lengths[index] as number)),
   )
 }
 
@@ -209,7 +221,7 @@ test('each route is public, or states its role and how it treats prefixes', () =
   )
 })
 
-test('only public routes answer without a token, or with an expired or revoked one', async () => {
+test('only public routes respond without a token, or with an expired or revoked token', async () => {
   const permissions = { role: 'operator', prefixes: null } as const
   const expired = await group.nodes.createToken('late', { ...permissions, expiresAtMs: Date.now() })
   const revoked = await group.nodes.createToken('gone', permissions)
@@ -217,9 +229,9 @@ test('only public routes answer without a token, or with an expired or revoked o
 
   await sweep(async (route, fault) => {
     for (const [kind, token] of Object.entries({ missing: '', expired, revoked })) {
-      const { status, title } = await ask(route, sampleRequest(route, names.foreign, 'rival'), token)
+      const { status, title } = await send(route, sampleRequest(route, names.foreign, 'rival'), token)
       if ((status === 401) !== (route.role !== undefined)) {
-        fault(`${title} answers ${status} to a ${kind} token`)
+        fault(`${title} responds with ${status} to a ${kind} token`)
       }
     }
   })
@@ -232,31 +244,22 @@ test('a fencer may report a fencing and nothing else, and only an operator may d
 
   await sweep(async (route, fault) => {
     const request = sampleRequest(route, names.own, 'rival')
-    const { status, title } = await ask(route, request, fencer)
+    const { status, title } = await send(route, request, fencer)
 
-    if (
-      (status !== 403) !==
-      (route.role === undefined || route.template === '/commands/admin/reportFenced')
-    ) {
-      fault(`${title} answers ${status}`)
-    }
-
-    if (
-      route.template === '/commands/admin/reportFenced' &&
-      (await ask(route, request, client)).status !== 403
-    ) {
-      fault(`${title} admits a client`)
-    }
+    const isFencing = route.template === '/commands/admin/reportFenced'
+    const isAdmitted = status !== 403
+    if (isAdmitted !== (route.role === undefined || isFencing)) fault(`${title} responds with ${status}`)
+    if (isFencing && (await send(route, request, client)).status !== 403) fault(`${title} admits a client`)
   })
 })
 
 test('a role with prefixes can use its own names where the rule of the route says so, and sees no others', async () => {
   await sweep(async (route, fault) => {
     for (const role of roles) {
-      const { status, title, text } = await ask(route, sampleRequest(route, names.own, role), tokens[role])
+      const { status, title, text } = await send(route, sampleRequest(route, names.own, role), tokens[role])
       const isAdmitted = status !== 403
       if (isAdmitted !== isOpenTo(route, role) || status >= 500 || status === 400) {
-        fault(`${title} answers ${role} with ${status} ${text}`)
+        fault(`${title} responds to ${role} with ${status} ${text}`)
       }
       if (isAdmitted && namesRun(route) && ![404, 410].includes(status)) {
         fault(`${title} admits to ${role} that the foreign run exists`)
@@ -266,7 +269,7 @@ test('a role with prefixes can use its own names where the rule of the route say
 })
 
 /** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
-const plainTexts = new Set([
+const unrestrictedFields = new Set([
   ...['prefix', 'cursor', 'text', 'seen'].map((name) => `read ${name}`),
   ...['id', 'name', 'owner', 'application', 'value', 'output', 'message'].map((name) => `body.${name}`),
   ...['description', 'tag'].map((name) => `body.spec.${name}`),
@@ -280,32 +283,45 @@ const plainTexts = new Set([
 /** `npm test` tries the fields only with the role that reaches the most routes. */
 const fieldRoles = process.env['QUORATE_TEST_ALL'] === '1' ? roles : (['operator'] as const)
 
-test('each field refuses a foreign name, in the same words whether it exists or not', async () => {
+/** Puts a foreign name into one field, and returns what the route did wrong. */
+async function tryForeignName(route: Route, field: Field, role: Role): Promise<string[]> {
+  const path = field.place.join('.')
+  const isSession = path.endsWith('.session')
+  const isUnrestricted =
+    unrestrictedFields.has(path) || (route.isRead && unrestrictedFields.has(`read ${field.place[1]}`))
+  const problems: string[] = []
+
+  for (const namesIn of path.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
+    const sendName = (name: string): Promise<HttpResponse> => {
+      const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
+      return send(route, parts, tokens[role], namesIn)
+    }
+
+    const { status, text, title } = await sendName(names.foreign)
+    if (isUnrestricted) continue
+
+    // Status 400 means that the field does not take a name, but a time, for example.
+    if (status !== 403 && status !== 400) problems.push(`${title} responds to ${role} with ${status} ${text}`)
+
+    const unused = await sendName(names.unused)
+    if (unused.text.replaceAll(names.unused, names.foreign) !== text) {
+      problems.push(`${title} tells ${role} whether the name exists`)
+    }
+  }
+
+  return problems
+}
+
+test('each field rejects a foreign name, in the same words whether it exists or not', async () => {
   await sweep(async (route, fault) => {
+    // A public route has no identity to restrict.
+    if (route.role === undefined) return
+
     for (const field of fieldsOf(route.schema)) {
-      const place = field.place.join('.')
       if (field.kind !== 'text') continue
 
-      // A public route knows no identity.
-      if (route.role === undefined) continue
-      const isSession = place.endsWith('.session')
-      const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
-
       for (const role of fieldRoles) {
-        for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
-          const askFor = async (name: string): Promise<HttpResponse> => {
-            const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
-            return ask(route, parts, tokens[role], namesIn)
-          }
-          const { status, text, title } = await askFor(names.foreign)
-          if (isPlain) continue
-
-          // The status 400 means that the field takes no names, but a time, for example.
-          if (status !== 403 && status !== 400) fault(`${title} answers ${role} with ${status} ${text}`)
-          if ((await askFor(names.unused)).text.replaceAll(names.unused, names.foreign) !== text) {
-            fault(`${title} tells ${role} whether the name exists`)
-          }
-        }
+        for (const problem of await tryForeignName(route, field, role)) fault(problem)
       }
     }
   })
@@ -316,7 +332,7 @@ test('a search finds nothing foreign', async () => {
     for (const { place, kind, fill } of fieldsOf(route.schema)) {
       if (route.isRead && place[0] !== 'path' && kind === 'text') {
         for (const text of ['', 'app', 'app.', secret.slice(0, -1)]) {
-          await ask(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
+          await send(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
         }
       }
     }

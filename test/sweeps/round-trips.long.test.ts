@@ -1,4 +1,4 @@
-// Stores odd names and values, and reads them back in every way. The other sweeps follow a text only as far
+// Stores odd names and values, and reads them back in every way. The other sweeps follow a string only as far
 // as its route.
 
 import { spawn } from 'node:child_process'
@@ -32,10 +32,10 @@ async function shell(args: readonly string[], input = ''): Promise<string> {
   return running.stdout()
 }
 
-/** Stores the text, and returns it as it is read in several ways. */
+/** Stores a string, and returns the results of reading it back in several ways. */
 type Trip = (text: string, clients: Clients) => Promise<readonly unknown[]>
 
-/** The first word of each name is the field that a refusal must name. */
+/** The first word of each name is the field that a rejection must name. */
 const trips: Readonly<Record<string, Trip>> = {
   async key(key, { store }) {
     await store.put(key, 'a')
@@ -45,6 +45,7 @@ const trips: Readonly<Record<string, Trip>> = {
     const found = [(await store.get(key))?.key, (await collect(store.list(key)))[0]?.key, change.key]
     return [...found, (await store.delete(key)) && key]
   },
+
   async value(value, { store }) {
     const key = stage.newName()
     await store.put(key, value)
@@ -55,20 +56,23 @@ const trips: Readonly<Record<string, Trip>> = {
       await shell(['kv', 'get', key]),
     ]
   },
+
   async 'value from the standard input'(input, { store }) {
     const key = stage.newName()
 
-    // A pipe carries bytes, so it cannot carry half of a pair.
+    // A pipe carries bytes, so it cannot carry half of a surrogate pair.
     if (!isWellFormed(input)) return []
     await shell(['kv', 'put', key], input)
     return [(await store.get(key))?.value]
   },
+
   async lock(name, { locks }) {
     await using session = await locks.openSession({ ttlMs: 60_000 })
     const lock = await session.acquire(name)
     const found = [(await locks.get(name)).lock, (await collect(locks.list(name)))[0]?.lock]
     return [...found, ...Object.keys(lock.tokens), (await locks.validate(name, lock.token)) && name]
   },
+
   async 'name and value of a lock'(text, { locks }) {
     const name = stage.newName()
     await using session = await locks.openSession({ ttlMs: 60_000 })
@@ -76,6 +80,7 @@ const trips: Readonly<Record<string, Trip>> = {
     const { holders, values } = await locks.get(name)
     return [holders[0]?.value, Object.keys(values)[0], Object.values(values)[0]]
   },
+
   async job(name, { jobs }) {
     await jobs.put(name, { handler: 'none' })
     const file = await shell(['job', 'export', '--', name])
@@ -85,11 +90,13 @@ const trips: Readonly<Record<string, Trip>> = {
     const found = [(await jobs.get(name))?.name, (await collect(jobs.list(name)))[0]?.name]
     return [...found, (await jobs.getRun(run))?.job, (await jobs.delete(name)) && name]
   },
+
   async 'env: the name of a variable'(variable, { jobs }) {
     const name = stage.newName()
     await shell(['job', 'add', name, `--env=${variable}=a`, '--', 'true'])
     return [Object.keys((await jobs.get(name))?.spec.env ?? {})[0]]
   },
+
   async 'input: a key and a value, in a file'(text, { jobs }) {
     const name = stage.newName()
     await jobs.put(name, { handler: 'none', input: { [text]: text } })
@@ -98,6 +105,7 @@ const trips: Readonly<Record<string, Trip>> = {
     await shell(['job', 'apply', '--yes', '-'], file)
     return Object.entries((await jobs.get(name))?.spec.input ?? {})[0] ?? [undefined]
   },
+
   async 'env: a value that a command prints'(text, { jobs }) {
     const name = stage.newName()
     await jobs.put(name, { command: 'printf %s "$A"', env: { A: text } })
@@ -105,29 +113,30 @@ const trips: Readonly<Record<string, Trip>> = {
   },
 }
 
-test('what is stored comes back exactly, or is refused', async () => {
+test('a stored string comes back unchanged, or is rejected', async () => {
   const faults = new Faults()
 
-  for (const [way, url] of stage.ways) {
+  for (const [via, url] of stage.ways) {
     process.env['QUORATE_URL'] = url
     await using clients = new Clients(url)
 
     for (const [title, trip] of Object.entries(trips)) {
       for (const text of oddTexts) {
-        const judge = (rejection: string | null, found: readonly unknown[]): void =>
+        const record = (rejection: string | null, found: readonly unknown[]): void =>
           faults.judge(
-            `${title}, ${way},`,
+            `${title}, ${via},`,
             title.split(/\W/, 1),
             text,
             rejection,
-            found.every((each) => isDeepStrictEqual(each, text)),
+            found.every((result) => isDeepStrictEqual(result, text)),
           )
+
         await trip(text, clients).then(
-          (found) => judge(null, found),
+          (found) => record(null, found),
           ({ code, message }: ServiceError) =>
             code === 'bad-request'
-              ? judge(message, [])
-              : faults.add(`${title}, ${way}, fails for`, text, message),
+              ? record(message, [])
+              : faults.add(`${title}, ${via}, fails for`, text, message),
         )
       }
     }
@@ -138,11 +147,11 @@ test('what is stored comes back exactly, or is refused', async () => {
 
 const main = fileURLToPath(new URL('../../services/quorate/src/main.ts', import.meta.url))
 
-/** Runs a script in which `quorate` is the real program. */
-async function script(lines: string) {
-  const program = [process.execPath, ...process.execArgv, main].join(' ')
+/** Runs a script in which `quorate` is the real CLI. */
+async function runScript(lines: string) {
+  const cli = [process.execPath, ...process.execArgv, main].join(' ')
   const env = { ...process.env, QUORATE_URL: stage.url }
-  const child = spawn('sh', ['-c', `quorate() { ${program} "$@"; }; ${lines}`], { env })
+  const child = spawn('sh', ['-c', `quorate() { ${cli} "$@"; }; ${lines}`], { env })
   const [out, problem, [code]] = await Promise.all([
     buffer(child.stdout),
     readText(child.stderr),
@@ -152,35 +161,37 @@ async function script(lines: string) {
   return { code, hex: out.toString('hex'), problem }
 }
 
-test('the real program prints a value byte for byte', async () => {
-  const { hex } = await script(String.raw`quorate kv put k a >&2; quorate kv get k
+test('the real CLI prints a value byte for byte', async () => {
+  const { hex } = await runScript(String.raw`quorate kv put k a >&2; quorate kv get k
     printf '\r\n\0\033\n' | quorate kv put k >&2; quorate kv get k`)
   is(hex, '610d0a001b0a')
 })
 
-test('an argument that is not UTF-8 is refused, but U+FFFD itself is passed on', async () => {
-  const latin = await script(String.raw`quorate lock run a -- printf %s "$(printf 'caf\351')"`)
+test('an argument that is not UTF-8 is rejected, but U+FFFD itself is passed on', async () => {
+  const latin = await runScript(String.raw`quorate lock run a -- printf %s "$(printf 'caf\351')"`)
 
   equal([latin.code, latin.hex], [2, ''])
   match(latin.problem, /caf.* UTF-8/)
-  is((await script('quorate lock run a -- printf %s \ufffd')).hex, 'efbfbd')
+  is((await runScript('quorate lock run a -- printf %s \ufffd')).hex, 'efbfbd')
 })
 
-test('a file of jobs that is not UTF-8 is refused', async () => {
+test('a job file that is not UTF-8 is rejected', async () => {
   process.env['QUORATE_URL'] = stage.url
 
   const running = start(['job', 'apply', '--yes', '-'], {
     input: Buffer.from('a: { command: ls caf\xe9 }', 'latin1'),
   })
+
   is(await running.code, 1)
   match(running.problems.join(), /UTF-8/)
 })
 
-test('a file of jobs with a number that JSON cannot carry is refused', async () => {
+test('a job file with a number that JSON cannot represent is rejected', async () => {
   for (const number of ['.nan', '.inf', '9007199254740993']) {
     const running = start(['job', 'apply', '--yes', '-'], {
       input: `a: { handler: a, input: { id: ${number} } }`,
     })
+
     is(await running.code, 1)
     match(running.problems.join(), /a\.input/)
   }

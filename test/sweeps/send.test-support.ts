@@ -21,7 +21,7 @@ export interface HttpResponse {
 
 /**
  * Sends a request without our clients, and without `fetch`, which would simplify the path. Returns once the
- * answer has begun.
+ * response headers have arrived.
  *
  * @param namesIn where the parameters of the path are sent
  */
@@ -43,18 +43,22 @@ export async function begin(
     headers: { authorization: `Bearer ${token}`, ...type, ...headers },
   })
 
-  sent.end(body === undefined ? body : isBodyText ? bytesOf(body) : formatJson(body))
+  const encode = isBodyText ? bytesOf : formatJson
+  sent.end(body === undefined ? undefined : encode(body))
+
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   return response
 }
 
-/** Like `begin`, but reads the answer. */
+/** Like `begin`, but reads the response body. */
 export async function send(...request: Parameters<typeof begin>): Promise<HttpResponse> {
   const response = await begin(...request)
   const status = response.statusCode ?? 0
+
   if (response.headers['content-type']?.startsWith('application/json')) {
     return { status, body: JSON.parse(await text(response)) }
   }
+
   response.destroy()
   return { status, body: undefined }
 }

@@ -1,5 +1,4 @@
-// Gives odd texts, odd numbers and nothing at all to every argument and option in the tree of commands of
-// `quorate`.
+// Passes odd strings, odd numbers and empty values to every argument and option of the `quorate` CLI.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -31,10 +30,10 @@ interface Leaf {
   readonly command: AnyCommand
 }
 
-const leavesOf = (command: AnyCommand, words: readonly string[] = []): Leaf[] =>
+const listLeaves = (command: AnyCommand, words: readonly string[] = []): Leaf[] =>
   command.commands.length === 0
     ? [{ words, command }]
-    : command.commands.flatMap((each) => leavesOf(each, [...words, each.name()]))
+    : command.commands.flatMap((child) => listLeaves(child, [...words, child.name()]))
 
 test.before(async () => {
   stage = await Stage.open()
@@ -43,10 +42,10 @@ test.before(async () => {
   process.chdir(temporaryFolder('sweep'))
   process.env['QUORATE_TOKEN'] = token
 
-  // Without an authority, `tls client` refuses every name.
+  // Without a CA, `tls client` rejects every name.
   is((await finish('tls', 'enable', '--url', stage.url)).code, 0)
 
-  commands = leavesOf(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))
+  commands = listLeaves(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))
 })
 
 test.after(() => stage.close())
@@ -56,7 +55,7 @@ interface Field extends Leaf {
   readonly own: Argument | Option
   readonly title: string
 
-  /** Words by which a refusal may name the field. */
+  /** Words by which a rejection may name the field. */
   readonly names: readonly string[]
 
   readonly kind: 'text' | 'number' | 'seconds' | 'duration' | 'other'
@@ -76,18 +75,19 @@ function* fields(): Iterable<Field> {
       if ('flags' in own && !own.required) continue
       const title = `${leaf.words.join(' ')} ${'flags' in own ? own.flags : `<${own.name()}>`}`
       const names = [own.name(), otherNames[own.name()] ?? own.name()]
-      yield { ...leaf, own, title, names, kind: kindOf(own, title) }
+      yield { ...leaf, own, title, names, kind: classify(own, title) }
     }
   }
 }
 
-function kindOf(own: Field['own'], title: string): Field['kind'] {
+function classify(own: Field['own'], title: string): Field['kind'] {
   if (title.endsWith('<duration>') && own.parseArg === undefined) return 'duration'
   if (own.parseArg === undefined) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
 
   try {
     const [parsed] = [own.parseArg('1', undefined as never)].flat()
-    return parsed === 1 ? 'number' : parsed === 1_000 ? 'seconds' : 'other'
+    if (parsed === 1) return 'number'
+    return parsed === 1_000 ? 'seconds' : 'other'
   } catch {
     return 'other'
   }
@@ -101,45 +101,52 @@ const companions: Readonly<Record<string, readonly string[]>> = {
   'job add --time-zone <zone>': ['--cron=0 2 * * *'],
 }
 
-/** The id of a join token has a form that no name has. */
-const sampleOf = (argument: Argument, name: string): string =>
-  argument.variadic ? 'true' : argument.name() === 'id' ? '0'.repeat(12) : name
+function sampleArgument(argument: Argument, name: string): string {
+  if (argument.variadic) return 'true'
+
+  // The id of a join token has a fixed format.
+  return argument.name() === 'id' ? '0'.repeat(12) : name
+}
 
 /**
  * Returns a command line with `value` in the field, and with `name` in the arguments that must precede or
  * follow it.
  */
-function argsOf({ words, command, own, title }: Field, value: string, name: string): string[] {
+function buildArgs({ words, command, own, title }: Field, value: string, name: string): string[] {
   const all = command.registeredArguments
-  const place = all.indexOf(own as Argument)
-  const given = all
+  const position = all.indexOf(own as Argument)
+  const values = all
     .filter(
-      (each, at) =>
-        each.required || at <= place || (each.name() === 'value' && (place === -1 || words.includes('put'))),
+      (argument, index) =>
+        argument.required ||
+        index <= position ||
+        (argument.name() === 'value' && (position === -1 || words.includes('put'))),
     )
-    .map((each) => (each === own ? value : (each.argChoices?.[0] ?? sampleOf(each, name))))
+    .map((argument) =>
+      argument === own ? value : (argument.argChoices?.[0] ?? sampleArgument(argument, name)),
+    )
 
-  const options = command.options.flatMap((each) => {
-    if (each === own) return [`${each.long}=${value}`]
-    if (each.mandatory && each.required) return [`${each.long}=${name}`]
+  const options = command.options.flatMap((option) => {
+    if (option === own) return [`${option.long}=${value}`]
+    if (option.mandatory && option.required) return [`${option.long}=${name}`]
 
     // This --replace needs an etcd.
     if (words.join(' ') === 'kv import') return []
-    return each.mandatory || ['--yes', '--prune', '--replace'].includes(`${each.long}`)
-      ? [`${each.long}`]
+    return option.mandatory || ['--yes', '--prune', '--replace'].includes(`${option.long}`)
+      ? [`${option.long}`]
       : []
   })
 
   const isList = all[1]?.variadic === true
-  const rest = isList ? [...given.slice(0, 1), '--', ...given.slice(1)] : given
+  const rest = isList ? [...values.slice(0, 1), '--', ...values.slice(1)] : values
   return [...words, ...options, ...(companions[title] ?? []), '--', ...rest]
 }
 
 /**
  * Runs a command. One that waits or watches is interrupted once a route has received the value, or it has
- * printed something. Returns the message if it has refused its arguments.
+ * printed something. Returns the message if it rejected its arguments.
  */
-async function denialOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
+async function runForRejection(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
   stage.received.length = 0
 
   // Backups are streamed from the real standard input.
@@ -149,10 +156,11 @@ async function denialOf(args: readonly string[], value: unknown, input = ''): Pr
   void running.code.then((result) => {
     code = result
   })
+
   const watches = args.includes('watch') || args.includes('follow')
   const isEndless = watches || args.includes('elect')
-  const hasBegun = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
-  await waitUntil(() => code !== undefined || (isEndless && hasBegun()))
+  const hasStarted = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
+  await waitUntil(() => code !== undefined || (isEndless && hasStarted()))
   running.interrupt()
 
   // 3 and 4 say that something does not exist, or has another revision.
@@ -164,13 +172,13 @@ async function denialOf(args: readonly string[], value: unknown, input = ''): Pr
 
 const asksNodes = ({ command }: Leaf): boolean => command.options.some(({ long }) => long === '--url')
 
-test('a text reaches its route exactly, or is refused', async () => {
+test('a string reaches its route unchanged, or is rejected', async () => {
   const faults = new Faults()
 
   // The operating system cannot pass the others as arguments.
   const texts = oddTexts.filter((text) => isWellFormed(text) && !text.includes('\0'))
 
-  for (const [way, url] of stage.ways) {
+  for (const [via, url] of stage.ways) {
     process.env['QUORATE_URL'] = url
     for (const field of fields()) {
       // Commands go to no route. round-trips.long.test.ts covers that of `lock run`.
@@ -181,12 +189,13 @@ test('a text reaches its route exactly, or is refused', async () => {
       ) {
         continue
       }
+
       for (const text of texts) {
         // `config set` sends no value for a setting that does not exist.
         const name = field.title === 'config set <value>' ? 'locks.ttlMsMax' : stage.newName()
-        const rejection = await denialOf(argsOf(field, text, name), text)
+        const rejection = await runForRejection(buildArgs(field, text, name), text)
         const names = field.title === 'config set <value>' ? [name, ...field.names] : field.names
-        faults.judge(`${field.title}, ${way},`, names, text, rejection, stage.received.includes(text))
+        faults.judge(`${field.title}, ${via},`, names, text, rejection, stage.received.includes(text))
       }
     }
   }
@@ -198,7 +207,7 @@ test('a text reaches its route exactly, or is refused', async () => {
  * Options of commands that need no node. They get their value from the parser, so the sweep asks only the
  * parser.
  */
-function parserRefusalOf({ own }: Field, text: string): string | null {
+function parseForRejection({ own }: Field, text: string): string | null {
   try {
     own.parseArg?.(text, undefined as never)
     return null
@@ -208,35 +217,37 @@ function parserRefusalOf({ own }: Field, text: string): string | null {
   }
 }
 
-test('a number or duration counts exactly, or is refused', async () => {
+async function tryNumber(faults: Faults, field: Field, number: number): Promise<void> {
+  const { kind, own, title } = field
+  const text = kind === 'duration' ? `${number}ms` : `${number}`
+  const subject = stage.newName() + (title.startsWith('kv follow') ? '/' : '')
+
+  // This group rejects every fencing report, because of its policy.
+  const rejection =
+    asksNodes(field) && title !== 'fenced --at <time>'
+      ? await runForRejection(buildArgs(field, text, subject), subject)
+      : parseForRejection(field, text)
+
+  // Except in a job, --timeout limits a wait, and 0 means not to wait.
+  const isWait = kind === 'seconds' && own.name() === 'timeout'
+  const name = 'flags' in own ? own.flags : own.name()
+  const value = kind === 'seconds' ? number * 1_000 : number
+  const isSensible = !isSenseless(value, isWait ? 'waitMs' : name, kind !== 'number')
+
+  const isParsed =
+    kind === 'duration' ||
+    rejection !== null ||
+    [own.parseArg?.(text, undefined as never)].flat()[0] === value
+  faults.judge(title, field.names, text, rejection, isSensible && isParsed)
+}
+
+test('a number or duration is used exactly as given, or is rejected', async () => {
   const faults = new Faults()
   process.env['QUORATE_URL'] = stage.url
 
   for (const field of fields()) {
-    const { kind, own, title } = field
-    if (kind === 'text' || kind === 'other') continue
-
-    for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) {
-      const text = kind === 'duration' ? `${number}ms` : `${number}`
-      const subject = stage.newName() + (title.startsWith('kv follow') ? '/' : '')
-
-      // This group refuses every fencing, because of its policy.
-      const rejection =
-        asksNodes(field) && title !== 'fenced --at <time>'
-          ? await denialOf(argsOf(field, text, subject), subject)
-          : parserRefusalOf(field, text)
-      const value = kind === 'seconds' ? number * 1_000 : number
-
-      // Except in a job, --timeout limits a wait, and 0 does not wait.
-      const isWait = kind === 'seconds' && own.name() === 'timeout'
-      const name = 'flags' in own ? own.flags : own.name()
-      const isSensible = !isSenseless(value, isWait ? 'waitMs' : name, kind !== 'number')
-      const isParsed =
-        kind === 'duration' ||
-        rejection !== null ||
-        [own.parseArg?.(text, undefined as never)].flat()[0] === value
-      faults.judge(title, field.names, text, rejection, isSensible && isParsed)
-    }
+    if (field.kind === 'text' || field.kind === 'other') continue
+    for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) await tryNumber(faults, field, number)
   }
 
   faults.assertNone(250)
@@ -257,21 +268,22 @@ async function createAll({ store, jobs, locks }: Clients, name: string): Promise
   return session
 }
 
-test('an empty argument or option, as from an unset variable, is refused', async () => {
+test('an empty argument or option, as from an unset variable, is rejected', async () => {
   const faults = new Faults()
 
   for (const field of fields()) {
     // An empty prefix selects everything, and only commands that read have one. An empty value is a value.
-    // Completion begins with an empty word.
+    // Completion starts with an empty word.
     if (['prefix', 'value', 'words'].includes(field.own.name())) continue
-    const rejection = await denialOf(argsOf(field, '', stage.newName()), '')
+
+    const rejection = await runForRejection(buildArgs(field, '', stage.newName()), '')
     faults.judge(field.title, field.names, '', rejection, false)
   }
 
   faults.assertNone(150)
 })
 
-test('a command whose input is empty, as from a failed program, fails and changes nothing', async () => {
+test('a command whose input is empty, as in a failed pipeline, fails and changes nothing', async () => {
   const faults = new Faults()
   await using clients = new Clients(stage.url)
 
@@ -286,8 +298,9 @@ test('a command whose input is empty, as from a failed program, fails and change
       const name = stage.newName()
       await using _ = await createAll(clients, name)
       const before = await readAll(clients, name)
-      const args = argsOf(field, '-', name)
-      const rejection = await denialOf(isFile ? args : args.slice(0, -1), '', input)
+
+      const args = buildArgs(field, '-', name)
+      const rejection = await runForRejection(isFile ? args : args.slice(0, -1), '', input)
       faults.judge(field.title, ['standard input'], input, rejection, false)
       if ((await readAll(clients, name)) !== before) faults.add(`${field.title} has made a change for`, input)
     }
@@ -311,15 +324,16 @@ test('each command survives a stall of the group and the handshake after it, and
 
   await once(node.listen(0, '127.0.0.1'), 'listening')
   const base = `http://127.0.0.1:${(node.address() as AddressInfo).port}`
+
   const all = [...fields()].filter(
     ({ title, words }) => title.endsWith('--url <url>') && words[0] !== 'doctor',
   )
   const faulty = await Promise.all(
-    all.map(async (field, at) => {
-      const { code, problems } = start(argsOf(field, `${base}/${at}`, '1'), { input: '1' })
+    all.map(async (field, index) => {
+      const { code, problems } = start(buildArgs(field, `${base}/${index}`, '1'), { input: '1' })
       await code
-      // Some commands refuse these arguments without a request.
-      return asked.has(`${at}`) && !/Waiting for .*forbidden/s.test(problems.join())
+      // Some commands reject these arguments without a request.
+      return asked.has(`${index}`) && !/Waiting for .*forbidden/s.test(problems.join())
         ? [`${field.title}: ${problems}`]
         : []
     }),

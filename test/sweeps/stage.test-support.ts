@@ -8,8 +8,8 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { type Nodes, openNodes, timeouts, token } from '../../services/quorate/src/program.test-support.ts'
 
 /** Returns all strings and numbers in a value, including the keys of its objects. */
-const leavesOf = (value: unknown): unknown[] =>
-  typeof value === 'object' && value !== null ? Object.entries(value).flat().flatMap(leavesOf) : [value]
+const collectLeaves = (value: unknown): unknown[] =>
+  typeof value === 'object' && value !== null ? Object.entries(value).flat().flatMap(collectLeaves) : [value]
 
 export class Clients implements AsyncDisposable {
   readonly options
@@ -35,7 +35,7 @@ export class Stage {
   /** URL of node 1. */
   readonly url: string
 
-  /** URLs of node 1, by the way to it. */
+  /** The URLs of node 1, directly and through nginx, keyed by a description. */
   readonly ways: ReadonlyMap<string, string>
 
   /** Strings and numbers that operations and other routes have received. Empty it before a request. */
@@ -49,15 +49,16 @@ export class Stage {
     this.url = nodes.url(1)
     this.#nginx = nginx
     this.ways = new Map([['directly', this.url], ...(nginx ? [['through nginx', nginx.url] as const] : [])])
-    observeInputs((input) => this.received.push(...leavesOf(input)))
+
+    observeInputs((input) => this.received.push(...collectLeaves(input)))
 
     subscribe('tracing:fastify.request.handler:start', (message) => {
       const { params, query, body, headers } = (message as { request: Record<string, unknown> }).request
       const { 'if-match': tag = '' } = headers as Record<string, string>
 
       this.received.push(
-        ...leavesOf([params, query]),
-        ...(Buffer.isBuffer(body) ? [body, body.toString()] : leavesOf(body)),
+        ...collectLeaves([params, query]),
+        ...(Buffer.isBuffer(body) ? [body, body.toString()] : collectLeaves(body)),
         Number.parseFloat(tag.slice(1)),
       )
     })

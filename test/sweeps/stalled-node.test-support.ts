@@ -1,4 +1,4 @@
-// A node in a process of its own, and clients that open calls there and never read them.
+// A node in a separate process, and clients that open calls there and never read them.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -54,7 +54,7 @@ export class StalledNode implements AsyncDisposable {
   }
 
   /**
-   * The request that fills the store still succeeds. Later puts are rejected, until a compaction has ended.
+   * The request that fills the store still succeeds. Later puts are rejected, until a compaction finishes.
    */
   untilStoreHasRoom(): Promise<void> {
     return waitUntil(async () => !('alarms' in (await this.post<object>('/v3/maintenance/alarm', {}))))
@@ -75,13 +75,14 @@ export class StalledNode implements AsyncDisposable {
 
   /**
    * Like `send`, but returns the parsed response. It waits while the store is full, until a compaction has
-   * ended.
+   * finished.
    */
   async post<Response>(path: string, input: unknown, token?: string): Promise<Response> {
     const { status, body } = await waitUntil(async () => {
       const response = await this.send('POST', path, input, token)
       return response.status !== 507 && !response.body.includes('database space exceeded') && response
     })
+
     if (status !== 200) throw new Error(`${path} has failed: ${status} ${body}`)
     return JSON.parse(body)
   }
@@ -93,6 +94,7 @@ export class StalledNode implements AsyncDisposable {
     for (let left = count; left > 0; left--) {
       // The kernel queues only 511 connections that the node has not accepted yet.
       if (left % 250 === 0) await this.send('GET', '/readyz')
+
       const socket = connect(this.#path)
       await once(socket, 'connect')
       this.#disconnects.push(() => socket.destroy())
@@ -132,6 +134,7 @@ export class StalledNode implements AsyncDisposable {
     await once(session, 'remoteSettings')
     session.on('error', () => {})
     this.#disconnects.push(() => session.destroy())
+
     const head = Buffer.alloc(5)
     head.writeUInt32BE(bytes.length, 1)
     const headers = { ':method': 'POST', ':path': grpcPath, 'content-type': 'application/grpc', token }
@@ -158,6 +161,7 @@ function receive<Message>(child: ChildProcess): Promise<Message> {
   return new Promise((resolve, reject) => {
     const fail = (): void => reject(new Error(`The node has aborted (${child.signalCode ?? child.exitCode})`))
     if ((child.signalCode ?? child.exitCode) !== null) return fail()
+
     child.once('exit', fail).once('message', (message) => {
       child.off('exit', fail)
       resolve(message as Message)

@@ -1,5 +1,5 @@
-// A child process with one node, which has all services and that of a user. It sends its URL and its socket
-// to the parent, and then responds to each `Question`.
+// A child process with one node, which runs all built-in services and a custom one. It sends its URL and
+// socket path to the parent, and then responds to each `Question`.
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -11,7 +11,7 @@ import { z } from 'zod'
 import { createParts } from '../../services/quorate/src/serve.ts'
 
 /**
- * `load` is the part of the time in which the node is busy, and `memory` its live objects and buffers in MiB.
+ * `load` is the fraction of time that the node is busy, and `memory` its live objects and buffers in MiB.
  */
 export type Question = 'load' | 'memory'
 
@@ -32,6 +32,7 @@ const machine = defineMachine({
             .join(''),
         )
       }
+
       ctx.emit(`${round}`.padEnd(100_000))
     },
     enter({ isOpen }, _, ctx) {
@@ -87,6 +88,7 @@ async function respond(question: Question): Promise<number> {
 }
 
 limitGarbage()
+
 const parts = { ...createParts({ dev: true }), notes }
 const node = await openNode(combineServices({ name: 'stalls', version: 1, parts }), {
   group: 'stalls',
@@ -98,10 +100,12 @@ const node = await openNode(combineServices({ name: 'stalls', version: 1, parts 
   log: null,
 })
 await node.replica.ready()
+
 // The token of each client is its name.
 for (const name of ['ann', 'bob', 'cat', 'dan']) {
   await node.service.identities.addToken(name, name, { role: 'operator' })
 }
+
 // Over loopback, the kernel would take megabytes of each unread response. At this socket it takes little, as
 // in a network.
 const path = `\0quorate-stalls-${randomUUID()}`
@@ -114,6 +118,7 @@ for (const event of ['connection', 'http2']) {
   )
   await once(server.listen(event === 'http2' ? `${path}-http2` : path), 'listening')
 }
+
 startWatchdog()
 process.on('message', async (question: Question) => process.send?.(await respond(question)))
 process.on('disconnect', () => process.exit())

@@ -1,4 +1,4 @@
-// The cases take minutes, so only `test:long` plays them. This test lets `.ci/run` notice a new route that
+// The cases take minutes, so only `test:long` runs them. This test lets `.ci/run` notice a new route that
 // has none.
 
 import { test } from 'uvu'

@@ -127,9 +127,9 @@ const changeJobs: Change = async (node, round) => {
 const prefix = { key: btoa('app/'), range_end: btoa('app0') }
 const readOften = Array(44).fill({ request_range: { key: btoa('app/large') } })
 const fragments = { create_request: { ...prefix, fragment: true, prev_kv: true } }
-const users = Array.from({ length: 10 }, (_, place) => `user${place}`)
+const users = Array.from({ length: 10 }, (_, index) => `user${index}`)
 const operators = ['ann', 'cat', 'dan']
-const contest = { input: { name: btoa('app') }, change: proclaimLargeValue, rounds: 100 }
+const contendedLock = { input: { name: btoa('app') }, change: proclaimLargeValue, rounds: 100 }
 const losses = { session: waiter.session }
 const manyPolls = {
   input: { ...holder, until: 'lost' },
@@ -139,7 +139,7 @@ const manyPolls = {
   finish: proclaimOften,
 }
 
-const ofUser: readonly Case[] = [
+const userCases: readonly Case[] = [
   { kind: 'POST /watches/notes/table', change: rewriteNotes },
   { kind: 'POST /watches/notes/table', remark: 'many users', change: rewriteNotes, tokens: users },
   { kind: 'POST /watches/notes/value', change: rewriteNotes },
@@ -155,7 +155,7 @@ const ofUser: readonly Case[] = [
   { kind: 'POST /queries/notes/untilOpen', remark: 'many users', change: rewriteNotes, tokens: users },
 ]
 
-const ofServices: readonly Case[] = [
+const serviceCases: readonly Case[] = [
   { kind: 'POST /watches/admin/status', change: rewriteNotes },
   { kind: 'POST /watches/admin/timeline', change: rewriteNotes },
   { kind: 'POST /watches/admin/log', change: putMediumValues },
@@ -184,7 +184,7 @@ const ofServices: readonly Case[] = [
   { kind: 'POST /watches/jobs/attempts', input: { handlers: ['work'] }, change: changeJobs },
 ]
 
-const ofStore: readonly Case[] = [
+const storeCases: readonly Case[] = [
   { kind: 'POST /watches/store/changes', input: {}, change: putSmallKeys, rounds: 4 },
   { kind: 'POST /watches/store/changes', remark: 'large values', input: {}, change: putLargeValue },
   { kind: 'POST /queries/store/list', input: { limit: 1_000 }, change: putMediumValues },
@@ -217,13 +217,13 @@ const ofStore: readonly Case[] = [
   },
   { kind: 'Lease/LeaseKeepAlive', input: { ID: 1 }, change: rewriteNotes },
   { kind: 'Maintenance/Snapshot', input: {}, change: putMediumValues, count: 4, tokens: operators },
-  { kind: 'Lock/Lock', ...contest },
-  { kind: 'Election/Campaign', ...contest },
-  { kind: 'Election/Observe', ...contest },
+  { kind: 'Lock/Lock', ...contendedLock },
+  { kind: 'Election/Campaign', ...contendedLock },
+  { kind: 'Election/Observe', ...contendedLock },
 ]
 
 /** Each group has its own test file, so that none reaches the timeout. */
-const groups = { user: ofUser, services: ofServices, store: ofStore }
+const groups = { user: userCases, services: serviceCases, store: storeCases }
 
 /** These do not wait. Their responses are short, or are made as those of `KV/Txn` or `GET /keys` are. */
 const others =
@@ -260,6 +260,7 @@ async function stall(node: StalledNode, kind: string, input: unknown, token: str
   const holdMs = (await kinds).get(kind)?.isPoll ? holdMsMax : undefined
   const call = { method, path: template.replace('{*}', 'app/large'), body, token, holdMs }
   if (!isOperation({ method, template })) return node.stallHttp(call, count)
+
   const overHttp = holdMs === undefined && operators.includes(token) ? half : Math.ceil(count / 20)
   await node.stallHttp(call, overHttp)
   await node.stallWebSocket(call, count - overHttp)
@@ -269,6 +270,7 @@ async function stall(node: StalledNode, kind: string, input: unknown, token: str
 async function listKinds(): Promise<Map<string, { readonly isPoll: boolean }>> {
   await using node = await StalledNode.open(256)
   const found = new Map(listEtcdTargets().map(({ title }) => [title, { isPoll: false }]))
+
   for (const { method, template, schema } of await readRoutes(node.url)) {
     const isPoll = schema.properties?.['query']?.properties?.['holdMs'] !== undefined
     const isStream = /^\/(watches|events)\b/.test(template)
@@ -297,53 +299,61 @@ async function probe(node: StalledNode): Promise<void> {
   for (const path of ['/healthz', '/readyz']) is((await node.send('GET', path)).status, 200, path)
 }
 
-async function play(node: StalledNode, each: Case): Promise<void> {
-  const { kind, change, tokens = ['ann'], rounds = 24, finish = change, heapMib = 256 } = each
-  const { count = (await kinds).get(kind)?.isPoll ? 10_000 : 1_000 } = each
+async function runCase(node: StalledNode, testCase: Case): Promise<void> {
+  const { kind, change, tokens = ['ann'], rounds = 24, finish = change, heapMib = 256 } = testCase
+  const { count = (await kinds).get(kind)?.isPoll ? 10_000 : 1_000 } = testCase
   let hasStalled = false
-  const playRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
-    const more = await change(node, round)
+
+  const runRound = async (round: number, clients: readonly string[], calls: number): Promise<void> => {
+    const extraInput = await change(node, round)
     await node.untilStoreHasRoom()
     for (const token of clients) {
-      await stall(node, kind, each.input && { ...each.input, ...more }, token, calls)
+      await stall(node, kind, testCase.input && { ...testCase.input, ...extraInput }, token, calls)
     }
     await probe(node)
     await node.untilIdle()
     hasStalled ||= (await readCallMemory(node)) > 0
   }
+
   await prepareLocks(node)
+
   // A flood would make the node disconnect the first calls, and so free their states.
   for (let round = 0; round < rounds; round++) {
-    await playRound(round, [tokens[round % tokens.length] as string], 2)
+    await runRound(round, [tokens[round % tokens.length] as string], 2)
   }
   const afterRoundsMib = await node.ask('memory')
-  await playRound(rounds, tokens, count)
-  ok(each.isTooLarge || hasStalled, 'No call of this case has stalled')
+
+  await runRound(rounds, tokens, count)
+  ok(testCase.isTooLarge || hasStalled, 'No call of this case has stalled')
+
   await finish(node, rounds + 1)
   await probe(node)
   await node.untilIdle()
 
-  const expected = [...admitted, ...limited, ...(each.isTooLarge ? ['400', 'grpc 3'] : [])]
+  const expected = [...admitted, ...limited, ...(testCase.isTooLarge ? ['400', 'grpc 3'] : [])]
   const unexpected = [...node.outcomes].filter((outcome) => !expected.includes(outcome))
   equal(unexpected, [], 'The calls of this case are not valid')
+
   // Buffers are outside of the heap, so they would not abort the node.
   const withCallsMib = Math.max(afterRoundsMib, await node.ask('memory'))
   node.disconnect()
   await waitUntil(async () => (await readCallMemory(node)) === 0)
   await node.untilIdle()
+
   const keptMib = withCallsMib - (await node.ask('memory'))
   ok(keptMib < heapMib / 4, `The calls have kept ${Math.round(keptMib)} MiB`)
 }
 
 export function sweepStalls(group: keyof typeof groups): void {
-  for (const each of groups[group]) {
-    const name = each.remark === undefined ? each.kind : `${each.kind} with ${each.remark}`
+  for (const testCase of groups[group]) {
+    const name = testCase.remark === undefined ? testCase.kind : `${testCase.kind} with ${testCase.remark}`
     if (!new RegExp(process.argv[2] ?? '').test(name)) continue
 
     test(`${name}: the node survives, responds, and keeps little for the stalled calls`, async () => {
-      await using node = await StalledNode.open(each.heapMib ?? 256)
-      await play(node, each)
+      await using node = await StalledNode.open(testCase.heapMib ?? 256)
+      await runCase(node, testCase)
     })
   }
+
   test.run()
 }

@@ -1,5 +1,5 @@
-// Takes the commands of operators from the OpenAPI document, and lets each of their steps fail for lack of a
-// majority. A command that has changed something must not be reported as `unapplied`, and the shell must
+// Takes the operator commands from the OpenAPI document, and makes each of their steps fail for lack of a
+// majority. A command that already changed something must not be reported as `unapplied`, and the CLI must
 // complete it.
 
 import { QuorateError } from '@quorate/core'
@@ -28,6 +28,7 @@ async function openCluster() {
       return { clusterId: '0123abcd', paths: { ...hostPaths, invitations: temporaryFolder('steps') } }
     },
   })
+
   const parts = { locks: service.parts.locks, cluster }
   const nodes = await DevGroup.open(combineServices({ name: 'quorate', version: 1, parts }), {
     log: null,
@@ -36,20 +37,21 @@ async function openCluster() {
   await nodes.createToken('ann', { role: 'operator', token })
   const { replica, service: node } = nodes.node(1)
 
-  /** Lets the calls of node 1 to its group fail, from the one with this number on. */
+  /** Makes node 1's calls to its group fail, starting with call number `first`. */
   function loseMajority(
     first: number,
     forMs = Number.POSITIVE_INFINITY,
   ): { readonly hasFailed: () => boolean } {
     let count = 0
     let endMs: number | undefined
+
     const intercept = <Name extends string>(target: Record<Name, unknown>, ...names: Name[]): void => {
       for (const name of names) {
-        const call = (target[name] as (...given: unknown[]) => unknown).bind(target)
-        target[name] = async (...given: unknown[]) => {
+        const call = (target[name] as (...args: unknown[]) => unknown).bind(target)
+        target[name] = async (...args: unknown[]) => {
           if (++count === first) endMs = performance.now() + forMs
           if (performance.now() < (endMs ?? 0)) throw new QuorateError('NoQuorum', 'No quorum')
-          return call(...given)
+          return call(...args)
         }
       }
     }
@@ -60,11 +62,12 @@ async function openCluster() {
     return { hasFailed: () => endMs !== undefined }
   }
 
-  const describe = (): string => {
+  const captureState = (): string => {
     const { drains, voters } = replica.status
     return JSON.stringify([drains, voters, [...replica.metadata.records]])
   }
-  return { url: nodes.url(1), node, loseMajority, describe, [Symbol.asyncDispose]: () => nodes.close() }
+
+  return { url: nodes.url(1), node, loseMajority, captureState, [Symbol.asyncDispose]: () => nodes.close() }
 }
 
 /** Inputs for the commands whose samples change nothing. */
@@ -84,7 +87,8 @@ test('a command that fails after its first change is in doubt', async () => {
     for (let step = 1; ; step++) {
       await using cluster = await openCluster()
       const parts = sampleOf(route.schema, '', 'sample') as Parts
-      const before = cluster.describe()
+      const before = cluster.captureState()
+
       const { hasFailed } = cluster.loseMajority(step)
       const { status } = await send(cluster.url, route, {
         ...parts,
@@ -92,7 +96,7 @@ test('a command that fails after its first change is in doubt', async () => {
       })
 
       if (!hasFailed()) break
-      if (cluster.describe() === before) continue
+      if (cluster.captureState() === before) continue
 
       is(status, 504, `step ${step} of ${route.template} has the status ${status}`)
 
@@ -109,14 +113,14 @@ for (const group of ['members', 'cluster']) {
 
     for (let step = 1; ; step++) {
       await using cluster = await openCluster()
-      const before = cluster.describe()
+      const before = cluster.captureState()
 
       // Without a sign of a stall, the shell gives up after 1 s.
       const { hasFailed } = cluster.loseMajority(step, 2_000)
       const { code, problems } = await finish(group, 'remove', '3', '--url', cluster.url, '--token', token)
 
       if (!hasFailed()) break
-      if (cluster.describe() === before) continue
+      if (cluster.captureState() === before) continue
 
       is(code, 0, `step ${step}: ${problems}`)
       equal(cluster.node.replica.status.voters.nodeids, [1, 2])

@@ -39,9 +39,9 @@ test.after(() => nodes.close())
 async function show(args: string, last?: RegExp, main?: string): Promise<string> {
   const terminal = openTerminal(args, main)
   let shown = ''
-  terminal.stdout.setEncoding('utf8').on('data', (more) => {
+  terminal.stdout.setEncoding('utf8').on('data', (chunk) => {
     const wasShown = last?.test(shown)
-    shown += more
+    shown += chunk
     if (!wasShown && last?.test(shown)) terminal.stdin.write('\x03')
   })
 
@@ -49,10 +49,10 @@ async function show(args: string, last?: RegExp, main?: string): Promise<string>
   return shown
 }
 
-const leavesOf = (command: AnyCommand, words: readonly string[] = []): [string, AnyCommand][] =>
+const listLeaves = (command: AnyCommand, words: readonly string[] = []): [string, AnyCommand][] =>
   command.commands.length === 0
     ? [[words.join(' '), command]]
-    : command.commands.flatMap((each) => leavesOf(each, [...words, each.name()]))
+    : command.commands.flatMap((child) => listLeaves(child, [...words, child.name()]))
 
 test('no command lets a stored string control the terminal', async () => {
   await using clients = new Clients(nodes.url(1))
@@ -63,9 +63,11 @@ test('no command lets a stored string control the terminal', async () => {
   await jobs.put(name, { command: `printf %s '${evil}'; false`, description: evil })
   await finish('job', 'run', name, '--wait')
   nodes.node(1).service.record({ kind: 'test', level: 'warn', message: evil })
+
   const folder = temporaryFolder('terminal')
   await finish('backup', `${folder}/backup`)
-  const readers = leavesOf(await createQuorate(['job'], {} as Io)).filter(([words]) =>
+
+  const readers = listLeaves(await createQuorate(['job'], {} as Io)).filter(([words]) =>
     /\b(ls|get|show|watch|history|logs|export|status|events|leader)$/.test(words),
   )
   const lines = readers.flatMap(([words, { registeredArguments, options }]) => {
@@ -100,6 +102,7 @@ test('a pipe gets the exact bytes', async () => {
     await code
     equal([args, stdout().trimEnd()], [args, evil])
   }
+
   is((await show(`kv get ${name} | od -An -v -tx1`)).replace(/\s/g, ''), Buffer.from(evil).toString('hex'))
 })
 
@@ -144,22 +147,25 @@ test("a client cannot control the terminal that shows a node's log", async () =>
   const terminal = openTerminal('serve --dev --port 0')
   let shown = ''
 
-  terminal.stdout.setEncoding('utf8').on('data', (more) => {
-    shown += more
+  terminal.stdout.setEncoding('utf8').on('data', (chunk) => {
+    shown += chunk
   })
 
   try {
     await waitUntil(() => shown.includes('in a browser'))
     await using clients = new Clients(`${/listens on (\S+)/.exec(shown)?.[1]}`)
-    const end = new AbortController()
+
+    const controller = new AbortController()
     await clients.jobs.put(name, { handler: name })
     const working = clients.jobs.work(
       { [name]: () => Promise.reject(new Error(evil)) },
-      { signal: end.signal },
+      { signal: controller.signal },
     )
+
     await clients.jobs.run(name)
     await waitUntil(() => shown.includes('evil'))
-    end.abort()
+
+    controller.abort()
     await working
   } finally {
     terminal.stdin.write('\x03')
