@@ -1,6 +1,7 @@
-// Connects the commands of `quorate` to its nodes.
+// Connects CLI commands to the nodes of `quorate serve`, using the helpers that the CLIs of all services
+// share.
 
-import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
+import type { ClientOptions, Permissions } from '@quorate/client'
 import { type AnyCommand, CliError, type Io } from '@quorate/server/internal/command-line'
 import { addNodeOptions, defaultSocket, findOwnNode } from '@quorate/server/internal/command-line/nodes'
 import {
@@ -9,59 +10,86 @@ import {
   type ServiceInfo,
   withClient as withAnyClient,
 } from '@quorate/server/internal/commands'
+import { exitCodes, hasErrorCode } from './errors.ts'
 import { defaultPort } from './port.ts'
 
-/** Socket file that a node of the Debian package opens. */
+/** The Unix socket on which a node from the Debian package serves operators. */
 export const operatorSocket: string = defaultSocket('quorate')
 
+/** Describes this service to the shared operator commands, such as `status` and `backup`. */
 export const quorate: ServiceInfo = {
   name: 'quorate',
   group: 'quorate',
   port: defaultPort,
   prefixKinds: ['keys', 'locks', 'jobs'],
   startHint: '"quorate doctor" checks this host, and "quorate serve --dev" starts three nodes for a trial',
-  loadMachine: async (command, stored) =>
-    (await import('./storage/machine.ts')).chooseMachine(command.opts(), stored),
-  nameEffects: (keys) => keys.filter((key) => !namesOwnRun(key)).map((key) => key.replace(/^jobs\//, '')),
+
+  async loadMachine(command, stored) {
+    const { chooseMachine } = await import('./storage/machine.ts')
+    return chooseMachine(command.opts(), stored)
+  },
+
+  nameEffects(keys) {
+    return keys.filter((key) => !mentionsEnclosingRun(key)).map((key) => key.replace(/^jobs\//, ''))
+  },
 }
 
 /**
- * Returns whether a string names the run of a job that has started this command. It would wait for itself.
+ * Returns whether `text` mentions the job run that started this process. A command must not wait for that
+ * run, because it would be waiting for itself.
  */
-export function namesOwnRun(text: string): boolean {
+export function mentionsEnclosingRun(text: string): boolean {
   const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
   return run !== undefined && text.includes(`run ${run} of ${job}`)
 }
 
-/** Adds the options with which a command finds the nodes. */
-export const addConnectionOptions = (command: AnyCommand): void =>
+/** Adds the options that tell a command how to reach the nodes, such as `--url`. */
+export function addConnectionOptions(command: AnyCommand): void {
   addNodeOptions(command, findOwnNode('quorate', defaultPort))
+}
 
-/** Like the `withClient` of all services, with the exit codes for locks and keys. */
-export const withClient = <Client extends Closable>(
-  create: new (options: ClientOptions) => Client,
+/**
+ * Creates a client from the command's connection options, passes it to `use`, and closes it afterwards.
+ * Errors from the service are turned into exit codes.
+ *
+ * @param failoverPermissions the permissions that a long-running command needs in order to fail over to
+ * another node
+ */
+export function withClient<Client extends Closable>(
+  clientClass: new (options: ClientOptions) => Client,
   command: AnyCommand,
   io: Io,
   use: (client: Client) => Promise<void>,
-  needs?: Permissions,
-): Promise<void> =>
-  withAnyClient(create, command, createShell(quorate, io), (client) => use(client).catch(addExitCode), needs)
-
-function addExitCode(error: unknown): never {
-  if (!(error instanceof ServiceError)) throw error
-  if (error.code === 'no-lock') throw new CliError(3, error.message)
-  if (error.code !== 'revision-mismatch') throw error
-  // The service's own message suggests HTTP headers, which do not help in a shell.
-  const { revision } = error.details
-  throw new CliError(4, revision === null ? 'The key does not exist' : `The key has revision ${revision}`)
+  failoverPermissions?: Permissions,
+): Promise<void> {
+  const useWithExitCodes = (client: Client) => use(client).catch(rethrowWithExitCode)
+  return withAnyClient(clientClass, command, createShell(quorate, io), useWithExitCodes, failoverPermissions)
 }
 
-/** Returns the first `max` items of a list. */
+/** Assigns exit codes to the errors that are specific to locks and keys. */
+function rethrowWithExitCode(error: unknown): never {
+  if (hasErrorCode(error, 'no-lock')) throw new CliError(exitCodes.notFound, error.message)
+
+  if (hasErrorCode(error, 'revision-mismatch')) {
+    // Replace the service's message, which suggests HTTP headers that are of no use in a shell.
+    const { revision } = error.details
+    const message = revision === null ? 'The key does not exist' : `The key has revision ${revision}`
+    throw new CliError(exitCodes.conflict, message)
+  }
+
+  throw error
+}
+
+/** Collects items into an array, and stops reading once it has `limit` of them. */
 export async function collect<T>(
   items: AsyncIterable<T>,
-  max: number = Number.POSITIVE_INFINITY,
+  limit: number = Number.POSITIVE_INFINITY,
 ): Promise<T[]> {
-  const found: T[] = []
-  for await (const item of items) if (found.push(item) >= max) break
-  return found
+  const collected: T[] = []
+
+  for await (const item of items) {
+    collected.push(item)
+    if (collected.length >= limit) break
+  }
+  return collected
 }

@@ -1,4 +1,4 @@
-/** Examples for the help of each command, by its name. */
+/** The examples at the end of each command's help, keyed by the command's full name. */
 export const examples: Readonly<Record<string, readonly string[]>> = {
   quorate: [
     'quorate serve --dev',
@@ -6,6 +6,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate lock run backup -- pg_dump -f /backup/db.sql',
     "quorate job add backup --cron '0 2 * * *' -- pg_dump -f /backup/db.sql",
   ],
+
+  // Running and monitoring a node
   'quorate serve': ['quorate serve --dev', 'quorate serve --storage /var/lib/quorate --host 10.0.0.1'],
   'quorate status': ['quorate status', 'watch quorate status', 'quorate status --json | jq .problems'],
   'quorate events': [
@@ -18,6 +20,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate doctor --storage /srv/quorate',
     'quorate doctor --json | jq .findings',
   ],
+
+  // Setting up a cluster
   'quorate cluster': ['quorate cluster init', 'quorate cluster token create', 'quorate cluster remove b'],
   'quorate cluster init': [
     'quorate cluster init',
@@ -37,6 +41,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate cluster token revoke': ['quorate cluster token revoke 3f9a1c07be52'],
   'quorate cluster remove': ['quorate cluster remove b', 'quorate cluster remove 2 --kill-jobs'],
   'quorate cluster resume': ['quorate cluster resume'],
+
+  // Voters and maintenance
   'quorate members': ['quorate members', 'quorate members add 4 5', 'quorate members replace 2 4'],
   'quorate members ls': ['quorate members', 'quorate members --json | jq -r ".nodes[].url"'],
   'quorate members add': ['quorate members add 4 5', 'quorate members add d --dry-run'],
@@ -45,11 +51,15 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate node': ['quorate node drain 2', 'quorate node resume 2'],
   'quorate node drain': ['quorate node drain', 'quorate node drain 2 --timeout 1h'],
   'quorate node resume': ['quorate node resume', 'quorate node resume 2'],
+
+  // Settings
   'quorate config': ['quorate config ls', 'quorate config set store.bytesMax 2GiB'],
   'quorate config ls': ['quorate config ls locks.', 'quorate config ls --changed --json'],
   'quorate config get': ['quorate config get jobs.jobsMax', 'quorate config get jobs.jobsMax --json'],
   'quorate config set': ['quorate config set locks.ttlMsMax 10m', 'quorate config set jobs.tags.disk ssd'],
   'quorate config unset': ['quorate config unset locks.ttlMsMax'],
+
+  // Access
   'quorate token': ['quorate token create shop --role client --keys shop/', 'quorate token ls'],
   'quorate token create': [
     'quorate token create shop --role client --keys shop/ --locks shop/ --jobs shop/ --expires 90d',
@@ -58,9 +68,13 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate token ls': ['quorate token ls', 'quorate token ls --json'],
   'quorate token revoke': ['quorate token revoke shop', 'quorate token revoke shop --id 5f2b9c01d7e4'],
   'quorate page': ['quorate page'],
+
+  // Upgrades
   'quorate upgrade': ['quorate upgrade hold', 'quorate upgrade release'],
   'quorate upgrade hold': ['quorate upgrade hold'],
   'quorate upgrade release': ['quorate upgrade release'],
+
+  // TLS
   'quorate tls': ['quorate tls enable', 'quorate tls ca >ca.pem'],
   'quorate tls enable': ['quorate tls enable'],
   'quorate tls ca': ['quorate tls ca >ca.pem'],
@@ -69,12 +83,16 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate tls client shop --out /etc/shop/quorate',
   ],
   'quorate tls disable': ['quorate tls disable'],
+
+  // Recovering from an outage
   'quorate force': [
     'quorate force --missing 2,3 --voters 1',
     'quorate force --missing 2',
     'quorate force --missing 3 --log-of 1',
   ],
   'quorate fenced': ['quorate fenced 2'],
+
+  // Locks and elections
   'quorate lock': ['quorate lock run backup -- pg_dump -f /backup/db.sql', 'quorate lock ls'],
   'quorate lock run': [
     'quorate lock run backup -- pg_dump -f /backup/db.sql',
@@ -85,6 +103,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate lock watch': ['quorate lock watch reports/'],
   'quorate lock release': ['quorate lock release backup --force'],
   'quorate lock elect': ['quorate lock elect primary 10.0.0.1', 'quorate lock elect primary'],
+
+  // The key-value store
   'quorate kv': ['quorate kv put app/size 10', 'quorate kv get app/size', 'quorate kv ls app/'],
   'quorate kv get': ['quorate kv get app/size', 'quorate kv get app/size --json'],
   'quorate kv put': [
@@ -105,6 +125,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate kv import --from-etcd http://10.0.0.9:2379 --lease-owner patroni',
   ],
   'quorate kv follow': ["quorate kv follow nginx/ --to /etc/nginx/conf.d --exec 'nginx -s reload'"],
+
+  // Jobs
   'quorate job': [
     "quorate job add backup --cron '0 2 * * *' -- pg_dump -f /backup/db.sql",
     'quorate job run backup --wait',
@@ -134,6 +156,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate job import crontab /etc/crontab > cron.yaml',
     'crontab -l | quorate job import crontab - --user "$USER" > cron.yaml',
   ],
+
+  // Data directories and backups
   'quorate inspect': ['quorate inspect /var/lib/quorate'],
   'quorate log': ['quorate log /var/lib/quorate --from 100'],
   'quorate replay': [
@@ -146,6 +170,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate backup /var/backups/quorate.backup --storage /var/lib/quorate --to 100',
   ],
   'quorate restore': ['quorate restore /var/backups/quorate.backup /var/lib/quorate --node 1'],
+
+  // The CLI itself
   'quorate help': ['quorate help', 'quorate help kv put'],
   'quorate version': ['quorate version'],
   'quorate completion': ['source <(quorate completion bash)', 'quorate completion fish | source'],

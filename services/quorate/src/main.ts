@@ -1,11 +1,14 @@
 #!/usr/bin/env node
-// The process of the CLI `quorate`.
+// The entry point of the `quorate` CLI.
 
 import { openProcessIo } from '@quorate/server/internal/command-line'
 
 const { io, catchSignals, setExitCode } = openProcessIo()
+
+// Install the signal handlers before the slow import below. Until they are in place, even a signal that the
+// process was started to ignore would kill it.
 catchSignals()
-// Loading takes a while. So it follows the handlers above: without them, even an ignored signal ends this
-// process.
 const { run } = await import('./program.ts')
-setExitCode(await run(process.argv.slice(2), io))
+
+const exitCode = await run(process.argv.slice(2), io)
+setExitCode(exitCode)

@@ -28,8 +28,10 @@ export interface Running {
   readonly out: readonly string[]
   readonly problems: readonly string[]
   readonly code: Promise<number>
+
   /** Returns the output as a pipe would receive it. */
   stdout(): string
+
   bytes(): Buffer
   interrupt(): void
 }

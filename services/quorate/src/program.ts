@@ -1,13 +1,18 @@
-// The CLI `quorate`. Its commands are in their own files and folders.
+// Assembles the `quorate` CLI from its subcommands, which are defined in their own files and folders.
 
-import type { Io } from '@quorate/server/internal/command-line'
-import { type AnyCommand, createCli, runWithIo } from '@quorate/server/internal/command-line'
+import {
+  type AnyCommand,
+  type Command,
+  createCli,
+  type Io,
+  runWithIo,
+} from '@quorate/server/internal/command-line'
 import { addConventions, createShell, findCommand, operatorCommands } from '@quorate/server/internal/commands'
-import { completionCommands } from './completion.ts'
+import { addCompletionCommands } from './completion.ts'
 import { quorate } from './connection.ts'
 import { examples } from './examples.ts'
-import { kvCommands } from './kv/commands.ts'
-import { lockCommands } from './lock/commands.ts'
+import { addKvCommands } from './kv/commands.ts'
+import { addLockCommands } from './lock/commands.ts'
 import { version } from './version.ts'
 
 const notes = `
@@ -26,33 +31,75 @@ const drainNotes = `
 A run of a job that needs this node waits for it, for as long as the missedFor of its job. Applications
 with handlers move to other nodes. "quorate job stop" stops a run that takes too long.`
 
+/** Runs the CLI, and returns its exit code. */
+export async function run(args: readonly string[], io: Io): Promise<number> {
+  const cli = await createQuorate(args, io)
+  return runWithIo(cli, args, io)
+}
+
 /**
- * Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names
- * them.
+ * Builds the command tree, in the order in which the help lists it.
+ *
+ * Loading `serve`, `doctor`, `cluster` or `job` takes longer than running most other commands, so each of
+ * them is only loaded if `args` mentions it. Otherwise, a placeholder represents it in the help.
  */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
-  const cli = createCli('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.').addHelpText(
-    'after',
-    notes,
-  )
-  // Load these commands only if they are needed. Loading them takes longer than running most other commands.
-  if (args.includes('serve')) cli.addCommand((await import('./serve.ts')).serve)
-  else cli.command('serve').description('run a node of the service')
-  if (args.includes('doctor')) {
-    ;(await import('./doctor/command.ts')).doctorCommand(cli, io)
+  const cli = createCli('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.')
+  cli.addHelpText('after', notes)
+
+  if (args.includes('serve')) {
+    const { serve } = await import('./serve.ts')
+    cli.addCommand(serve)
   } else {
-    cli
-      .command('doctor')
-      .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
+    addPlaceholder(cli, 'serve', 'run a node of the service')
   }
-  if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(cli, io)
-  else cli.command('cluster').description('create a cluster, and add and remove its hosts')
-  lockCommands(cli, io)
-  kvCommands(cli, io)
-  if (args.includes('job')) (await import('./job/commands.ts')).jobCommands(cli, io)
-  else cli.command('job').description('schedule commands, and see how they ran')
+
+  if (args.includes('doctor')) {
+    const { addDoctorCommand } = await import('./doctor/command.ts')
+    addDoctorCommand(cli, io)
+  } else {
+    addPlaceholder(
+      cli,
+      'doctor',
+      'check Corosync, the service, the clock, /dev/shm and the disk of this host',
+    )
+  }
+
+  if (args.includes('cluster')) {
+    const { addClusterCommands } = await import('./cluster/commands.ts')
+    addClusterCommands(cli, io)
+  } else {
+    addPlaceholder(cli, 'cluster', 'create a cluster, and add and remove its hosts')
+  }
+
+  addLockCommands(cli, io)
+  addKvCommands(cli, io)
+
+  if (args.includes('job')) {
+    const { addJobCommands } = await import('./job/commands.ts')
+    addJobCommands(cli, io)
+  } else {
+    addPlaceholder(cli, 'job', 'schedule commands, and see how they ran')
+  }
+
+  addOperatorCommands(cli, io)
+  addCompletionCommands(cli, io)
+  addConventions(cli, version)
+  addExamples(cli)
+  return cli
+}
+
+function addPlaceholder(cli: Command, name: string, description: string): void {
+  cli.command(name).description(description)
+}
+
+/** Adds the commands that every service's CLI has, and extends a few of them for `quorate`. */
+function addOperatorCommands(cli: Command, io: Io): void {
   operatorCommands(cli, createShell(quorate, io))
-  findCommand(cli, 'node')?.commands[0]?.addHelpText('after', drainNotes)
+
+  const drainCommand = findCommand(cli, 'node')?.commands[0]
+  drainCommand?.addHelpText('after', drainNotes)
+
   for (const name of ['replay', 'check']) {
     findCommand(cli, name)
       ?.option(
@@ -61,20 +108,14 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
       )
       .option('--export <name>', 'name of the exported machine, if the module has several')
   }
-  completionCommands(cli, io)
-  addConventions(cli, version)
-  addExamples(cli)
-  return cli
 }
 
-/** Runs the CLI. Returns its exit code. */
-export async function run(args: readonly string[], io: Io): Promise<number> {
-  return runWithIo(await createQuorate(args, io), args, io)
-}
-
-/** Adds the examples to the help of a command and its subcommands. */
-function addExamples(command: AnyCommand, name: string = command.name()): void {
-  const lines = examples[name] ?? []
+/** Adds the examples to the help of a command and all its subcommands. */
+function addExamples(command: AnyCommand, fullName: string = command.name()): void {
+  const lines = examples[fullName] ?? []
   if (lines.length > 0) command.addHelpText('after', `\nExamples:\n  ${lines.join('\n  ')}`)
-  for (const each of command.commands) addExamples(each, `${name} ${each.name()}`)
+
+  for (const subcommand of command.commands) {
+    addExamples(subcommand, `${fullName} ${subcommand.name()}`)
+  }
 }

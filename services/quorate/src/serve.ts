@@ -1,3 +1,6 @@
+// Defines `quorate serve`, which runs a node. Its service combines four parts in one replicated group: locks,
+// the key-value store, jobs, and the operations behind `quorate cluster`.
+
 import { jobService } from '@quorate/jobs'
 import { lockHolder, lockService, locks } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
@@ -5,8 +8,8 @@ import { serveCommand } from '@quorate/server/internal'
 import type { Command } from '@quorate/server/internal/command-line'
 import { storeService } from '@quorate/store'
 import { clusterService } from './cluster/service.ts'
-import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
-import { defaultPort } from './port.ts'
+import { addJobOptions, type JobOptions, toRunnerOptions } from './job/serve-options.ts'
+import { corosyncPort, defaultPort } from './port.ts'
 import { version } from './version.ts'
 
 interface ServeOptions extends JobOptions {
@@ -15,28 +18,33 @@ interface ServeOptions extends JobOptions {
   readonly tlsCert?: string | undefined
 }
 
-export const createParts = (options: ServeOptions) => ({
-  locks: lockService,
-  store: storeService,
-  jobs: jobService((node) => ({ ...runnerOptions(options), holdLock: lockHolder(node.findPart(locks)) })),
-  cluster: clusterService({
-    port: options.port ?? defaultPort,
-    hasOwnCertificate: options.tlsCert !== undefined,
-  }),
-})
+export function createParts(options: ServeOptions) {
+  return {
+    locks: lockService,
+    store: storeService,
+    jobs: jobService((node) => ({ ...toRunnerOptions(options), holdLock: lockHolder(node.findPart(locks)) })),
+    cluster: clusterService({
+      port: options.port ?? defaultPort,
+      hasOwnCertificate: options.tlsCert !== undefined,
+    }),
+  }
+}
 
-export const createService = (options: ServeOptions) =>
-  combineServices({ name: 'quorate', version: 1, build: version, parts: createParts(options) })
+export function createService(options: ServeOptions) {
+  return combineServices({ name: 'quorate', version: 1, build: version, parts: createParts(options) })
+}
 
-/** The service with the options of `--dev`. */
+/** The service as `quorate serve --dev` runs it. */
 export const service = createService({ dev: true })
 
 export type Services = typeof service.machine
 
-/** Returns commands that can be pasted in this order. Those with a comment run until Ctrl-C. */
+/** Returns shell commands for trying out the nodes, which can be pasted in this order. */
 export function examples(urls: readonly string[], token: string): readonly string[] {
-  // `npm start` and `npx` set this variable, and `quorate` is not in the PATH then.
-  const quorate = process.env['npm_lifecycle_event'] === undefined ? 'quorate' : 'npx quorate'
+  // Under `npm start` or `npx`, the user's PATH does not contain `quorate`.
+  const isRunByNpm = process.env['npm_lifecycle_event'] !== undefined
+  const quorate = isRunByNpm ? 'npx quorate' : 'quorate'
+
   return [
     `export QUORATE_URL="${urls.join(' ')}" QUORATE_TOKEN=${token}`,
     `${quorate} kv put app/size 10`,
@@ -55,7 +63,7 @@ export const serve: Command = serveCommand({
   group: 'quorate',
   configPrefix: 'quorate.',
   port: defaultPort,
-  // Corosync uses this number with UDP, and the same hosts must reach both ports.
-  directPort: 5405,
+  // The direct TCP channel shares the number of Corosync's UDP port, because the same hosts must reach both.
+  directPort: corosyncPort,
   examples,
 })

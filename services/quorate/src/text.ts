@@ -1,33 +1,75 @@
-// Text from and for people.
+// Helpers for reading text from files and formatting it for the terminal.
 
 import { isUtf8 } from 'node:buffer'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import type { Io } from '@quorate/server/internal/command-line'
-import { CliError, plain } from '@quorate/server/internal/command-line'
+import { CliError, type Io, plain } from '@quorate/server/internal/command-line'
+import { readIfExists } from '@quorate/server/internal/commands'
+import { exitCodes } from './errors.ts'
 
-export const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)
+export interface OutputOptions {
+  /** True if the user passed `--json`. */
+  readonly json?: boolean | undefined
+}
 
-/** Reads a file, or the standard input for `-`. */
+/** The description of `--json` in the help of most commands. */
+export const jsonHelp = 'print one JSON object per line'
+
+const abbreviationLengthMax = 200
+
+/** Names a file argument at the start of a sentence. */
+export function describeFile(file: string): string {
+  return file === '-' ? 'The standard input' : file
+}
+
+/** Reads a file, or the standard input if `file` is `-`. */
 export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array> {
   try {
     return await (file === '-' ? io.input() : readFile(file))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'EISDIR') throw new CliError(1, `${resolve(file)} is a directory. Name a file`)
-    if (code !== 'ENOENT') throw error
-    throw new CliError(1, `There is no file ${resolve(file)}`)
+    if (code === 'EISDIR')
+      throw new CliError(exitCodes.failure, `${resolve(file)} is a directory. Name a file`)
+    if (code === 'ENOENT') throw new CliError(exitCodes.failure, `There is no file ${resolve(file)}`)
+    throw error
   }
 }
 
-/** Decodes UTF-8. @throws {Error} the data is something else, which decoding would change */
-export function decodeText(data: Uint8Array, subject: string, advice: string): string {
-  if (isUtf8(data)) return Buffer.from(data).toString()
-  throw new Error(`${subject} must be UTF-8 text. ${advice}`)
+/** Reads a text file, and treats a missing file as empty. */
+export function readTextOrEmpty(path: string): string {
+  return readIfExists(path)?.toString() ?? ''
 }
 
-/** Returns the start of a value on one line. */
-export function brief(value: string): string {
+/** Reads a JSON file without validating its shape. Returns `null` if the file is missing. */
+export function readJsonOrNull<T>(path: string): T | null {
+  const content = readIfExists(path)
+  return content === null ? null : JSON.parse(content.toString())
+}
+
+/**
+ * Decodes UTF-8. `subject` and `advice` make up the error message.
+ *
+ * @throws {Error} if the data is not valid UTF-8, because decoding would silently alter it
+ */
+export function decodeText(data: Uint8Array, subject: string, advice: string): string {
+  if (!isUtf8(data)) throw new Error(`${subject} must be UTF-8 text. ${advice}`)
+  return Buffer.from(data).toString()
+}
+
+/** Collapses a value into a single printable line, and truncates it if it is long. */
+export function abbreviate(value: string): string {
   const line = value.trim().replaceAll(/\s+/g, ' ')
-  return plain(line.length > 200 ? `${line.slice(0, 199)}…` : line)
+  if (line.length <= abbreviationLengthMax) return plain(line)
+
+  return plain(`${line.slice(0, abbreviationLengthMax - 1)}…`)
+}
+
+/** Formats a count with its noun, as in `1 job` or `2 jobs`. */
+export function formatCount(count: number, noun: string): string {
+  return count === 1 ? `1 ${noun}` : `${count} ${noun}s`
+}
+
+/** Formats a time in ISO 8601, without fractional seconds. */
+export function formatTimestamp(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/\.\d+/, '')
 }

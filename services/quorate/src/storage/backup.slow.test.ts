@@ -18,6 +18,7 @@ const test = suite('quorate backup')
 const nodes = await openNodes()
 const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))
 const whole = join(folder, 'whole')
+
 /** Stays empty, because all backups into it fail. */
 const empty = mkdtempSync(join(folder, 'empty-'))
 const failing = join(empty, 'file')

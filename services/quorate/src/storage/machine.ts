@@ -1,6 +1,8 @@
-// Loads the machine for a replay from a module of the user. That module may import another copy of
-// `@quorate/core`, which has its own classes, such as `Table`. So the replay uses the copy that the module
-// imports.
+// Loads the state machine with which `quorate replay` and `quorate check` interpret stored data.
+//
+// With `--machine`, it comes from a module in the user's project. That module may import a different copy of
+// `@quorate/core`, with its own `Table` and other classes, so the replay has to use the tools from that same
+// copy.
 
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -11,87 +13,114 @@ import type { Stored } from '@quorate/core/ports'
 import { UsageError } from '@quorate/server/internal/command-line'
 import type { LoadedMachine } from '@quorate/server/internal/commands'
 
-type Tools = typeof import('@quorate/core/internal/tools')
+type CoreTools = typeof import('@quorate/core/internal/tools')
+type ModuleExports = Readonly<Record<string, unknown>>
 
-/** Returns the machine that the options name. Default: the machine of `quorate serve`. */
-export async function chooseMachine(
-  { machine: file, export: name }: { readonly machine?: string; readonly export?: string },
-  stored: Stored,
-): Promise<LoadedMachine> {
-  if (file === undefined) return { machine: await loadOwn(stored) }
-  const path = resolve(file)
-  return { machine: await loadMachine(path, name), tools: await toolsOf(path) }
+interface MachineOptions {
+  /** The path of the user's module. */
+  readonly machine?: string
+
+  /** The name under which the module exports the machine. */
+  readonly export?: string
 }
 
-async function loadOwn(stored: Stored): Promise<Machine> {
-  // `serve.ts` loads the whole server, which other commands do not need.
-  const { machine } = (await import('../serve.ts')).service
-  if (stored.owner.machine !== machine.name) {
+/** Matches the errors that Node.js throws when it mistakes an ES module for CommonJS. */
+const mistakenForCommonJs =
+  /^(Cannot use import statement outside a module|Unexpected token 'export'|Cannot require\(\) ES Module)/
+
+/**
+ * Loads the machine that the options name, which defaults to the machine of `quorate serve`.
+ *
+ * @throws {Error} if the module cannot be loaded, or does not export the machine
+ */
+export async function chooseMachine(options: MachineOptions, stored: Stored): Promise<LoadedMachine> {
+  if (options.machine === undefined) return { machine: await loadBuiltInMachine(stored) }
+
+  const path = resolve(options.machine)
+  const exports = await importUserModule(path)
+  const machine = selectMachine(path, exports, options.export)
+  return { machine, tools: await importCoreTools(path) }
+}
+
+async function loadBuiltInMachine(stored: Stored): Promise<Machine> {
+  // Import lazily, because serve.ts loads the whole server, which other commands do not need.
+  const { service } = await import('../serve.ts')
+
+  if (stored.owner.machine !== service.machine.name) {
     throw new UsageError(
-      `This is the state of the machine '${stored.owner.machine}', and not of quorate serve. Use the CLI of its service, or give the module of that machine with --machine.`,
+      `This is the state of the machine '${stored.owner.machine}', and not of quorate serve. ` +
+        'Use the CLI of its service, or give the module of that machine with --machine.',
     )
   }
-  return machine
+  return service.machine
 }
 
-async function toolsOf(path: string): Promise<Tools> {
-  const tools = '@quorate/core/internal/tools'
+/** Imports the tools from the copy of `@quorate/core` that the module at `path` uses. */
+async function importCoreTools(path: string): Promise<CoreTools> {
+  const specifier = '@quorate/core/internal/tools'
+
   try {
-    return await import(pathToFileURL(createRequire(path).resolve(tools)).href)
+    const toolsPath = createRequire(path).resolve(specifier)
+    return await import(pathToFileURL(toolsPath).href)
   } catch (error) {
     throw new Error(
-      `${path} is not in a project that has ${tools} (${(error as Error).message}). Keep the file in its project, ` +
-        'and install the dependencies there',
+      `${path} is not in a project that has ${specifier} (${(error as Error).message}). ` +
+        'Keep the file in its project, and install the dependencies there',
       { cause: error },
     )
   }
 }
 
-/** @throws {Error} the module cannot be loaded, or does not export the machine */
-async function loadMachine(path: string, name: string | undefined): Promise<Machine> {
+async function importUserModule(path: string): Promise<ModuleExports> {
   if (!existsSync(path)) throw new Error(`--machine: ${path} does not exist.`)
-  return machineIn(path, await load(path), name)
-}
 
-async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
-  // Node.js 22.18 and later load TypeScript natively.
+  // Node.js loads TypeScript natively from 22.18 on. Older versions need tsx.
   const { typescript } = process.features as { readonly typescript?: string | false }
-  if (!typescript && ['.ts', '.mts'].includes(extname(path))) (await import('tsx/esm/api')).register()
+  if (!typescript && ['.ts', '.mts'].includes(extname(path))) {
+    const { register } = await import('tsx/esm/api')
+    register()
+  }
+
   try {
     return await import(pathToFileURL(path).href)
   } catch (error) {
-    const { message } = error as Error
-    const hint = takenForCommonJs.test(message)
-      ? '. It must be an ES module: name it .mjs or .mts, or set "type": "module" in its package.json'
-      : ''
-    throw new Error(`--machine: ${path} could not be loaded: ${message}${hint}`, { cause: error })
+    const explanation = explainImportFailure(error as Error)
+    throw new Error(`--machine: ${path} could not be loaded: ${explanation}`, { cause: error })
   }
 }
 
-/** Matches the errors of Node.js for an ES module that it takes for CommonJS. */
-const takenForCommonJs =
-  /^(Cannot use import statement outside a module|Unexpected token 'export'|Cannot require\(\) ES Module)/
-
-function machineIn(
-  path: string,
-  exports: Readonly<Record<string, unknown>>,
-  name: string | undefined,
-): Machine {
-  const machines = Object.entries(exports).filter(([, value]) => isMachine(value))
-  const names = machines.map(([each]) => each)
-  const wanted = name ?? (names.includes('default') || names.length !== 1 ? 'default' : names[0])
-  const found = machines.find(([each]) => each === wanted)?.[1]
-  if (found !== undefined) return found as Machine
-  throw new Error(
-    names.length === 0
-      ? `--machine: ${path} exports no machine. Export the result of defineMachine.`
-      : `--machine: ${path} has no machine ${name === undefined ? 'as its default export' : `'${name}'`}. Use --export ${names.join(' or ')}.`,
-  )
+function explainImportFailure({ message }: Error): string {
+  if (!mistakenForCommonJs.test(message)) return message
+  return `${message}. It must be an ES module: name it .mjs or .mts, or set "type": "module" in its package.json`
 }
 
-/** Checks the shape and not the class, because the machine may come from another copy of `@quorate/core`. */
+/**
+ * Returns the named export. Without a name, it returns the module's only machine, or else its default export.
+ */
+function selectMachine(path: string, exports: ModuleExports, exportName: string | undefined): Machine {
+  const machineNames = Object.keys(exports).filter((name) => isMachine(exports[name]))
+  const [firstName] = machineNames
+  if (firstName === undefined) {
+    throw new Error(`--machine: ${path} exports no machine. Export the result of defineMachine.`)
+  }
+
+  const defaultName = machineNames.length === 1 ? firstName : 'default'
+  const selected = exports[exportName ?? defaultName]
+  if (isMachine(selected)) return selected
+
+  const advice = `Use --export ${machineNames.join(' or ')}.`
+  if (exportName === undefined) {
+    throw new Error(`--machine: ${path} has no machine as its default export. ${advice}`)
+  }
+  throw new Error(`--machine: ${path} has no machine '${exportName}'. ${advice}`)
+}
+
+/**
+ * Checks the shape rather than the class, because the value may come from another copy of `@quorate/core`.
+ */
 function isMachine(value: unknown): value is Machine {
   if (typeof value !== 'object' || value === null) return false
+
   const { name, version, open, limits } = value as Partial<Machine>
   return (
     typeof name === 'string' &&
