@@ -1,29 +1,41 @@
-// The other services of a cluster that a host lacks, for example after it has replaced a dead one.
+// Finds absent services: those that run elsewhere in the cluster, but not on a given host. A host that
+// replaces a dead one, for example, lacks them until an operator installs them.
 
 import type { AbsentService } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import type { ClusterClient } from './client.ts'
 
-/** Each service announces itself every 5 s. */
-const announcedMs = 10_000
+/** How long to wait for the services to announce themselves, which each of them does every 5 s. */
+const announcementTimeoutMs = 10_000
 
-/** Asks the client's node. Returns `null` if some services have not reported in time. */
+const pollIntervalMs = 250
+
+/**
+ * Lists the services that are absent from the host that the client talks to. Returns `null` if some services
+ * did not report in time.
+ */
 export async function listAbsentServices(
   { cluster }: ClusterClient,
   signal: AbortSignal,
 ): Promise<readonly AbsentService[] | null> {
-  for (
-    const endMs = performance.now() + announcedMs;
-    performance.now() < endMs;
-    await pause(250, { signal })
-  ) {
+  const deadlineMs = performance.now() + announcementTimeoutMs
+
+  while (performance.now() < deadlineMs) {
     const services = await cluster.query.absentServices(undefined, { signal })
     if (services !== null) return services
+
+    await pause(pollIntervalMs, { signal })
   }
   return null
 }
 
-export const describeAbsence = ({ name, isVoter }: AbsentService): { message: string; hint: string } => ({
-  message: `The service ${name} does not run on this host${isVoter ? ', which votes in its group. So that group survives one failure fewer' : ''}`,
-  hint: `Copy /usr/local/lib/${name}/${name}.mjs and /etc/default/${name} from another host, and run "./${name}.mjs install"`,
-})
+export function describeAbsence({ name, isVoter }: AbsentService): { message: string; hint: string } {
+  const message = `The service ${name} does not run on this host`
+  const hint = `Copy /usr/local/lib/${name}/${name}.mjs and /etc/default/${name} from another host, and run "./${name}.mjs install"`
+  if (!isVoter) return { message, hint }
+
+  return {
+    message: `${message}, which votes in its group. That group therefore survives one failure fewer`,
+    hint,
+  }
+}

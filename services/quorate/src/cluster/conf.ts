@@ -1,62 +1,75 @@
-// The files of a cluster that `quorate cluster` manages, and the corosync.conf with which it starts.
+// Defines the paths and the initial corosync.conf of a managed cluster, which is one that
+// `quorate cluster init` created. A marker comment in corosync.conf tells such a cluster apart from those
+// that other tools have set up.
 
 import { managedMark, type NodeEntry } from '@quorate/privileged'
 import { corosyncPaths } from '@quorate/server/internal/commands'
 
-/** Places on a host with the Debian package. Tests provide others. */
+/** Paths on a host with the Debian package. Tests substitute their own. */
 export const hostPaths = {
   ...corosyncPaths,
   jobUsers: '/etc/quorate/job-users',
-  /** Drop-in that confines corosync.service. It takes effect after `sandboxCommand`. */
+
+  /** The systemd drop-in that confines corosync.service, once `sandboxCommand` has installed it. */
   sandbox: '/etc/quorate/corosync-sandbox.conf',
+
+  /** The service's data directory. */
   storage: '/var/lib/quorate',
-  /** Folder of the invitations. Only root writes it, and the service reads it. */
+
+  /** Directory for invitations (see invitation.ts). The service reads it, but only root can write to it. */
   invitations: '/var/lib/quorate-join',
+
   /** The service's `PeerAccess`, as JSON. */
   peerAccess: '/var/cache/quorate/peers.json',
-  /** Socket of the privileged editor of the node list. */
+
+  /** Socket of the editor, the privileged process that changes the node list in corosync.conf. */
   editor: '/run/quorate-nodelist',
 }
 
 export type HostPaths = Readonly<typeof hostPaths>
 
-const dropIns = '/etc/systemd/system/corosync.service.d'
+const dropInDirectory = '/etc/systemd/system/corosync.service.d'
 
 /**
- * Shell command that installs the sandbox of Corosync. It makes a link, so that upgrades of the package take
- * effect.
+ * Shell command that installs Corosync's sandbox. It creates a symlink, so that package upgrades take effect.
  */
-export const sandboxCommand: string = `mkdir -p ${dropIns} && ln -sf ${hostPaths.sandbox} ${dropIns}/quorate.conf`
+export const sandboxCommand: string = `mkdir -p ${dropInDirectory} && ln -sf ${hostPaths.sandbox} ${dropInDirectory}/quorate.conf`
 
-/** Corosync accepts these characters in a name without quoting, and so does the editor. */
+/** Matches the node names that both Corosync and the editor accept without quoting. */
 export const nodeNamePattern: RegExp = /^\w[\w.-]{0,63}$/
 
 /**
- * How long a removed node stays in the list while it still runs, in milliseconds. It may drain for 60 s. If
- * its Corosync were cut off instead of stopped, the group would stall for a token timeout.
+ * How long a removed node that is still running stays in the node list. This gives it time to drain, which
+ * may take 60 s, and to stop Corosync cleanly. Cutting it off instead would stall the group for a token
+ * timeout.
  */
-export const leavingMs = 90_000
+export const leaveTimeoutMs = 90_000
 
 export const formatClusterName = (clusterId: string): string => `quorate-${clusterId}`
 
-/** Returns the id of the cluster in a corosync.conf; `null` unless `quorate cluster` manages that file. */
+/** Returns the cluster id in a corosync.conf, or `null` if `quorate cluster` does not manage that file. */
 export function findClusterId(conf: string): string | null {
   const isManaged = conf.split('\n').some((line) => line.startsWith(managedMark))
-  return (isManaged && /^\s*cluster_name\s*:\s*quorate-([0-9a-f]{8})\s*$/m.exec(conf)?.[1]) || null
+  if (!isManaged) return null
+
+  const match = /^\s*cluster_name\s*:\s*quorate-([0-9a-f]{8})\s*$/m.exec(conf)
+  return match?.[1] ?? null
 }
 
 /**
- * Settings of the section `totem` in a new cluster: see corosync.conf(5). A dead host blocks two others for
- * 2.5 s.
+ * The `totem` section of a new cluster (see corosync.conf(5)). With these timeouts, a dead host blocks two
+ * others for 2.5 s.
  */
 export const totemSettings = {
   crypto_cipher: 'aes256',
   crypto_hash: 'sha256',
   token: 1_000,
   token_coefficient: 125,
-  // The token rests after this many rotations without a message. With Corosync's 30, it would keep a core
-  // busy while the replicas apply and sync.
+
+  // The token pauses after this many rotations without a message. With Corosync's default of 30, it would
+  // keep a core busy while the replicas apply and sync.
   seqno_unchanged_const: 1,
+
   // A fixed packet size that also fits through tunnels. With MTU discovery, the group stalls for minutes when
   // a path's MTU shrinks. Corosync 3.1.6 ignores this key, so all hosts can share the file, whatever their
   // version.
@@ -71,8 +84,10 @@ export const totemSettings = {
 export const pingIntervalMs = 100
 
 /**
- * Returns the corosync.conf of a new cluster. It has no `config_version`. With one, the Corosync of a host
- * that has missed a change would exit, and its service could not start to fetch the change.
+ * Returns the corosync.conf of a new cluster.
+ *
+ * The file deliberately has no `config_version`. With one, Corosync would exit on a host that has missed a
+ * change, and the service could then not start in order to fetch that change.
  *
  * @param tokenMs Corosync's token timeout for one or two nodes
  */
@@ -81,13 +96,11 @@ export function formatFirstConf(
   { nodeid, name, addresses }: NodeEntry,
   tokenMs: number,
 ): string {
+  const settings = { ...totemSettings, token: tokenMs }
+  const totem = Object.entries(settings).map(([key, value]) => `  ${key}: ${value}`)
+  const interfaces = addresses.map((_, link) => formatInterface(link))
   const links = addresses.map((address, link) => `    ring${link}_addr: ${address}`)
-  const totem = Object.entries({ ...totemSettings, token: tokenMs }).map(
-    ([key, value]) => `  ${key}: ${value}`,
-  )
-  const interfaces = addresses.map(
-    (_, link) => `  interface {\n    linknumber: ${link}\n    knet_ping_interval: ${pingIntervalMs}\n  }`,
-  )
+
   return `${managedMark}, which adds and removes nodes. Without this line, it never edits the file.
 # You may change everything else, in the same way on all hosts.
 totem {
@@ -109,4 +122,11 @@ logging {
   to_syslog: yes
 }
 `
+}
+
+function formatInterface(link: number): string {
+  return `  interface {
+    linknumber: ${link}
+    knet_ping_interval: ${pingIntervalMs}
+  }`
 }

@@ -1,5 +1,7 @@
-// Keeps this host's corosync.conf equal to the roster, and takes the host out of the cluster once it was
-// removed.
+// Keeps this host's corosync.conf in sync with the roster, the replicated record of joins and removals (see
+// roster.ts). If the roster says that this host was removed, the follower takes it out of the cluster.
+//
+// The service does not write corosync.conf itself, but sends its changes to the editor, a privileged process.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -9,7 +11,7 @@ import { editNodeList, leaveCluster, type NodeListChanges } from '@quorate/privi
 import type { FoundProblem, ServiceNode } from '@quorate/server'
 import { findCa } from '@quorate/server/internal'
 import { replaceFile } from '@quorate/server/internal/commands'
-import { type HostPaths, leavingMs } from './conf.ts'
+import { type HostPaths, leaveTimeoutMs } from './conf.ts'
 import { derivePeerToken } from './operations.ts'
 import { fetchRosters, mergeRosters, type PeerAccess } from './peers.ts'
 import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
@@ -19,44 +21,55 @@ export interface FollowerOptions extends Pick<PeerAccess, 'port' | 'hasOwnCertif
   readonly log: Pick<ServiceNode['log'], 'info' | 'warn'>
 }
 
-const intervalMs = 500
+const pollIntervalMs = 500
+const retryDelayMs = 5_000
 
-/** Pause after a failure, and after a reload, which all hosts have to carry out. In milliseconds. */
-const retryMs = 5_000
+/** How long a new node list may take to show up after a reload, which all hosts have to carry out. */
+const reloadTimeoutMs = 5_000
 
-/** Follows the roster until the signal fires. Logs its failures, and tries again. */
+const cfgtoolTimeoutMs = 30_000
+
+/** Follows the roster until the signal fires. Failures are retried, and logged unless they repeat. */
 export async function followRoster(
   node: ServiceNode,
   options: FollowerOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const follower = new Follower(node, options, signal)
+  const follower = new RosterFollower(node, options, signal)
   node.addProblems(() => follower.problems, { scope: 'node' })
-  let problem = ''
+
+  let lastFailure = ''
   while (!signal.aborted) {
     try {
-      await follower.step()
-      problem = ''
+      await follower.sync()
+      lastFailure = ''
     } catch (error) {
       const { message } = error as Error
-      if (message !== problem && !signal.aborted) {
+      if (message !== lastFailure && !signal.aborted) {
         options.log.warn(`This host cannot update its node list, and keeps trying: ${message}`)
       }
-      problem = message
+      lastFailure = message
     }
-    await pause(problem === '' ? intervalMs : retryMs, { signal })
+
+    await pause(lastFailure === '' ? pollIntervalMs : retryDelayMs, { signal })
   }
 }
 
-class Follower {
-  /** Says why this host could not leave its cluster, if it could not. */
+class RosterFollower {
+  /** Empty unless this host has tried and failed to leave its cluster. */
   readonly problems: FoundProblem[] = []
+
   readonly #node: ServiceNode
   readonly #options: FollowerOptions
   readonly #signal: AbortSignal
-  /** When this node first saw each removal, by node id. */
-  readonly #removedAtMs = new Map<number, number>()
-  #isAlone = false
+
+  /** When this node started to wait for each removed node to leave, by node id. */
+  readonly #leavingSinceMs = new Map<number, number>()
+
+  /** Whether this node was part of a majority at the previous poll. */
+  #hadMajority = true
+
+  /** The JSON last written to `paths.peerAccess`. */
   #savedAccess = ''
 
   constructor(node: ServiceNode, options: FollowerOptions, signal: AbortSignal) {
@@ -65,93 +78,126 @@ class Follower {
     this.#signal = signal
   }
 
-  async step(): Promise<void> {
-    const access = this.#findAccess()
-    const changes = await this.#learn(access)
-    if (changes !== null) await this.#apply(changes)
-    if (access !== null) this.#save(access)
+  async sync(): Promise<void> {
+    const access = this.#derivePeerAccess()
+    const roster = await this.#pollRoster(access)
+
+    if (roster?.removed.includes(this.#node.nodeid)) {
+      await this.#leave()
+    } else if (roster !== null) {
+      await this.#updateNodeList(roster)
+    }
+
+    if (access !== null) this.#savePeerAccess(access)
   }
 
-  async #apply(changes: NodeListChanges): Promise<void> {
+  /**
+   * Returns the latest roster. Without a majority, the local copy may be outdated, so this asks the other
+   * hosts, and returns `null` until one of them responds.
+   */
+  async #pollRoster(access: PeerAccess | null): Promise<NodeListChanges | null> {
+    const { nodeid: localId, replica } = this.#node
+    const localRoster = readRoster(this.#node)
+
+    const hadMajority = this.#hadMajority
+    const hasMajority = replica.status.primary
+    this.#hadMajority = hasMajority
+    if (hasMajority || localRoster.removed.includes(localId)) return localRoster
+
+    // Every membership change briefly takes the majority away, so wait for one more poll before asking
+    // around.
+    if (hadMajority || access === null) return null
+
+    const peers = listEntries(this.#node).filter(({ nodeid }) => nodeid !== localId)
+    const peerAddresses = peers.flatMap(({ addresses }) => addresses)
+    const rosters = await fetchRosters(access, peerAddresses, this.#signal)
+    return rosters.length === 0 ? null : mergeRosters([localRoster, ...rosters])
+  }
+
+  async #leave(): Promise<void> {
+    // Each attempt stops the service, so after a failure only an operator may trigger another one.
+    if (this.problems.length > 0) return
+
     const { paths, log } = this.#options
-    if (changes.removed.includes(this.#node.nodeid)) {
-      // Each attempt stops the service, so only an operator may cause another one.
-      if (this.problems.length > 0) return
-      log.info('This host was removed from its cluster. It now stops, and archives its data')
-      return leaveCluster(paths.editor, this.#signal).catch((error: Error) => {
-        // A stop of the service is the usual way that this call ends. An editor that was not reached has done
-        // nothing.
-        if (this.#signal.aborted || 'code' in error) throw error
-        const { message } = error
-        const hint = 'Fix this, and run "systemctl restart quorate" on that host'
-        this.problems.push({
-          code: 'leave-failed',
-          message: `This host cannot leave its cluster: ${message}`,
-          hint,
-        })
+    log.info('This host was removed from its cluster. It now stops, and archives its data')
+
+    return leaveCluster(paths.editor, this.#signal).catch((error: Error) => {
+      // Two cases do not count as a failed attempt. The call is normally aborted because the service is being
+      // stopped, and an error with a system code means that the editor was never reached.
+      if (this.#signal.aborted || 'code' in error) throw error
+
+      this.problems.push({
+        code: 'leave-failed',
+        message: `This host cannot leave its cluster: ${error.message}`,
+        hint: 'Fix this, and run "systemctl restart quorate" on that host',
       })
-    }
-    const findDue = (): NodeListChanges => {
-      const { added, removed } = findPending(changes, this.#listed)
-      // A new host may have the name or address of a removed one.
-      return { added, removed: removed.filter((nodeid) => added.length > 0 || this.#hasLeft(nodeid)) }
-    }
-    const due = findDue()
-    if (isEmpty(due)) return
-    await editNodeList(paths.editor, due)
-    // The reload of another host may have read the new file already.
-    if (!isEmpty(findDue())) await reloadCorosync(this.#signal)
-    for (let leftMs = retryMs; !isEmpty(findPending(due, this.#listed)); leftMs -= intervalMs) {
-      if (leftMs <= 0) throw new Error('Corosync has not accepted the new corosync.conf. Its log says why')
-      await pause(intervalMs, { signal: this.#signal })
+    })
+  }
+
+  async #updateNodeList(roster: NodeListChanges): Promise<void> {
+    const dueChanges = this.#scheduleChanges(roster)
+    if (isEmpty(dueChanges)) return
+
+    await editNodeList(this.#options.paths.editor, dueChanges)
+
+    // Corosync may have read the new file already, if another host triggered a reload in the meantime.
+    const stillDue = this.#scheduleChanges(roster)
+    if (!isEmpty(stillDue)) await reloadCorosync(this.#signal)
+
+    let waitedMs = 0
+    while (!isEmpty(findPending(dueChanges, this.#listedNodeids))) {
+      if (waitedMs >= reloadTimeoutMs) {
+        throw new Error('Corosync has not accepted the new corosync.conf. Its log says why')
+      }
+      await pause(pollIntervalMs, { signal: this.#signal })
+      waitedMs += pollIntervalMs
     }
   }
 
-  get #listed(): number[] {
+  /** Starts the grace period of newly removed nodes, and returns the changes that are due now. */
+  #scheduleChanges(roster: NodeListChanges): NodeListChanges {
+    const { added, removed } = findPending(roster, this.#listedNodeids)
+
+    // A new host may reuse the name or address of a removed one, so the removals cannot wait in this case.
+    if (added.length > 0) return { added, removed }
+
+    const dueRemovals: number[] = []
+    for (const nodeid of removed) {
+      const sinceMs = this.#leavingSinceMs.get(nodeid) ?? performance.now()
+      this.#leavingSinceMs.set(nodeid, sinceMs)
+
+      const hasLeftRing = !this.#node.status.ring?.nodeids.includes(nodeid)
+      if (hasLeftRing || performance.now() - sinceMs > leaveTimeoutMs) dueRemovals.push(nodeid)
+    }
+    return { added, removed: dueRemovals }
+  }
+
+  get #listedNodeids(): number[] {
     return this.#node.nodeList.map(({ nodeid }) => nodeid)
   }
 
-  #hasLeft(nodeid: number): boolean {
-    const sinceMs = this.#removedAtMs.get(nodeid) ?? performance.now()
-    this.#removedAtMs.set(nodeid, sinceMs)
-    return !this.#node.status.ring?.nodeids.includes(nodeid) || performance.now() - sinceMs > leavingMs
-  }
-
-  /** Returns the roster; `null` if this node's may be outdated, and no other host responds. */
-  async #learn(access: PeerAccess | null): Promise<NodeListChanges | null> {
-    const { nodeid: self, replica } = this.#node
-    const own = readRoster(this.#node)
-    const wasAlone = this.#isAlone
-    this.#isAlone = !replica.status.primary
-    if (!this.#isAlone || own.removed.includes(self)) return own
-    // Each change of the membership takes the majority away for a moment.
-    if (!wasAlone || access === null) return null
-    const others = listEntries(this.#node).filter(({ nodeid }) => nodeid !== self)
-    const rosters = await fetchRosters(
-      access,
-      others.flatMap(({ addresses }) => addresses),
-      this.#signal,
-    )
-    return rosters.length === 0 ? null : mergeRosters([own, ...rosters])
-  }
-
-  #findAccess(): PeerAccess | null {
+  /** Returns the credentials for asking other hosts, or `null` if the group has no CA. */
+  #derivePeerAccess(): PeerAccess | null {
     const ca = findCa(this.#node.replica)
     if (ca === undefined) return null
+
     const { nodeid } = this.#node
     const { port, hasOwnCertificate } = this.#options
     return { nodeid, port, hasOwnCertificate, ca: ca.cert, token: derivePeerToken(ca.key) }
   }
 
-  #save(access: PeerAccess): void {
-    const text = JSON.stringify(access)
-    if (text !== this.#savedAccess) replaceFile(this.#options.paths.peerAccess, text, 0o600)
-    this.#savedAccess = text
+  /** Saves the credentials for `refreshNodeList`, which runs before Corosync and the service have started. */
+  #savePeerAccess(access: PeerAccess): void {
+    const json = JSON.stringify(access)
+    if (json === this.#savedAccess) return
+
+    replaceFile(this.#options.paths.peerAccess, json, 0o600)
+    this.#savedAccess = json
   }
 }
 
-/** Lets all hosts of the ring read their corosync.conf again. */
+/** Makes all hosts in the ring reread their corosync.conf. */
 async function reloadCorosync(signal: AbortSignal): Promise<void> {
   if (findDaemon('cfg', 'corosync-cfgtool') === null) throw new Error('Corosync does not run')
-  await promisify(execFile)('corosync-cfgtool', ['-R'], { signal, timeout: 30_000 })
+  await promisify(execFile)('corosync-cfgtool', ['-R'], { signal, timeout: cfgtoolTimeoutMs })
 }

@@ -1,25 +1,30 @@
-// Join tokens. For each token, root writes an invitation: a file with Corosync's key, encrypted with the
-// token's secret. The service hands the invitation to a host that proves that it has the token. The proof
-// does not reveal the secret, so the service can never read the key, or forge the files that the new host
-// will install as root.
+// Join tokens, and the invitations that they unlock.
+//
+// For each token, root writes an invitation: a file with Corosync's configuration and key, encrypted with the
+// token's secret. The service hands the invitation to a host that presents the token's proof, a value derived
+// from the secret. Because the proof does not reveal the secret, the service can neither read Corosync's key
+// nor forge the files that the new host will install as root.
 
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { readIfExists } from '@quorate/server/internal/commands'
+import { readJsonOrNull } from '../text.ts'
 
-/** All parts are hexadecimal. */
+/** The three parts of a join token, all in hexadecimal. */
 export interface JoinToken {
   readonly clusterId: string
   readonly secret: string
-  /** The start of the SHA-256 of the CA's certificate. With it, the new host recognizes the cluster. */
+
+  /** The truncated SHA-256 of the CA certificate, by which the new host recognizes the cluster. */
   readonly caHash: string
 }
 
-/** The files that a new host copies from the host that has invited it. */
+/** The files that a new host copies from the host that invited it. */
 export interface HostFiles {
   readonly conf: string
+
   /** Corosync's key, in base64. */
   readonly key: string
+
   readonly jobUsers: string
 }
 
@@ -27,68 +32,102 @@ export interface HostFiles {
 export interface Invitation {
   /** In milliseconds since 1970. */
   readonly expiresAtMs: number
+
   /** The encrypted `HostFiles`, in base64. */
   readonly sealed: string
 }
 
-export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
+const secretBytes = 16
+const caHashLength = 32
+const tokenPattern = /^([0-9a-f]{8})\.([0-9a-f]{32})\.([0-9a-f]{32})$/
 
-/** @param ca certificate in PEM */
-export const hashCa = (ca: string): string => sha256(ca).slice(0, 32)
-
-export const createToken = (clusterId: string, ca: string): JoinToken => ({
-  clusterId,
-  secret: randomBytes(16).toString('hex'),
-  caHash: hashCa(ca),
-})
-
-export const formatToken = ({ clusterId, secret, caHash }: JoinToken): string =>
-  `${clusterId}.${secret}.${caHash}`
-
-/** Returns `null` if the text is no join token. */
-export function parseToken(text: string): JoinToken | null {
-  const [, clusterId, secret, caHash] = /^([0-9a-f]{8})\.([0-9a-f]{32})\.([0-9a-f]{32})$/.exec(text) ?? []
-  return clusterId && secret && caHash ? { clusterId, secret, caHash } : null
-}
-
-const derive = ({ clusterId, secret }: JoinToken, purpose: string): Buffer =>
-  createHmac('sha256', secret).update(`${clusterId} ${purpose}`).digest()
-
-/** Returns the value with which a host proves that it has the token. */
-export const proveToken = (token: JoinToken): string => derive(token, 'proof').toString('hex')
-
-/** Returns the id by which lists and the audit name a token. @param hash SHA-256 of the token's proof */
-export const formatTokenId = (hash: string): string => hash.slice(0, 12)
-
-/**
- * The name contains the cluster's id, because the invitations of a host's earlier cluster may not have
- * expired.
- */
-export const locateInvitation = (folder: string, clusterId: string, proof: string): string =>
-  join(folder, `${clusterId}.${sha256(proof)}.json`)
-
-/** Returns `null` if the file does not exist, or the invitation has expired. */
-export function readInvitation(path: string): Invitation | null {
-  const invitation: Invitation | null = JSON.parse(`${readIfExists(path)}`)
-  return invitation !== null && Date.now() < invitation.expiresAtMs ? invitation : null
-}
+const tokenIdLength = 12
+export const tokenIdPattern: RegExp = /^[0-9a-f]{12}$/
 
 const algorithm = 'aes-256-gcm'
-const tagBytes = 16
-/** Each key encrypts only one message, so the nonce may be constant. */
+const authTagBytes = 16
+
+/** A constant nonce is safe here, because each key encrypts only one message. */
 const nonce = Buffer.alloc(12)
 
-export function seal(token: JoinToken, files: HostFiles): string {
-  const cipher = createCipheriv(algorithm, derive(token, 'files'), nonce)
-  return Buffer.concat([cipher.update(JSON.stringify(files)), cipher.final(), cipher.getAuthTag()]).toString(
-    'base64',
-  )
+export function sha256(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
 }
 
-/** @throws {Error} `sealed` was changed, or belongs to another token */
+export function hashCa(caPem: string): string {
+  return sha256(caPem).slice(0, caHashLength)
+}
+
+export function createToken(clusterId: string, caPem: string): JoinToken {
+  return { clusterId, secret: randomBytes(secretBytes).toString('hex'), caHash: hashCa(caPem) }
+}
+
+export function formatToken({ clusterId, secret, caHash }: JoinToken): string {
+  return `${clusterId}.${secret}.${caHash}`
+}
+
+/** Parses the output of `formatToken`. Returns `null` for any other string. */
+export function parseToken(text: string): JoinToken | null {
+  const [, clusterId, secret, caHash] = tokenPattern.exec(text) ?? []
+  if (!clusterId || !secret || !caHash) return null
+
+  return { clusterId, secret, caHash }
+}
+
+/** Returns the value with which a host proves that it has the token. */
+export function proveToken(token: JoinToken): string {
+  return deriveKey(token, 'proof').toString('hex')
+}
+
+/** Shortens the SHA-256 of a token's proof to the id that appears in listings and in the audit log. */
+export function formatTokenId(proofHash: string): string {
+  return proofHash.slice(0, tokenIdLength)
+}
+
+/**
+ * Returns the path of an invitation. It includes the cluster id, because the host may still have unexpired
+ * invitations from an earlier cluster.
+ */
+export function locateInvitation(directory: string, clusterId: string, proof: string): string {
+  return join(directory, `${clusterId}.${sha256(proof)}.json`)
+}
+
+/** Reads an invitation. Returns `null` if it does not exist or has expired. */
+export function readInvitation(path: string): Invitation | null {
+  const invitation = readJsonOrNull<Invitation>(path)
+  if (invitation === null) return null
+
+  return Date.now() < invitation.expiresAtMs ? invitation : null
+}
+
+/** Encrypts the files, and returns the ciphertext followed by its authentication tag, in base64. */
+export function seal(token: JoinToken, files: HostFiles): string {
+  const cipher = createCipheriv(algorithm, deriveKey(token, 'files'), nonce)
+  const ciphertext = Buffer.concat([cipher.update(JSON.stringify(files)), cipher.final()])
+
+  return Buffer.concat([ciphertext, cipher.getAuthTag()]).toString('base64')
+}
+
+/**
+ * Decrypts the output of `seal`.
+ *
+ * @throws {Error} if `sealed` was tampered with, or belongs to another token
+ */
 export function unseal(token: JoinToken, sealed: string): HostFiles {
   const bytes = Buffer.from(sealed, 'base64')
-  const decipher = createDecipheriv(algorithm, derive(token, 'files'), nonce, { authTagLength: tagBytes })
-  decipher.setAuthTag(bytes.subarray(-tagBytes))
-  return JSON.parse(`${Buffer.concat([decipher.update(bytes.subarray(0, -tagBytes)), decipher.final()])}`)
+  const ciphertext = bytes.subarray(0, -authTagBytes)
+  const authTag = bytes.subarray(-authTagBytes)
+
+  const decipher = createDecipheriv(algorithm, deriveKey(token, 'files'), nonce, {
+    authTagLength: authTagBytes,
+  })
+  decipher.setAuthTag(authTag)
+
+  const plaintext = Buffer.concat([decipher.update(ciphertext), decipher.final()])
+  return JSON.parse(plaintext.toString())
+}
+
+/** Derives a separate key for each purpose, so that knowing the proof does not help to decrypt the files. */
+function deriveKey({ clusterId, secret }: JoinToken, purpose: 'proof' | 'files'): Buffer {
+  return createHmac('sha256', secret).update(`${clusterId} ${purpose}`).digest()
 }

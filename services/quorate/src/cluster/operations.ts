@@ -1,129 +1,85 @@
-// The operations with which hosts join and leave a cluster that `quorate cluster init` has created.
+// The server operations with which hosts join and leave a cluster that `quorate cluster init` created. They
+// record each change in the replicated roster (see roster.ts), which every host then applies to its own
+// corosync.conf.
+//
+// Joining takes three steps. An operator registers a join token with `createToken`, the new host trades the
+// token for Corosync's configuration and key with `claimInvitation`, and it then asks for a node id with
+// `join`.
+//
+// If `join` or `remove` cannot complete yet, it returns `waitingFor`, a phrase that completes "Waiting for
+// …". All commands are idempotent, so the client simply sends the same command again.
 
 import { createHmac } from 'node:crypto'
-import type { Status } from '@quorate/client'
 import type { Machine } from '@quorate/core'
 import { operationsOf, RequestError, type ServiceNode } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
 import { changeVoters, failAfterChange, findCa, writeAudit } from '@quorate/server/internal'
-import { linksMax } from '@quorate/server/internal/commands'
 import { z } from 'zod'
-import { type HostPaths, nodeNamePattern } from './conf.ts'
-import { formatTokenId, locateInvitation, readInvitation, sha256 } from './invitation.ts'
+import { admitApplicant, findJoinObstacle, matchApplicant } from './admission.ts'
+import type { HostPaths } from './conf.ts'
+import {
+  formatTokenId,
+  type Invitation,
+  locateInvitation,
+  readInvitation,
+  sha256,
+  tokenIdPattern,
+} from './invitation.ts'
+import { checkNoOtherVotes } from './other-votes.ts'
 import {
   addClaim,
-  addHost,
   addToken,
   applyChanges,
-  findEntry,
-  findPending,
-  isEmpty,
+  type Claim,
   listEntries,
-  type Roster,
+  markRemoved,
   readRoster,
   revokeToken,
-  unknownToken,
+  type TokenRecord,
+  unknownTokenError,
   updateRoster,
 } from './roster.ts'
+import {
+  absentService,
+  invitationResult,
+  type JoinCredentials,
+  joinCredentials,
+  joinRequest,
+  joinResult,
+  nodeListChanges,
+  removalResult,
+  tokenInfo,
+  waitingResult,
+} from './schemas.ts'
 
-const absentService = z
-  .object({
-    name: z.string().describe('Name of its CLI'),
-    isVoter: z.boolean().describe("True if its group counts on this host's vote"),
-  })
-  .meta({ title: 'AbsentService', description: 'A service of the cluster that does not run on a host' })
-
-const changes = z.object({
-  added: z.array(z.object({ nodeid: z.int(), name: z.string(), addresses: z.array(z.string()) })),
-  removed: z.array(z.int()),
-})
-
-const waiting = z.object({
-  waitingFor: z.string().describe('The event that must happen first. Then send the command again'),
-})
-
-const invited = z.object({
-  sealed: z.string().describe("Corosync's configuration and key, encrypted with the join token"),
-})
-
-const admitted = z.object({
-  node: z.int().describe('Node id of the new host'),
-  changes: changes.describe('Changes that the node list of the invitation may lack'),
-})
-
-const removal = z.object({ voters: z.array(z.int()).describe('The voters after the removal') })
-
-const tokenInfo = z
-  .object({
-    id: z.string().describe('Names the token, also in the audit'),
-    inviter: z.int().describe('Id of the node at which the token works'),
-    expiresAtMs: z.number().describe('In milliseconds since 1970'),
-    isUsed: z.boolean().describe("True if a host has fetched Corosync's key with the token"),
-    node: z.int().nullable().describe('Node id of that host; null until it is in the node list'),
-  })
-  .meta({ title: 'JoinTokenInfo', description: 'A join token, without its secret' })
-
-const hash = z.string().regex(/^[0-9a-f]{64}$/)
-
-const credentials = strict({
-  proof: hash.describe('Proves that the host has a join token of this node'),
-  secret: hash.describe('Binds the token to this host'),
-})
-
-/** A host that has joined gets this long to start, before the next one may join. In milliseconds. */
-const startMs = 60_000
-
-/** Returns the token with which the nodes ask each other for the roster. It does not reveal the CA's key. */
-export const derivePeerToken = (key: string): string =>
-  createHmac('sha256', key).update('roster').digest('hex')
-
-/** A host whose corosync.conf `quorate cluster` has written. */
+/** A host whose corosync.conf was written by `quorate cluster`. */
 export interface ManagedHost {
   readonly clusterId: string
   readonly paths: HostPaths
 }
 
+/** The context of each operation is the local host, or `null` if that host is not managed. */
 const define = operationsOf<Machine, ManagedHost | null, never, unknown>()
-
-/** @throws {RequestError} `unmanaged-cluster` */
-function checkManaged(host: ManagedHost | null): ManagedHost {
-  if (host !== null) return host
-  throw new RequestError(
-    404,
-    'unmanaged-cluster',
-    '"quorate cluster" does not manage the corosync.conf of this node',
-  )
-}
-
-/** @throws {RequestError} `unknown-token` */
-function findInvitation(host: ManagedHost | null, proof: string) {
-  const { paths, clusterId } = checkManaged(host)
-  const invitation = readInvitation(locateInvitation(paths.invitations, clusterId, proof))
-  if (invitation === null) throw unknownToken()
-  return invitation
-}
-
-const checkToken = (host: ManagedHost | null, { proof, secret }: z.infer<typeof credentials>) => ({
-  sealed: findInvitation(host, proof).sealed,
-  claim: { token: sha256(proof), host: sha256(secret), node: null },
-})
 
 const forOperators = { role: 'operator', idempotent: true } as const
 
-/** A new host has no identity. Its input proves that it was invited. */
-const forInvited = { role: null, idempotent: true } as const
+/** A new host has no identity yet, so it needs no role. Its input proves that it was invited. */
+const forInvitedHosts = { role: null, idempotent: true } as const
 
 export const commands = {
   createToken: define.command({
     ...forOperators,
     summary: 'Registers a join token whose invitation root has written on this host',
-    input: strict({ proof: credentials.shape.proof }),
+    input: strict({ proof: joinCredentials.shape.proof }),
     result: z.object({ id: tokenInfo.shape.id }),
     async run({ proof }, { node, context }) {
-      const { expiresAtMs } = findInvitation(context, proof)
-      const token = sha256(proof)
-      await updateRoster(node, (old) => addToken(old, { token, inviter: node.nodeid, expiresAtMs }))
-      return { id: formatTokenId(token) }
+      const { expiresAtMs } = requireInvitation(context, proof)
+      const proofHash = sha256(proof)
+
+      await updateRoster(node, (roster) =>
+        addToken(roster, { token: proofHash, inviter: node.nodeid, expiresAtMs }),
+      )
+      return { id: formatTokenId(proofHash) }
     },
   }),
 
@@ -131,68 +87,48 @@ export const commands = {
     ...forOperators,
     summary: 'Revokes a join token of any host. A host that has joined with it stays in the cluster',
     audit: ['id'],
-    input: strict({
-      id: z
-        .string()
-        .regex(/^[0-9a-f]{12}$/)
-        .describe('Id of the token'),
-    }),
+    input: strict({ id: z.string().regex(tokenIdPattern).describe('Id of the token') }),
     result: z.void(),
     async run({ id }, { node, context }) {
-      checkManaged(context)
-      await updateRoster(node, (old) => revokeToken(old, id))
+      requireManaged(context)
+      await updateRoster(node, (roster) => revokeToken(roster, id))
     },
   }),
 
   claimInvitation: define.command({
-    ...forInvited,
+    ...forInvitedHosts,
     summary: "Binds a join token to a host, and gives that host Corosync's configuration and key",
-    input: credentials,
-    result: invited,
-    async run(input, { node, context, address }) {
-      const { sealed, claim } = checkToken(context, input)
-      await updateRoster(node, (old) => addClaim(old, claim))
-      writeAudit(node.log, `join token ${claim.token.slice(0, 12)}`, "receives Corosync's key", {
-        from: address,
-      })
+    input: joinCredentials,
+    result: invitationResult,
+    async run(credentials, { node, context, address }) {
+      const { sealed } = requireInvitation(context, credentials.proof)
+      const claim = createClaim(credentials)
+      await updateRoster(node, (roster) => addClaim(roster, claim))
+
+      writeAudit(node.log, formatAuditIdentity(claim), "receives Corosync's key", { from: address })
       return { sealed }
     },
   }),
 
   join: define.command({
-    ...forInvited,
+    ...forInvitedHosts,
     summary: 'Adds a host that has a join token to the node list',
-    input: strict({
-      ...credentials.shape,
-      name: z.string().regex(nodeNamePattern),
-      addresses: z
-        .array(
-          z
-            .union([z.ipv4(), z.ipv6()], 'It must be an IP address')
-            .refine((address) => address === address.toLowerCase(), 'It must be in lower case'),
-        )
-        .min(1)
-        .max(linksMax)
-        .describe('One for each link'),
-    }),
-    result: z.union([admitted, waiting]),
+    input: joinRequest,
+    result: z.union([joinResult, waitingResult]),
     async run({ proof, secret, ...applicant }, { node, context, address }) {
-      const { claim } = checkToken(context, { proof, secret })
-      const findOwn = (roster: Roster) => findEntry(applyChanges(listEntries(node), roster), applicant)
-      const roster = await updateRoster(node, (old) => {
-        const claimed = addClaim(old, claim)
-        const isDue = findOwn(old) === undefined && findObstacle(old, node.status, undefined) === null
-        const next = isDue ? addHost(claimed, listEntries(node), applicant) : claimed
-        return addClaim(next, { ...claim, node: findOwn(next)?.nodeid ?? null })
-      })
-      const own = findOwn(roster)
-      const waitingFor = findObstacle(roster, node.status, own?.nodeid)
-      if (own === undefined || waitingFor !== null) return { waitingFor: waitingFor ?? 'its turn' }
-      writeAudit(node.log, `join token ${claim.token.slice(0, 12)}`, `joins as node ${own.nodeid}`, {
-        from: address,
-        ...applicant,
-      })
-      return { node: own.nodeid, changes: roster }
+      requireInvitation(context, proof)
+      const claim = createClaim({ proof, secret })
+      const roster = await updateRoster(node, (current) => admitApplicant(node, current, applicant, claim))
+
+      // Even an admitted host has to wait until the other hosts have added it to their node lists.
+      const entry = matchApplicant(node, roster, applicant)
+      const obstacle = findJoinObstacle(roster, node.status, entry?.nodeid)
+      if (obstacle !== null) return { waitingFor: obstacle }
+      if (entry === undefined) return { waitingFor: 'its turn' }
+
+      const facts = { from: address, ...applicant }
+      writeAudit(node.log, formatAuditIdentity(claim), `joins as node ${entry.nodeid}`, facts)
+      return { node: entry.nodeid, changes: roster }
     },
   }),
 
@@ -204,38 +140,40 @@ export const commands = {
       node: z.int().min(1).describe('Node id'),
       killJobs: z.boolean().optional().describe('Do not wait for the jobs of the node'),
     }),
-    result: z.union([removal, waiting]),
+    result: z.union([removalResult, waitingResult]),
     async run({ node: nodeid, killJobs }, { node, context }) {
-      checkManaged(context)
+      requireManaged(context)
       await node.barrier()
+
       const roster = readRoster(node)
-      const listed = applyChanges(listEntries(node), roster).map((each) => each.nodeid)
-      if (![...listed, ...roster.removed].includes(nodeid)) {
-        throw new RequestError(
-          404,
-          'no-such-node',
-          `There is no node ${nodeid}. The cluster has the nodes ${listed.join(', ')}`,
-        )
-      }
-      if (!roster.removed.includes(nodeid)) {
+      const listedIds = applyChanges(listEntries(node), roster).map((entry) => entry.nodeid)
+      const isAlreadyRemoved = roster.removed.includes(nodeid)
+      if (!isAlreadyRemoved) {
+        checkListed(nodeid, listedIds)
+
         const { otherGroups } = node
         if (otherGroups === null) return { waitingFor: 'the other services to report their voters' }
-        checkOtherVotes(otherGroups, nodeid)
+        checkNoOtherVotes(otherGroups, nodeid)
       }
-      // The last node ends the group, and needs no successor.
-      const remove = listed.some((each) => each !== nodeid) ? [nodeid] : []
-      // A removal that the group would reject must not leave the node drained.
-      await changeVoters(node, { remove, dryRun: true })
-      const runs = await drain(node, nodeid)
-      if (runs.length > 0 && !killJobs) return { waitingFor: `node ${nodeid} to finish ${runs.join(', ')}` }
-      const { to, waitingFor, isDone } = await changeVoters(node, { remove }).catch(failAfterChange)
-      if (!isDone) return { waitingFor: `node ${waitingFor.join(' and ')} to catch up` }
-      await updateRoster(node, (old) => ({
-        ...old,
-        added: old.added.filter((each) => each.nodeid !== nodeid),
-        removed: [...new Set([...old.removed, nodeid])],
-      })).catch(failAfterChange)
-      return { voters: to.filter((each) => each !== nodeid) }
+
+      // The last node keeps its vote, because the group ceases to exist along with it.
+      const isLastNode = listedIds.every((id) => id === nodeid)
+      const leavingVoters = isLastNode ? [] : [nodeid]
+
+      // Start with a dry run, so that a removal that the group rejects does not leave the node drained.
+      await changeVoters(node, { remove: leavingVoters, dryRun: true })
+
+      const unfinishedRuns = await ensureDraining(node, nodeid)
+      if (unfinishedRuns.length > 0 && !killJobs) {
+        return { waitingFor: `node ${nodeid} to finish ${unfinishedRuns.join(', ')}` }
+      }
+
+      // The command is now partly applied, so any further failure must be reported with an unknown outcome.
+      const change = await changeVoters(node, { remove: leavingVoters }).catch(failAfterChange)
+      if (!change.isDone) return { waitingFor: `node ${change.waitingFor.join(' and ')} to catch up` }
+
+      await updateRoster(node, (current) => markRemoved(current, nodeid)).catch(failAfterChange)
+      return { voters: change.to.filter((voter) => voter !== nodeid) }
     },
   }),
 }
@@ -247,17 +185,13 @@ export const queries = {
     input: z.void(),
     result: z.array(tokenInfo),
     async run(_, { node, context }) {
-      checkManaged(context)
+      requireManaged(context)
       await node.barrier()
-      return readRoster(node)
-        .tokens.filter(({ isRevoked, expiresAtMs }) => !isRevoked && Date.now() < expiresAtMs)
-        .map(({ token, inviter, expiresAtMs, host, node }) => ({
-          id: formatTokenId(token),
-          inviter,
-          expiresAtMs,
-          isUsed: host !== null,
-          node,
-        }))
+
+      const { tokens } = readRoster(node)
+      return tokens
+        .filter(({ isRevoked, expiresAtMs }) => !isRevoked && Date.now() < expiresAtMs)
+        .map(toTokenInfo)
     },
   }),
 
@@ -268,9 +202,17 @@ export const queries = {
     result: z.array(absentService).nullable().describe('`null` until all services have reported'),
     run(_, { node: { otherGroups, nodeid } }) {
       if (otherGroups === null) return null
-      const byGroup = new Map(otherGroups.map((each) => [each.group, each]))
-      for (const { node, group } of otherGroups) if (node === nodeid) byGroup.delete(group)
-      return [...byGroup.values()].map(({ cli, voters }) => ({ name: cli, isVoter: voters.includes(nodeid) }))
+
+      // Keep one report per group, and then drop the groups that this node's host takes part in.
+      const absentGroups = new Map(otherGroups.map((report) => [report.group, report]))
+      for (const report of otherGroups) {
+        if (report.node === nodeid) absentGroups.delete(report.group)
+      }
+
+      return [...absentGroups.values()].map(({ cli, voters }) => ({
+        name: cli,
+        isVoter: voters.includes(nodeid),
+      }))
     },
   }),
 
@@ -278,79 +220,85 @@ export const queries = {
     summary: 'Returns the hosts that have joined and left, as this node knows them. Only for other nodes',
     role: null,
     input: strict({ token: z.string().describe('The token that the nodes derive from the key of their CA') }),
-    result: changes,
+    result: nodeListChanges,
     run({ token }, { node, context }) {
-      checkManaged(context)
-      const key = findCa(node.replica)?.key
-      // Comparing hashes takes a time that says nothing about the token.
-      if (key && sha256(token) === sha256(derivePeerToken(key))) return readRoster(node)
-      throw new RequestError(
-        401,
-        'unauthorized',
-        'Only nodes of the cluster may ask for this. See "quorate status"',
-      )
+      requireManaged(context)
+      checkPeerToken(node, token)
+      return readRoster(node)
     },
   }),
 }
 
-type OtherGroup = NonNullable<ServiceNode['otherGroups']>[number]
-
-/** @throws {RequestError} `votes-elsewhere` */
-function checkOtherVotes(groups: readonly OtherGroup[], nodeid: number): void {
-  const steps = groups
-    .filter(({ voters }) => voters.includes(nodeid))
-    .map((other) => `Node ${nodeid} votes in the group ${other.group}. ${describeVoteRemoval(other, nodeid)}`)
-  if (steps.length > 0) throw new RequestError(409, 'votes-elsewhere', [...new Set(steps)].join('. '))
+/** Returns the token with which nodes ask each other for the roster. It does not reveal the CA's key. */
+export function derivePeerToken(caKey: string): string {
+  return createHmac('sha256', caKey).update('roster').digest('hex')
 }
 
-function describeVoteRemoval({ cli, policy, voters }: OtherGroup, nodeid: number): string {
-  // An application with `startNode` has no CLI. Without its socket, "quorate" would act on the wrong group.
-  const hasCli = cli !== 'quorate'
-  const run = hasCli ? 'run' : 'set $QUORATE_OPERATOR to the socket of that group, and run'
+function checkPeerToken(node: ServiceNode, token: string): void {
+  const caKey = findCa(node.replica)?.key
 
-  if (policy === 'majority' && voters.length > 1) {
-    const stopOne = hasCli ? `run "${cli} uninstall"` : 'stop the application'
-    return `First ${run} "${cli} members remove ${nodeid}". If that host is up, also ${stopOne} there, and move its data away`
+  // Compare hashes, so that the timing of the comparison reveals nothing about the token.
+  if (!caKey || sha256(token) !== sha256(derivePeerToken(caKey))) {
+    throw new RequestError(
+      401,
+      'unauthorized',
+      'Only nodes of the cluster may ask for this. See "quorate status"',
+    )
+  }
+}
+
+function requireManaged(host: ManagedHost | null): ManagedHost {
+  if (host === null) {
+    throw new RequestError(
+      404,
+      'unmanaged-cluster',
+      '"quorate cluster" does not manage the corosync.conf of this node',
+    )
+  }
+  return host
+}
+
+/** @throws {RequestError} `unknown-token` unless this host has an unexpired invitation for the proof */
+function requireInvitation(host: ManagedHost | null, proof: string): Invitation {
+  const { paths, clusterId } = requireManaged(host)
+
+  const invitation = readInvitation(locateInvitation(paths.invitations, clusterId, proof))
+  if (invitation === null) throw unknownTokenError()
+  return invitation
+}
+
+function checkListed(nodeid: number, listedIds: readonly number[]): void {
+  if (!listedIds.includes(nodeid)) {
+    throw new RequestError(
+      404,
+      'no-such-node',
+      `There is no node ${nodeid}. The cluster has the nodes ${listedIds.join(', ')}`,
+    )
+  }
+}
+
+function createClaim({ proof, secret }: JoinCredentials): Claim {
+  return { token: sha256(proof), host: sha256(secret), node: null }
+}
+
+function formatAuditIdentity(claim: Claim): string {
+  return `join token ${formatTokenId(claim.token)}`
+}
+
+function toTokenInfo({ token, inviter, expiresAtMs, host, node }: TokenRecord): z.infer<typeof tokenInfo> {
+  return { id: formatTokenId(token), inviter, expiresAtMs, isUsed: host !== null, node }
+}
+
+/** Starts to drain a node, unless it is down or already draining, and returns its unfinished job runs. */
+async function ensureDraining({ replica, deadlineMs }: ServiceNode, nodeid: number): Promise<string[]> {
+  const isPresent = replica.status.members.some((member) => member.nodeid === nodeid)
+  if (!isPresent) return []
+
+  const findDrain = () => replica.status.drains.find((drain) => drain.nodeid === nodeid)
+  if (findDrain()?.until !== 'resume') {
+    await replica.admin.drain({ nodeid, wait: false, deadlineMs })
   }
 
-  const stopAll = hasCli
-    ? `Run "systemctl stop ${cli}" on all hosts and "${cli} uninstall" on node ${nodeid}`
-    : 'Unset the variable, stop the application on all hosts'
-  return (
-    `That group cannot give up this voter, so it needs a restore. First stop its clients, then ${run} "${cli} backup FILE". ` +
-    `${stopAll}, and repeat this command. Then move the group's data away on all hosts, ` +
-    'restore FILE on one of them, and start the group again: see "Restore a backup" in docs/operations/deploy.md'
-  )
-}
-
-/** Drains a node if it is present. Returns the runs that it has not finished. */
-async function drain(node: ServiceNode, nodeid: number): Promise<string[]> {
-  const { replica, deadlineMs } = node
-  const findDrain = () => replica.status.drains.find((each) => each.nodeid === nodeid)
-  if (!replica.status.members.some((member) => member.nodeid === nodeid)) return []
-  if (findDrain()?.until !== 'resume') await replica.admin.drain({ nodeid, wait: false, deadlineMs })
-  return findDrain()?.effects.map((key) => key.replace(/^jobs\//, '')) ?? []
-}
-
-/**
- * Describes what a joining host must wait for; `null` if it may go on. Corosync forms no stable ring from
- * nodes with different lists. So all present nodes must have reloaded theirs, and hosts join one at a time: a
- * new host learns of later joins only once its service runs.
- *
- * @param own id of the joining host, if it is listed already
- */
-function findObstacle(roster: Roster, { nodes }: Status, own: number | undefined): string | null {
-  const { last, removed } = roster
-  const isStarting =
-    last !== null &&
-    last.nodeid !== own &&
-    !removed.includes(last.nodeid) &&
-    Math.abs(Date.now() - last.atMs) < startMs &&
-    !nodes.some(({ node, state }) => node === last.nodeid && state === 'ready')
-  if (isStarting) return `node ${last.nodeid}, which is joining`
-  const laggard = nodes.find(
-    ({ node, state, nodeList }) =>
-      node !== own && state !== 'silent' && !isEmpty(findPending(roster, nodeList ?? [])),
-  )
-  return laggard === undefined ? null : `node ${laggard.node} to reload its node list`
+  const effectKeys = findDrain()?.effects ?? []
+  return effectKeys.map((key) => key.replace(/^jobs\//, ''))
 }

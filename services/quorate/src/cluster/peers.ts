@@ -1,88 +1,117 @@
-// Fetches the roster from other hosts over HTTPS. A host that has missed a change of the node list needs
-// this: it may not know the nodes with which it could form a majority, and Corosync forms no stable ring
-// until it knows them.
+// Fetches the roster (see roster.ts) from other hosts over HTTPS.
+//
+// A host that missed a change to the node list cannot rely on replication to catch up. It may not know the
+// nodes with which it could form a majority, and Corosync does not form a stable ring until it does.
 
 import { isIPv6 } from 'node:net'
 import type { ClusterOperations } from '@quorate/client'
 import { errorOf, Node, NoResponse } from '@quorate/client/internal'
-import { editNodeList, type NodeListChanges } from '@quorate/privileged'
+import { editNodeList, type NodeEntry, type NodeListChanges } from '@quorate/privileged'
 import { plain } from '@quorate/server/internal/command-line'
-import { listValues, prepareCallsOf, readIfExists } from '@quorate/server/internal/commands'
+import { listValues, prepareCallsOf } from '@quorate/server/internal/commands'
+import { readJsonOrNull, readTextOrEmpty } from '../text.ts'
 import { findClusterId, type HostPaths } from './conf.ts'
 
-/**
- * The values with which a host asks the others. The service saves them, for the time before Corosync has
- * started.
- */
+/** Everything that a host needs to query its peers. The service saves it for use before Corosync starts. */
 export interface PeerAccess {
-  /** Id of this host's node. */
+  /** This host's node id. */
   readonly nodeid: number
-  /** Port at which the other nodes listen. */
+
+  /** The port on which the other nodes listen. */
   readonly port: number
-  /** Certificate of the CA, in PEM. */
+
+  /** The certificate of the group's CA, in PEM. */
   readonly ca: string
-  /** True if this node has `--tls-cert`. It then also trusts the CAs of the system. */
+
+  /** True if this node has `--tls-cert`, in which case it also trusts the system's CAs. */
   readonly hasOwnCertificate: boolean
+
+  /** The result of `derivePeerToken`. */
   readonly token: string
 }
 
-/** Hosts that are down delay the start of Corosync by this time, in milliseconds. */
+/** A host that is down delays the start of Corosync by this long. */
 const responseTimeoutMs = 2_000
 
 /**
- * Returns the rosters of those hosts that respond. Hosts that are down are no error.
+ * Returns the rosters of all hosts that respond, and ignores hosts that are down.
  *
- * @throws {Error} hosts accept the connection, but none returns a roster
+ * @throws {Error} if some hosts accept the connection, but none of them returns a roster
  */
 export async function fetchRosters(
   { port, ca: groupCa, hasOwnCertificate, token }: PeerAccess,
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<NodeListChanges[]> {
-  const { request, read } = prepareCallsOf<ClusterOperations>('cluster')('queries', 'roster', { token })
+  const prepareCall = prepareCallsOf<ClusterOperations>('cluster')
+  const { request, read } = prepareCall('queries', 'roster', { token })
   const failures = new Set<string>()
-  const ask = async (address: string, ca: string | undefined): Promise<NodeListChanges[]> => {
-    const node = new Node(`https://${isIPv6(address) ? `[${address}]` : address}:${port}`, { ca })
+
+  async function fetchRoster(address: string, ca: string | undefined): Promise<NodeListChanges | null> {
+    const node = new Node(formatUrl(address, port), { ca })
     const response = await node.attempt({ ...request, responseTimeoutMs, signal })
     node.close()
+
     if (response instanceof NoResponse) {
       if (response.isAccepted) failures.add(`${node.url}: ${response.message}`)
-    } else if (response.status === 200) return [read(response)]
-    else failures.add(`${node.url}: ${errorOf(response).message}`)
-    return []
+      return null
+    }
+    if (response.status !== 200) {
+      failures.add(`${node.url}: ${errorOf(response).message}`)
+      return null
+    }
+    return read(response)
   }
-  const cas = hasOwnCertificate ? [groupCa, undefined] : [groupCa]
-  const rosters = (await Promise.all(addresses.flatMap((each) => cas.map((ca) => ask(each, ca))))).flat()
+
+  // `undefined` selects the system's CAs.
+  const trustedCas = hasOwnCertificate ? [groupCa, undefined] : [groupCa]
+  const attempts = addresses.flatMap((address) => trustedCas.map((ca) => fetchRoster(address, ca)))
+  const results = await Promise.all(attempts)
   signal.throwIfAborted()
-  if (rosters.length > 0 || failures.size === 0) return rosters
-  throw new Error(
-    plain(`No host has returned its node list (${[...failures].sort().join('; ')}). See "quorate doctor"`),
-  )
+
+  const rosters = results.filter((roster) => roster !== null)
+  if (rosters.length === 0 && failures.size > 0) {
+    const reasons = [...failures].sort().join('; ')
+    throw new Error(plain(`No host has returned its node list (${reasons}). See "quorate doctor"`))
+  }
+  return rosters
 }
 
-/** Combines rosters of which some may be outdated. */
-export function mergeRosters(rosters: readonly NodeListChanges[]): NodeListChanges {
-  const removed = [...new Set(rosters.flatMap((each) => each.removed))]
-  const added = new Map(rosters.flatMap((each) => each.added).map((entry) => [entry.nodeid, entry]))
-  return { added: [...added.values()].filter(({ nodeid }) => !removed.includes(nodeid)), removed }
+function formatUrl(address: string, port: number): string {
+  const host = isIPv6(address) ? `[${address}]` : address
+  return `https://${host}:${port}`
 }
 
 /**
- * Brings corosync.conf up to date before Corosync starts. Returns the number of hosts that have responded.
- *
- * @throws {Error} as `fetchRosters`, or the editor has rejected the changes
+ * Merges rosters, some of which may be outdated. A removal always wins, because node ids are never reused.
  */
-export async function refreshNodeList(
-  { peerAccess, conf, editor }: HostPaths,
-  signal: AbortSignal,
-): Promise<number> {
-  const access: PeerAccess | null = JSON.parse(`${readIfExists(peerAccess)}`)
-  const text = `${readIfExists(conf)}`
-  if (access === null || findClusterId(text) === null) return 0
-  const rosters = await fetchRosters(access, listValues(text, /ring\d_addr/), signal)
+export function mergeRosters(rosters: readonly NodeListChanges[]): NodeListChanges {
+  const removedIds = new Set(rosters.flatMap((roster) => roster.removed))
+
+  const addedById = new Map<number, NodeEntry>()
+  for (const entry of rosters.flatMap((roster) => roster.added)) {
+    if (!removedIds.has(entry.nodeid)) addedById.set(entry.nodeid, entry)
+  }
+
+  return { added: [...addedById.values()], removed: [...removedIds] }
+}
+
+/**
+ * Brings corosync.conf up to date before Corosync starts, and returns the number of responses from other
+ * hosts.
+ *
+ * @throws {Error} if `fetchRosters` fails, or the privileged editor rejects the changes
+ */
+export async function refreshNodeList(paths: HostPaths, signal: AbortSignal): Promise<number> {
+  const access = readJsonOrNull<PeerAccess>(paths.peerAccess)
+  const conf = readTextOrEmpty(paths.conf)
+  if (access === null || findClusterId(conf) === null) return 0
+
+  const rosters = await fetchRosters(access, listValues(conf, /ring\d_addr/), signal)
   const changes = mergeRosters(rosters)
-  // A removed host disturbs nobody, because the others ignore it. Its service will take it out of the
-  // cluster.
-  if (!changes.removed.includes(access.nodeid)) await editNodeList(editor, changes)
+
+  // A removed host can safely start with its old list, because the other hosts ignore it. Its service will
+  // then take it out of the cluster.
+  if (!changes.removed.includes(access.nodeid)) await editNodeList(paths.editor, changes)
   return rosters.length
 }

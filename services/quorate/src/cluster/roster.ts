@@ -1,6 +1,11 @@
-// The roster: the replicated record of the hosts that have joined and left a cluster. Each host applies it to
-// its own corosync.conf. Node ids are never used again, so a host can apply it at any time, and whatever it
-// has missed.
+// The roster is the replicated record of the hosts that have joined and left a cluster, and of its join
+// tokens.
+//
+// Each host applies the roster to the node list in its own corosync.conf. Because node ids are never reused,
+// a host can do so at any time, no matter how many changes it has missed.
+//
+// Rosters are immutable. Functions such as `addHost` return a modified copy, which `updateRoster` then
+// replicates.
 
 import { isIP } from 'node:net'
 import type { NodeEntry, NodeListChanges } from '@quorate/privileged'
@@ -8,9 +13,10 @@ import { RequestError, type ServiceNode } from '@quorate/server'
 import { formatTokenId } from './invitation.ts'
 
 export interface Roster extends NodeListChanges {
-  /** The join tokens of all hosts. Revoked ones stay, so that they cannot be registered again. */
+  /** The join tokens of all hosts. Revoked tokens are kept, so that they cannot be registered again. */
   readonly tokens: readonly TokenRecord[]
-  /** The last join; `null` before the first. */
+
+  /** The most recent join, or `null` if no host has joined yet. */
   readonly last: { readonly nodeid: number; readonly atMs: number } | null
 }
 
@@ -18,149 +24,229 @@ export interface Roster extends NodeListChanges {
 export interface TokenRecord {
   /** SHA-256 of the token's proof. */
   readonly token: string
+
   /** Id of the node that has the invitation. */
   readonly inviter: number
+
   readonly expiresAtMs: number
+
   /** SHA-256 of a secret of the first host that used the token; `null` while it is unused. */
   readonly host: string | null
+
   /** Node id of that host; `null` until it is in the node list. */
   readonly node: number | null
+
   readonly isRevoked: boolean
 }
 
 /** A host's use of a join token. */
 export type Claim = Pick<TokenRecord, 'token' | 'host' | 'node'>
 
-const empty: Roster = { added: [], removed: [], tokens: [], last: null }
+/** A host that asks to join the cluster. */
+export type Applicant = Omit<NodeEntry, 'nodeid'>
 
-type Host = Pick<ServiceNode, 'replica' | 'deadlineMs'>
+type LocalNode = Pick<ServiceNode, 'replica' | 'deadlineMs'>
 
-/** A restored group ignores the roster of its backup, which is outdated or belongs to another cluster. */
-const recordKey = ({ status }: Host['replica']): string => `cluster/${status.groupId}`
+const emptyRoster: Roster = { added: [], removed: [], tokens: [], last: null }
 
-export const readRoster = ({ replica }: Host): Roster =>
-  (replica.metadata.records.get(recordKey(replica)) as Roster | undefined) ?? empty
+/**
+ * Expired tokens are kept for a week, because a token expires by its own host's clock, which may be behind.
+ */
+const tokenRetentionMs = 7 * 24 * 60 * 60 * 1000
 
-/** @throws {QuorateError} as `replica.metadata.update` */
+const newTokenAdvice = 'Get a new one with "quorate cluster token create" on a host of the cluster'
+
+/** Returns this node's copy of the roster, which may be outdated. */
+export function readRoster({ replica }: LocalNode): Roster {
+  return toRoster(replica.metadata.records.get(recordKey(replica)))
+}
+
+/**
+ * Replicates a change to the roster, and returns the new roster.
+ *
+ * @throws {QuorateError} under the same conditions as `replica.metadata.update`
+ */
 export async function updateRoster(
-  { replica, deadlineMs }: Host,
+  { replica, deadlineMs }: LocalNode,
   change: (roster: Roster) => Roster,
 ): Promise<Roster> {
-  // Only then does a new node know its group.
+  // The record's key contains the group id, which a new node only knows after a barrier.
   await replica.barrier({ deadlineMs })
-  const changeRecord = (old: unknown): Roster => change((old as Roster | undefined) ?? empty)
+
+  const changeRecord = (record: unknown): Roster => change(toRoster(record))
   return replica.metadata.update(recordKey(replica), changeRecord, { deadlineMs })
 }
 
-/** Returns the node list of this host's Corosync. */
-export const listEntries = ({ nodeList }: Pick<ServiceNode, 'nodeList'>): NodeEntry[] =>
-  nodeList.map(({ nodeid, name = '', addresses }) => ({ nodeid, name, addresses: Object.values(addresses) }))
-
-/** Returns the changes that a node list with these ids still lacks. */
-export const findPending = (
-  { added, removed }: NodeListChanges,
-  nodeids: readonly number[],
-): NodeListChanges => ({
-  added: added.filter(({ nodeid }) => !nodeids.includes(nodeid) && !removed.includes(nodeid)),
-  removed: removed.filter((nodeid) => nodeids.includes(nodeid)),
-})
-
-export const isEmpty = ({ added, removed }: NodeListChanges): boolean => added.length + removed.length === 0
-
-/** Returns a node list with the changes applied. */
-export function applyChanges(entries: readonly NodeEntry[], changes: NodeListChanges): NodeEntry[] {
-  const { added, removed } = findPending(
-    changes,
-    entries.map(({ nodeid }) => nodeid),
-  )
-  return [...entries.filter(({ nodeid }) => !removed.includes(nodeid)), ...added]
+/**
+ * The group id in the key makes a restored group ignore the roster in its backup, which is either outdated or
+ * from another cluster.
+ */
+function recordKey({ status }: LocalNode['replica']): string {
+  return `cluster/${status.groupId}`
 }
 
-export type Applicant = Omit<NodeEntry, 'nodeid'>
+function toRoster(record: unknown): Roster {
+  return (record as Roster | undefined) ?? emptyRoster
+}
+
+/** Returns the node list that Corosync currently uses on this host. */
+export function listEntries({ nodeList }: Pick<ServiceNode, 'nodeList'>): NodeEntry[] {
+  return nodeList.map(({ nodeid, name = '', addresses }) => ({
+    nodeid,
+    name,
+    addresses: Object.values(addresses),
+  }))
+}
+
+/** Returns the changes that have yet to be applied to a node list. */
+export function findPending(
+  { added, removed }: NodeListChanges,
+  listedIds: readonly number[],
+): NodeListChanges {
+  return {
+    added: added.filter(({ nodeid }) => !listedIds.includes(nodeid) && !removed.includes(nodeid)),
+    removed: removed.filter((nodeid) => listedIds.includes(nodeid)),
+  }
+}
+
+export function isEmpty({ added, removed }: NodeListChanges): boolean {
+  return added.length === 0 && removed.length === 0
+}
+
+export function applyChanges(entries: readonly NodeEntry[], changes: NodeListChanges): NodeEntry[] {
+  const listedIds = entries.map(({ nodeid }) => nodeid)
+  const { added, removed } = findPending(changes, listedIds)
+
+  const remaining = entries.filter(({ nodeid }) => !removed.includes(nodeid))
+  return [...remaining, ...added]
+}
 
 /**
- * Returns the node that has this name and these addresses; `undefined` if the host is new. A host keeps its
- * id if it repeats its join, or replaces a dead host.
+ * Returns the entry with the applicant's name and addresses, or `undefined` if the host is new. This is how a
+ * host keeps its node id when it repeats its join, or replaces a dead host.
  *
- * @throws {RequestError} `conflict`: the host cannot be added to this node list
+ * @throws {RequestError} `conflict` if the addresses do not fit the cluster's links, or an entry matches only
+ * in part
  */
-export function findEntry(
+export function matchEntry(
   entries: readonly NodeEntry[],
   { name, addresses }: Applicant,
 ): NodeEntry | undefined {
-  const conflict = (message: string): RequestError => new RequestError(409, 'conflict', message)
-  const links = entries[0]?.addresses ?? []
-  const suits = (address: string, link: number): boolean =>
-    [0, isIP(address)].includes(isIP(links[link] ?? ''))
-  if (
-    addresses.length !== links.length ||
-    !addresses.every(suits) ||
-    new Set(addresses).size < links.length
-  ) {
-    throw conflict(
-      `A host needs one address for each link, like ${links.join(' and ')} (got ${addresses.join(' and ')}). Give them with --address`,
+  checkOneAddressPerLink(addresses, entries[0]?.addresses ?? [])
+
+  const match = entries.find(
+    (entry) => entry.name === name || entry.addresses.some((address) => addresses.includes(address)),
+  )
+  if (match === undefined) return undefined
+
+  if (match.name !== name) throw entryConflictError(match, 'This host needs another address')
+  if (match.addresses.join() !== addresses.join()) {
+    throw entryConflictError(match, 'This host needs another name: change it with hostnamectl')
+  }
+  return match
+}
+
+function entryConflictError({ nodeid, name, addresses }: NodeEntry, advice: string): RequestError {
+  return new RequestError(
+    409,
+    'conflict',
+    `Node ${nodeid} has the name ${name} and the address ${addresses.join(' and ')}. ${advice}. ` +
+      `Only if it replaces that node, first run "quorate cluster remove ${nodeid}" on a host of the cluster`,
+  )
+}
+
+/** Checks that a host has a distinct address on each of the networks (links) that an existing node is on. */
+function checkOneAddressPerLink(addresses: readonly string[], peerAddresses: readonly string[]): void {
+  const areDistinct = new Set(addresses).size === addresses.length
+  const haveSameIpVersions = addresses.every((address, link) => {
+    // `isIP` returns 0 for a host name, which fits either version.
+    const peerVersion = isIP(peerAddresses[link] ?? '')
+    return peerVersion === 0 || peerVersion === isIP(address)
+  })
+
+  if (addresses.length !== peerAddresses.length || !areDistinct || !haveSameIpVersions) {
+    throw new RequestError(
+      409,
+      'conflict',
+      `A host needs one address for each link, like ${peerAddresses.join(' and ')} ` +
+        `(got ${addresses.join(' and ')}). Give them with --address`,
     )
   }
-  const found = entries.find(
-    (each) => each.name === name || each.addresses.some((it) => addresses.includes(it)),
-  )
-  if (found === undefined || (found.name === name && `${found.addresses}` === `${addresses}`)) return found
-  throw conflict(
-    `Node ${found.nodeid} has the name ${found.name} and the address ${found.addresses.join(' and ')}. ` +
-      `This host needs another ${found.name === name ? 'name: change it with hostnamectl' : 'address'}. Only if it replaces ` +
-      `that node, first run "quorate cluster remove ${found.nodeid}" on a host of the cluster`,
-  )
 }
 
-/** Adds a host with an id that no node has ever had. */
+/** Adds a host under a node id that has never been used. */
 export function addHost(roster: Roster, listed: readonly NodeEntry[], applicant: Applicant): Roster {
-  const { added, removed } = roster
-  const nodeid = Math.max(...removed, ...[...listed, ...added].map((each) => each.nodeid)) + 1
-  return { ...roster, added: [...added, { nodeid, ...applicant }], last: { nodeid, atMs: Date.now() } }
+  const currentIds = [...listed, ...roster.added].map((entry) => entry.nodeid)
+  const nodeid = Math.max(...roster.removed, ...currentIds) + 1
+
+  return {
+    ...roster,
+    added: [...roster.added, { nodeid, ...applicant }],
+    last: { nodeid, atMs: Date.now() },
+  }
 }
 
-/** Registers an unused join token. Does nothing if the roster has it already. */
-export function addToken(roster: Roster, added: Omit<TokenRecord, 'host' | 'node' | 'isRevoked'>): Roster {
-  if (roster.tokens.some(({ token }) => token === added.token)) return roster
-  // A token expires by its own host's clock, which may be behind.
-  const kept = roster.tokens.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + 7 * 86_400_000)
-  return { ...roster, tokens: [...kept, { ...added, host: null, node: null, isRevoked: false }] }
+export function markRemoved(roster: Roster, nodeid: number): Roster {
+  return {
+    ...roster,
+    added: roster.added.filter((entry) => entry.nodeid !== nodeid),
+    removed: [...new Set([...roster.removed, nodeid])],
+  }
 }
-
-const getAnother = 'Get a new one with "quorate cluster token create" on a host of the cluster'
-
-/** Returns the error for a join token that does not work at this node. */
-export const unknownToken = (): RequestError =>
-  new RequestError(
-    401,
-    'unknown-token',
-    `This join token is wrong, expired or revoked, or another host has created it. ${getAnother}`,
-  )
 
 /**
- * Binds a join token to a host and its node. The host chooses its secret, so the secret alone would let it
- * add many nodes.
- *
- * @throws {RequestError} `unknown-token`; `token-used`: the token is bound to another host or node
+ * Registers an unused join token, and drops long-expired ones. Does nothing if the token is already known.
  */
-export function addClaim(roster: Roster, { token, host, node }: Claim): Roster {
-  const old = roster.tokens.find((each) => each.token === token)
-  if (old === undefined || old.isRevoked) throw unknownToken()
-  const bound = { ...old, host: old.host ?? host, node: old.node ?? node }
-  if (bound.host !== host || (node !== null && bound.node !== node)) {
-    throw new RequestError(403, 'token-used', `Another host has used this join token. ${getAnother}`)
+export function addToken(roster: Roster, newToken: Omit<TokenRecord, 'host' | 'node' | 'isRevoked'>): Roster {
+  if (roster.tokens.some(({ token }) => token === newToken.token)) return roster
+
+  const retained = roster.tokens.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + tokenRetentionMs)
+  const record: TokenRecord = { ...newToken, host: null, node: null, isRevoked: false }
+  return { ...roster, tokens: [...retained, record] }
+}
+
+/**
+ * Binds a join token to a host and, once known, to its node id. Binding it to the host alone would not be
+ * enough: a host is identified by a secret of its own choosing, which it could reuse to add any number of
+ * nodes.
+ *
+ * @throws {RequestError} `unknown-token`, or `token-used` if the token is bound to another host or node
+ */
+export function addClaim(roster: Roster, claim: Claim): Roster {
+  const record = roster.tokens.find(({ token }) => token === claim.token)
+  if (record === undefined || record.isRevoked) throw unknownTokenError()
+
+  // The first claim wins.
+  const host = record.host ?? claim.host
+  const node = record.node ?? claim.node
+  if (claim.host !== host || (claim.node !== null && claim.node !== node)) {
+    throw new RequestError(403, 'token-used', `Another host has used this join token. ${newTokenAdvice}`)
   }
-  return bound.host === old.host && bound.node === old.node ? roster : replaceToken(roster, bound)
+
+  if (host === record.host && node === record.node) return roster
+  return replaceToken(roster, { ...record, host, node })
 }
 
-/** @throws {RequestError} `not-found` */
+/** @throws {RequestError} `not-found` if no token has this id */
 export function revokeToken(roster: Roster, id: string): Roster {
-  const old = roster.tokens.find(({ token }) => formatTokenId(token) === id)
-  if (old !== undefined) return replaceToken(roster, { ...old, isRevoked: true })
-  throw new RequestError(404, 'not-found', `There is no join token ${id}. See "quorate cluster token ls"`)
+  const record = roster.tokens.find(({ token }) => formatTokenId(token) === id)
+  if (record === undefined) {
+    throw new RequestError(404, 'not-found', `There is no join token ${id}. See "quorate cluster token ls"`)
+  }
+
+  return replaceToken(roster, { ...record, isRevoked: true })
 }
 
-const replaceToken = (roster: Roster, record: TokenRecord): Roster => ({
-  ...roster,
-  tokens: roster.tokens.map((each) => (each.token === record.token ? record : each)),
-})
+function replaceToken(roster: Roster, replacement: TokenRecord): Roster {
+  const tokens = roster.tokens.map((record) => (record.token === replacement.token ? replacement : record))
+  return { ...roster, tokens }
+}
+
+/** Returns the error for a join token that is not valid at this node. */
+export function unknownTokenError(): RequestError {
+  return new RequestError(
+    401,
+    'unknown-token',
+    `This join token is wrong, expired or revoked, or another host has created it. ${newTokenAdvice}`,
+  )
+}

@@ -1,34 +1,40 @@
-// The part of `quorate serve` that `quorate cluster` relies on.
+// The server side of `quorate cluster`, which runs as a part of `quorate serve`.
 
-import type { ServicePart } from '@quorate/server/internal'
-import { defineStatelessService } from '@quorate/server/internal'
-import { readIfExists } from '@quorate/server/internal/commands'
+import { defineStatelessService, type ServicePart } from '@quorate/server/internal'
+import { readTextOrEmpty } from '../text.ts'
 import { findClusterId, hostPaths } from './conf.ts'
 import { type FollowerOptions, followRoster } from './follower.ts'
-import type { ManagedHost } from './operations.ts'
-import { commands, queries } from './operations.ts'
+import { commands, type ManagedHost, queries } from './operations.ts'
 
-/** Rejects all calls unless `quorate cluster` manages this host's corosync.conf. */
-export const clusterService = (options: Omit<FollowerOptions, 'paths' | 'log'>): ServicePart =>
-  defineStatelessService({
+/**
+ * Creates the part that serves the cluster operations and keeps this host's node list up to date. If
+ * `quorate cluster` does not manage this host's corosync.conf, the context is `null`, and the operations that
+ * need it are rejected.
+ */
+export function clusterService(options: Omit<FollowerOptions, 'paths' | 'log'>): ServicePart {
+  return defineStatelessService({
     commands,
     queries,
     setup(node): ManagedHost | null {
-      const clusterId = node.nodeList.length === 0 ? null : readClusterId(hostPaths.conf)
+      if (node.nodeList.length === 0) return null
+
+      const clusterId = readClusterId()
       if (clusterId === null) return null
-      const stop = new AbortController()
-      node.defer(() => stop.abort())
-      void followRoster(node, { ...options, paths: hostPaths, log: node.log }, stop.signal)
+
+      const shutdown = new AbortController()
+      node.defer(() => shutdown.abort())
+      void followRoster(node, { ...options, paths: hostPaths, log: node.log }, shutdown.signal)
+
       return { clusterId, paths: hostPaths }
     },
   })
+}
 
-function readClusterId(path: string): string | null {
+function readClusterId(): string | null {
   try {
-    return findClusterId(`${readIfExists(path)}`)
+    return findClusterId(readTextOrEmpty(hostPaths.conf))
   } catch (error) {
-    // Everybody may read the file that `quorate cluster` writes. Others, such as that of Proxmox, are
-    // private.
+    // Our corosync.conf is world-readable, so a private one must belong to another tool, such as Proxmox.
     if ((error as NodeJS.ErrnoException).code === 'EACCES') return null
     throw error
   }
