@@ -1,34 +1,40 @@
-// Checks the clock of this host: whether NTP sets it, and whether it agrees with the group.
+// Checks that this host's clock is synchronized by NTP, and that it agrees with the group's time.
 
 import type { Status } from '@quorate/client'
-import { failed, ok, readReason, runTool, skipped, type Verdict, warning } from './findings.ts'
+import { failed, ok, skipped, type Verdict, warning } from './findings.ts'
+import { failureReason, runTool } from './tools.ts'
 
-const synchronize = 'Synchronize it with NTP, for example with "apt install chrony"'
+const ntpHint = 'Synchronize it with NTP, for example with "apt install chrony"'
+const skewHint = `${ntpHint}. If it is right, correct the clocks of the other hosts`
 
-/** timedatectl asks the kernel, so it does not matter which daemon sets the clock. */
+/** The skew at which a node starts to report the problem `wrong-clock`. */
+const skewLimitMs = 60_000
+
 export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
-  const result = await runTool('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { signal })
-  if (result.end !== 'succeeded') {
-    return skipped(`timedatectl cannot say whether the clock is synchronized: ${readReason(result)}`)
+  // timedatectl asks the kernel, so it does not matter which daemon sets the clock.
+  const run = await runTool('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { signal })
+  if (run.outcome !== 'succeeded') {
+    return skipped(`timedatectl cannot say whether the clock is synchronized: ${failureReason(run)}`)
   }
-  if (result.output === 'yes') return ok('The clock is synchronized')
-  return warning('The clock is not synchronized', synchronize)
+
+  if (run.output === 'yes') return ok('The clock is synchronized')
+  return warning('The clock is not synchronized', ntpHint)
 }
 
-/** From this difference on, a node reports the problem `wrong-clock`. */
-const wrongMsMin = 60_000
-
 /**
- * Compares this host's clock with that of the node, which knows whether its own agrees with the group.
- * `clusterTimeMs` is of no use here: it never jumps, so it still differs after the clocks of all hosts were
- * corrected.
+ * Compares this host's clock with that of the responding node, which in turn knows whether it agrees with the
+ * group.
  *
- * @param askedMs reading of this host's clock before the request; `respondedMs` is one after the response
+ * Comparing with `clusterTimeMs` directly would not work. That time never jumps, so it still differs after
+ * the clocks of all hosts have been corrected.
+ *
+ * @param sentAtMs this host's time just before it requested the status
+ * @param receivedAtMs this host's time just after the status arrived
  */
-export function judgeGroupClock(
+export function checkGroupClock(
   { node, quorum, timeMs, problems }: Pick<Status, 'node' | 'quorum' | 'timeMs' | 'problems'>,
-  askedMs: number,
-  respondedMs: number,
+  sentAtMs: number,
+  receivedAtMs: number,
 ): Verdict {
   if (!quorum) {
     return skipped(
@@ -36,18 +42,21 @@ export function judgeGroupClock(
       'See "quorate status"',
     )
   }
-  const dispute = problems.find(({ code }) => code === 'clocks-disagree')
-  if (dispute !== undefined) return failed(dispute.message, dispute.hint)
-  // A slow response must not count as a difference.
-  const differenceMs = Math.max(0, askedMs - timeMs, timeMs - respondedMs)
-  const isNodeWrong = problems.some((each) => each.code === 'wrong-clock' && each.node === node)
-  const hint = `${synchronize}. If it is right, correct the clocks of the other hosts`
-  if (differenceMs < wrongMsMin) {
-    return isNodeWrong
-      ? failed("The clock differs from the group's time by a minute or more", hint)
-      : ok("The clock is within a minute of the group's time")
+
+  const disagreement = problems.find(({ code }) => code === 'clocks-disagree')
+  if (disagreement !== undefined) return failed(disagreement.message, disagreement.hint)
+
+  // Any time between the two readings counts as a match, so that a slow response is not mistaken for skew.
+  const skewMs = Math.max(0, sentAtMs - timeMs, timeMs - receivedAtMs)
+  const agreesWithNode = skewMs < skewLimitMs
+  const isNodeWrong = problems.some((problem) => problem.code === 'wrong-clock' && problem.node === node)
+
+  if (isNodeWrong) {
+    if (agreesWithNode) return failed("The clock differs from the group's time by a minute or more", skewHint)
+    return skipped(`Node ${node} has a wrong clock itself`, 'Name another node with --url')
   }
-  if (isNodeWrong) return skipped(`Node ${node} has a wrong clock itself`, 'Name another node with --url')
-  const side = askedMs > timeMs ? 'ahead of' : 'behind'
-  return failed(`The clock is ${Math.round(differenceMs / 1000)} s ${side} that of node ${node}`, hint)
+  if (agreesWithNode) return ok("The clock is within a minute of the group's time")
+
+  const direction = sentAtMs > timeMs ? 'ahead of' : 'behind'
+  return failed(`The clock is ${Math.round(skewMs / 1000)} s ${direction} that of node ${node}`, skewHint)
 }

@@ -1,56 +1,54 @@
-// Checks Corosync on this host: its files, its daemon, who may use it, and its links to the other hosts.
+// Checks Corosync on this host: its version, its daemon, who may use it, and its links to the other hosts.
+//
+// Most checks depend on a probe, a harmless query that shows whether the daemon responds and whether it
+// admits the calling user. They are skipped if the probe fails.
 
-import { existsSync, statSync } from 'node:fs'
 import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-ffi'
 import {
   describeStrays,
-  findOwnEntry,
   hungCorosyncHint,
   isSandboxed,
   linkHint,
   listAdmissions,
-  listValues,
   nameLinks,
-  readIfExists,
   readLinks,
-  readNodeList,
 } from '@quorate/server/internal/commands'
 import { hostPaths, sandboxCommand, totemSettings } from '../cluster/conf.ts'
-import { listAddresses } from '../cluster/host.ts'
+import { checkCorosyncFiles } from './corosync-files.ts'
 import {
   checkTimeoutMs,
   failed,
   ok,
-  readReason,
-  runTool,
+  runAsRootHint,
   skipped,
-  type ToolOptions,
-  type ToolRun,
   type Verdict,
   type Verdicts,
   warning,
 } from './findings.ts'
-
-/** User of the Debian package's service. */
-const serviceUser = 'quorate'
-
-const asRoot = 'Run this command as root'
-
-export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
-  const program = await runTool('corosync', ['-v'], { signal })
-  if (program.end !== 'succeeded') {
-    return { corosync: failed(readReason(program), 'Install it: apt install corosync') }
-  }
-  const { isSetUp, ...files } = await checkFiles(signal)
-  const corosync = judgeVersion(program.output)
-  return { corosync, ...files, ...(await checkDaemon(isSetUp, signal)) }
-}
+import { failureReason, isRoot, runTool, type ToolOptions, type ToolRun } from './tools.ts'
 
 /** Older versions can lose a node's own messages when the ring changes, which breaks F1 of docs/protocol. */
 export const corosyncVersionMin = '3.1.6'
 
-/** @param output the output of `corosync -v` */
-export function judgeVersion(output: string): Verdict {
+/** The user as which the Debian package runs the service. */
+const serviceUser = 'quorate'
+
+const seeJournal = 'see "journalctl --unit=corosync"'
+const needsDaemon = skipped('This needs a response from Corosync')
+
+export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
+  const version = await runTool('corosync', ['-v'], { signal })
+  if (version.outcome !== 'succeeded') {
+    return { corosync: failed(failureReason(version), 'Install it: apt install corosync') }
+  }
+
+  const { isSetUp, configuration, encryption } = await checkCorosyncFiles(signal)
+  const daemonVerdicts = await checkDaemon({ shouldRun: isSetUp }, signal)
+  return { corosync: checkVersion(version.output), configuration, encryption, ...daemonVerdicts }
+}
+
+/** Checks the output of `corosync -v`. */
+export function checkVersion(output: string): Verdict {
   const version = /version '(\d+\.\d+\.\d+[^']*)'/.exec(output)?.[1]
   if (version === undefined) {
     return warning(
@@ -69,181 +67,137 @@ export function judgeVersion(output: string): Verdict {
   return ok(`Corosync ${version} is installed`)
 }
 
-const log = 'see "journalctl --unit=corosync"'
-
-const needsDaemon = skipped('This needs a response from Corosync')
-
-/** Corosync's tools trust every listener, so they run only after the daemon is authenticated. */
-async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdicts> {
-  const only = (daemon: Verdict): Verdicts => ({
-    daemon,
-    access: needsDaemon,
-    links: needsDaemon,
-    latency: needsDaemon,
-    sandbox: needsDaemon,
-  })
+async function checkDaemon(
+  { shouldRun }: { readonly shouldRun: boolean },
+  signal: AbortSignal,
+): Promise<Verdicts> {
+  // Corosync's tools trust any process that listens on its sockets, so `findDaemon` must authenticate them
+  // all first.
   let pid: number | undefined
   try {
-    pid = corosyncServices.map((service) => findDaemon(service, 'doctor')).find(Boolean)?.pid
+    const listeners = corosyncServices.map((service) => findDaemon(service, 'doctor'))
+    pid = listeners.find((listener) => listener !== null)?.pid
   } catch (error) {
     if (!(error instanceof CorosyncError)) throw error
-    // The hint names the problem, and then the fix.
+
+    // The hint's first sentence names the problem, and its second sentence the fix.
     const [problem = '', fix = ''] = `${error.hint}`.split(/\.(?: |$)/)
-    return only(failed(problem, fix))
+    return skipDependentChecks(failed(problem, fix))
   }
-  if (pid === undefined) {
-    return only(
-      isSetUp
-        ? failed('Corosync does not run', `Run "systemctl start corosync". If that fails, ${log}`)
-        : ok('Corosync does not run yet. "quorate cluster" starts it'),
-    )
+
+  if (pid !== undefined) return checkRunningDaemon(pid, signal)
+  if (!shouldRun) return skipDependentChecks(ok('Corosync does not run yet. "quorate cluster" starts it'))
+
+  const hint = `Run "systemctl start corosync". If that fails, ${seeJournal}`
+  return skipDependentChecks(failed('Corosync does not run', hint))
+}
+
+function skipDependentChecks(daemon: Verdict): Verdicts {
+  return { daemon, access: needsDaemon, links: needsDaemon, latency: needsDaemon, sandbox: needsDaemon }
+}
+
+async function checkRunningDaemon(pid: number, signal: AbortSignal): Promise<Verdicts> {
+  const probe = await probeDaemon({ signal })
+  if (probe.outcome !== 'succeeded' && !isDenied(probe)) {
+    return { ...skipDependentChecks(explainFailedProbe(probe)), sandbox: checkSandbox(pid) }
   }
-  const result = await askDaemon({ signal })
-  const unknown =
-    result.end === 'succeeded'
-      ? null
-      : isRefused(result)
-        ? skipped('Corosync does not admit this user', asRoot)
-        : needsDaemon
+
+  const isAdmitted = probe.outcome === 'succeeded'
+  const needsAccess = skipped('Corosync does not admit this user', runAsRootHint)
   return {
-    daemon: judgeDaemon(result),
-    access: unknown === null || isRefused(result) ? await checkAccess(result, signal) : unknown,
-    links: unknown ?? (await checkLinks(signal)),
-    latency: unknown ?? (await checkLatency(signal)),
+    daemon: ok('Corosync runs, and responds'),
+    access: await checkServiceAccess(probe, signal),
+    links: isAdmitted ? await checkLinks(signal) : needsAccess,
+    latency: isAdmitted ? await checkLatency(signal) : needsAccess,
     sandbox: checkSandbox(pid),
   }
 }
 
-interface Files {
-  /** False while the host is not part of a cluster. Corosync need not run then. */
-  readonly isSetUp: boolean
-  readonly configuration: Verdict
-  readonly encryption: Verdict
+function probeDaemon(options: ToolOptions): Promise<ToolRun> {
+  return runTool('corosync-cmapctl', ['-g', 'runtime.config.totem.token'], options)
 }
 
-async function checkFiles(signal: AbortSignal): Promise<Files> {
-  let conf: string
-  try {
-    conf = `${readIfExists(hostPaths.conf) ?? ''}`
-  } catch (error) {
-    const unreadable = skipped((error as Error).message, asRoot)
-    return { isSetUp: true, configuration: unreadable, encryption: unreadable }
-  }
-  const nodes = listValues(conf, /nodeid/).length
-  // Debian's own file has no key, and one node at 127.0.0.1.
-  const isLocal = nodes <= 1 && listValues(conf, /ring\d_addr/).every((address) => address.startsWith('127.'))
-  if (isLocal && !existsSync(hostPaths.key)) {
-    return {
-      isSetUp: false,
-      configuration: warning(
-        'This host is not part of a cluster yet',
-        'Run "quorate cluster init" on the first host, and "quorate cluster join" on the others',
-      ),
-      encryption: skipped('This needs a cluster'),
-    }
-  }
-  return { isSetUp: true, configuration: await checkConf(nodes, signal), encryption: checkEncryption(conf) }
+function isDenied(probe: ToolRun): boolean {
+  return probe.output.includes('CS_ERR_ACCESS')
 }
 
-/** A running daemon keeps its configuration. So a mistake in the file would show only at the next start. */
-async function checkConf(nodes: number, signal: AbortSignal): Promise<Verdict> {
-  const { conf } = hostPaths
-  const lists = `${conf} lists ${nodes} ${nodes === 1 ? 'node' : 'nodes'}`
-  const listed = await readNodeList()
-  const { foreign = ['any of the listed addresses'] } = findOwnEntry(listed) ?? {}
-  if (listed.length > 0 && foreign.length > 0) {
-    return failed(
-      `${lists}, but this host does not have ${foreign.join(' or ')}. It has ${listAddresses().join(', ') || 'none'}`,
-      'Restore the address, or bring its interface up. To keep a new address, run "quorate cluster remove" for this host on another one, and join again',
-    )
-  }
-  if (process.getuid?.() !== 0) return skipped(`${lists}, but only root can test the file`, asRoot)
-  const test = await runTool('corosync', ['-t'], { signal })
-  if (test.end === 'succeeded') return ok(`${lists}, and Corosync accepts it`)
-  if (test.end !== 'failed') return skipped(readReason(test))
-  const reason = /.*error.*/i.exec(test.output)?.[0].replace(/\.$/, '') ?? readReason(test)
-  return failed(
-    `Corosync cannot start with ${conf}: ${reason}`,
-    'Correct the file, or copy it from another host',
-  )
-}
+function explainFailedProbe(probe: ToolRun): Verdict {
+  if (probe.outcome === 'missing') return skipped(probe.output)
 
-function checkEncryption(conf: string): Verdict {
-  const { key } = hostPaths
-  const mode = statSync(key, { throwIfNoEntry: false })?.mode
-  if (mode === undefined) {
-    return failed(
-      `${key} is missing, so the service of the Debian package does not start`,
-      'Copy it from another host. If no host has one, run "corosync-keygen" on one of them',
-    )
-  }
-  if ((mode & 0o006) !== 0) {
-    return failed(`All users of this host can use ${key}, and so pose as a node`, `Run "chmod 400 ${key}"`)
-  }
-  const [cipher = listValues(conf, /secauth/).includes('on') ? 'aes256' : 'none'] = listValues(
-    conf,
-    /crypto_cipher/,
-  )
-  if (cipher !== 'none') return ok(`corosync.conf asks for encryption with ${cipher}`)
-  return warning(
-    'Corosync does not encrypt, so anybody on its network can read all data',
-    'Set "crypto_cipher: aes256" and "crypto_hash: sha256" in corosync.conf of all hosts, and restart Corosync on all of them',
-  )
-}
-
-const askDaemon = (options: ToolOptions): Promise<ToolRun> =>
-  runTool('corosync-cmapctl', ['-g', 'runtime.config.totem.token'], options)
-
-const isRefused = ({ output }: ToolRun): boolean => output.includes('CS_ERR_ACCESS')
-
-function judgeDaemon(result: ToolRun): Verdict {
-  if (result.end === 'succeeded' || isRefused(result)) return ok('Corosync runs, and responds')
-  if (result.end === 'missing') return skipped(result.output)
-  if (result.end === 'hung') {
+  if (probe.outcome === 'hung') {
     return failed(
       `Corosync runs, but has not responded in ${checkTimeoutMs / 1000} s`,
-      `Check the load of this host, and ${log}. If this lasts, ${hungCorosyncHint}`,
+      `Check the load of this host, and ${seeJournal}. If this lasts, ${hungCorosyncHint}`,
     )
   }
-  return failed(`Corosync cannot be used: ${readReason(result)}`, `Check the room in /dev/shm, and ${log}`)
+
+  return failed(
+    `Corosync cannot be used: ${failureReason(probe)}`,
+    `Check the free space in /dev/shm, and ${seeJournal}`,
+  )
 }
 
-/** @param own the daemon's response to the user of this process */
-async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> {
-  const ownAccess = `Corosync ${isRefused(own) ? 'does not admit' : 'admits'} this user`
-  const user = await runTool('id', [serviceUser], { signal })
-  const [, uid, gid] = (/^uid=(\d+)\S* gid=(\d+)/.exec(user.output) ?? []).map(Number)
-  if (uid === undefined || gid === undefined) {
-    return skipped(`${ownAccess}. The user ${serviceUser} of the Debian package does not exist`)
+/**
+ * Checks that Corosync admits the service's user.
+ *
+ * @param callerProbe the probe that was made as the user of this process
+ */
+async function checkServiceAccess(callerProbe: ToolRun, signal: AbortSignal): Promise<Verdict> {
+  const callerAccess = isDenied(callerProbe)
+    ? 'Corosync does not admit this user'
+    : 'Corosync admits this user'
+
+  const account = await findServiceAccount(signal)
+  if (account === null) {
+    return skipped(`${callerAccess}. The user ${serviceUser} of the Debian package does not exist`)
   }
-  const ownUid = process.getuid?.()
-  if (ownUid !== 0 && ownUid !== uid) {
-    return skipped(`${ownAccess}. Only root can try the user ${serviceUser}`, asRoot)
+
+  const isServiceUser = process.getuid?.() === account.uid
+  if (!isRoot() && !isServiceUser) {
+    return skipped(`${callerAccess}. Only root can try the user ${serviceUser}`, runAsRootHint)
   }
-  const result = ownUid === uid ? own : await askDaemon({ signal, uid, gid })
-  if (result.end === 'succeeded') return checkAdmissions(signal)
+
+  const probe = isServiceUser ? callerProbe : await probeDaemon({ signal, ...account })
+  if (probe.outcome === 'succeeded') return checkAdmittedUsers(signal)
+
   return failed(
-    `The user ${serviceUser} cannot use Corosync: ${readReason(result)}`,
+    `The user ${serviceUser} cannot use Corosync: ${failureReason(probe)}`,
     `Write "uid: ${serviceUser}" into a section "uidgid" in /etc/corosync/uidgid.d/quorate, and run "corosync-cfgtool -R"`,
   )
 }
 
-async function checkAdmissions(signal: AbortSignal): Promise<Verdict> {
-  const keys = await runTool('corosync-cmapctl', ['uidgid.'], { signal })
-  if (keys.end !== 'succeeded') return skipped(`Corosync does not list its users: ${readReason(keys)}`)
-  const configured = await runTool('corosync-cmapctl', ['uidgid.config.'], { signal })
-  const all = await listAdmissions({ all: keys.output, configured: configured.output })
-  const names = ['root', ...new Set(all.map(({ name }) => name).sort())].join(', ')
-  const strays = describeStrays(all)
-  return strays === null
-    ? ok(`Corosync admits ${names}`)
-    : warning(`${strays.message}. In all, it admits ${names}`, strays.hint)
+async function findServiceAccount(signal: AbortSignal): Promise<{ uid: number; gid: number } | null> {
+  const { output } = await runTool('id', [serviceUser], { signal })
+  const match = /^uid=(\d+)\S* gid=(\d+)/.exec(output)
+  if (match === null) return null
+
+  return { uid: Number(match[1]), gid: Number(match[2]) }
+}
+
+/** Lists everyone whom Corosync admits, and warns about unexpected entries. */
+async function checkAdmittedUsers(signal: AbortSignal): Promise<Verdict> {
+  const allKeys = await runTool('corosync-cmapctl', ['uidgid.'], { signal })
+  if (allKeys.outcome !== 'succeeded') {
+    return skipped(`Corosync does not list its users: ${failureReason(allKeys)}`)
+  }
+
+  const configuredKeys = await runTool('corosync-cmapctl', ['uidgid.config.'], { signal })
+  const admissions = await listAdmissions({ all: allKeys.output, configured: configuredKeys.output })
+  const names = new Set(admissions.map(({ name }) => name).sort())
+  const admitted = ['root', ...names].join(', ')
+
+  const unexpected = describeStrays(admissions)
+  if (unexpected === null) return ok(`Corosync admits ${admitted}`)
+  return warning(`${unexpected.message}. In all, it admits ${admitted}`, unexpected.hint)
 }
 
 function checkSandbox(pid: number): Verdict {
   const isConfined = isSandboxed(pid)
-  if (isConfined === null) return skipped("This user or container cannot see Corosync's process", asRoot)
+  if (isConfined === null) {
+    return skipped("This user or container cannot see Corosync's process", runAsRootHint)
+  }
   if (isConfined) return ok('Corosync runs in a sandbox')
+
   return warning(
     `Corosync can write any file, so each user that it admits, such as ${serviceUser}, can become root`,
     `Read ${hostPaths.sandbox}. To use it, run "${sandboxCommand} && systemctl daemon-reload", and restart Corosync`,
@@ -252,50 +206,66 @@ function checkSandbox(pid: number): Verdict {
 
 async function checkLatency(signal: AbortSignal): Promise<Verdict> {
   const totem = await runTool('corosync-cmapctl', ['runtime.config.totem.'], { signal })
-  if (totem.end !== 'succeeded') return skipped(`Corosync does not report its settings: ${readReason(totem)}`)
-  return judgeLatency(totem.output)
+  if (totem.outcome !== 'succeeded') {
+    return skipped(`Corosync does not report its settings: ${failureReason(totem)}`)
+  }
+
+  return checkTotemSettings(totem.output)
 }
 
 /**
- * Long timeouts cause no warning: they delay only the exclusion of a dead host, and a cluster may need them.
+ * Warns if Corosync's token keeps rotating while the ring is idle. Long timeouts do not cause a warning,
+ * because they only delay the exclusion of a dead host, and a cluster may need them.
  *
  * @param totem the keys `runtime.config.totem.…`, as corosync-cmapctl prints them
  */
-export function judgeLatency(totem: string): Verdict {
+export function checkTotemSettings(totem: string): Verdict {
   const key = 'seqno_unchanged_const'
-  const wanted = totemSettings[key]
-  const value = new RegExp(`\\.${key} \\(u32\\) = (\\d+)`).exec(totem)?.[1]
-  if (value === undefined) return skipped(`Corosync does not report its setting ${key}`)
-  if (Number(value) <= wanted) return ok(`Corosync's token rests between messages (${key} is ${value})`)
+  const recommended = totemSettings[key]
+
+  const rotations = new RegExp(`\\.${key} \\(u32\\) = (\\d+)`).exec(totem)?.[1]
+  if (rotations === undefined) return skipped(`Corosync does not report its setting ${key}`)
+  if (Number(rotations) <= recommended) {
+    return ok(`Corosync's token rests between messages (${key} is ${rotations})`)
+  }
+
   return warning(
-    `Corosync's token rotates ${value} times after each message (${key}). On hosts with few cores, this can slow down writes`,
-    `Set "${key}: ${wanted}" in the section totem of corosync.conf on all hosts, increase config_version if there is one, and run "corosync-cfgtool -R". ` +
-      `With pcs, run "pcs cluster config update totem ${key}=${wanted}" instead. On Proxmox, make both edits in /etc/pve/corosync.conf on one host`,
+    `Corosync's token rotates ${rotations} times after each message (${key}). ` +
+      'On hosts with few cores, this can slow down writes',
+    `Set "${key}: ${recommended}" in the section totem of corosync.conf on all hosts, ` +
+      'increase config_version if there is one, and run "corosync-cfgtool -R". ' +
+      `With pcs, run "pcs cluster config update totem ${key}=${recommended}" instead. ` +
+      'On Proxmox, make both edits in /etc/pve/corosync.conf on one host',
   )
 }
 
 async function checkLinks(signal: AbortSignal): Promise<Verdict> {
-  const [self, stats] = await Promise.all([
+  const [status, stats] = await Promise.all([
     runTool('corosync-cfgtool', ['-s'], { signal }),
     runTool('corosync-cmapctl', ['-m', 'stats', 'stats.knet.'], { signal }),
   ])
-  const failure = [self, stats].find(({ end }) => end !== 'succeeded')
-  if (failure !== undefined) return skipped(`Corosync does not report its links: ${readReason(failure)}`)
-  return judgeLinks(stats.output, Number(/^Local node ID (\d+)/m.exec(self.output)?.[1]))
+
+  const failure = [status, stats].find(({ outcome }) => outcome !== 'succeeded')
+  if (failure !== undefined) return skipped(`Corosync does not report its links: ${failureReason(failure)}`)
+
+  const localNodeid = Number(/^Local node ID (\d+)/m.exec(status.output)?.[1])
+  return checkLinkStats(stats.output, localNodeid)
 }
 
-/** @param stats the keys `stats.knet.…`, as corosync-cmapctl prints them */
-export function judgeLinks(stats: string, self: number): Verdict {
-  const values = [...stats.matchAll(/^(\S+) \(\w+\) = (.*)/gm)].map(
-    ([, key = '', value]) => [key, value] as const,
-  )
-  if (values.length === 0) return skipped('Corosync reports its links only with the transport knet')
-  const links = readLinks(values, self)
-  const down = links.filter(({ isUp }) => !isUp)
+/** @param stats the keys `stats.knet.…`, which corosync-cmapctl prints as lines of `key (type) = value` */
+export function checkLinkStats(stats: string, localNodeid: number): Verdict {
+  const lines = [...stats.matchAll(/^(\S+) \(\w+\) = (.*)/gm)]
+  if (lines.length === 0) return skipped('Corosync reports its links only with the transport knet')
+
+  const entries = lines.map(([, key = '', value]) => [key, value] as const)
+  const links = readLinks(entries, localNodeid)
   if (links.length === 0) return ok('The cluster has no other host')
-  if (down.length === 0) return ok(`All links to other hosts are connected (${links.length})`)
+
+  const brokenLinks = links.filter(({ isUp }) => !isUp)
+  if (brokenLinks.length === 0) return ok(`All links to other hosts are connected (${links.length})`)
+
   return failed(
-    `Not connected: ${nameLinks(down)}`,
+    `Not connected: ${nameLinks(brokenLinks)}`,
     `Run "quorate doctor" there, and start Corosync. If it runs, check ${linkHint}. Both hosts need the same key`,
   )
 }

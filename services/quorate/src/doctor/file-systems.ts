@@ -1,129 +1,180 @@
-// Checks /dev/shm, through which Corosync talks to its clients, and the disk of the storage.
+// Checks the two file systems that a node depends on: /dev/shm, through which Corosync talks to its clients,
+// and the disk that holds the data directory.
 
-import { constants } from 'node:fs'
+import { constants, type StatsFs } from 'node:fs'
 import { open, readdir, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { formatBytes } from '@quorate/client/internal'
-import { checkTimeoutMs, failed, ok, skipped, type Verdict, warning } from './findings.ts'
+import { checkTimeoutMs, failed, ok, runAsRootHint, skipped, type Verdict, warning } from './findings.ts'
 
-const shm = '/dev/shm'
+const mebibyte = 1024 * 1024
+const shmPath = '/dev/shm'
 
-/** Corosync needs 8 MiB for itself, and about 3 MiB for each connection. The service has several. */
-const shmFreeBytesMin = 32 * 2 ** 20
+/** Corosync needs 8 MiB for itself, and about 3 MiB for each of the service's several connections. */
+const shmFreeBytesMin = 32 * mebibyte
+
+const shmFreeFractionMin = 0.2
+
+/** The log grows by 4 MiB at a time. */
+const diskFreeBytesMin = 8 * mebibyte
+
+/** Every write waits for a sync, so above this median the disk dominates the group's latency. */
+const slowSyncMs = 10
+
+/** The measurement stops as soon as it reaches either limit. */
+const measurement = { syncsMax: 100, durationMsMax: 2_000 }
+
+const pageBytes = 4096
+
+/** TMPFS_MAGIC in statfs(2). */
+const tmpfsType = 0x01021994
+
+/**
+ * Linux's O_TMPFILE. Such a file has no name, so it neither disturbs the data directory nor outlives this
+ * process.
+ */
+const tmpfileFlag = 0o20000000 | constants.O_DIRECTORY
 
 export async function checkSharedMemory(): Promise<Verdict> {
   try {
-    const [{ bavail, blocks, bsize }, names] = await Promise.all([statfs(shm), readdir(shm)])
-    const room = `${shm} has ${formatBytes(bavail * bsize)} of ${formatBytes(blocks * bsize)} free`
-    const leftovers = findLeftovers(names)
-    const patterns = leftovers.map((start) => `${shm}/${start}*`).join(' ')
-    const clean = `Delete the files of processes that were killed: rm -r ${patterns}`
-    const enlarge = `Delete files there, or enlarge it: mount -o remount,size=SIZE ${shm}`
-    const hint = leftovers.length > 0 ? `${clean}. If that is not enough: ${enlarge}` : enlarge
-    // A tmpfs without a limit reports no blocks.
-    if (blocks > 0 && bavail * bsize < shmFreeBytesMin) {
-      return failed(`${room}, which is too little for new connections to Corosync`, hint)
-    }
-    if (bavail < 0.2 * blocks) return warning(`${room}, which is less than 20 %`, hint)
-    return leftovers.length > 0 ? warning(`${room}, but contains leftover qb-* files`, clean) : ok(room)
+    const [stats, names] = await Promise.all([statfs(shmPath), readdir(shmPath)])
+    return checkShmUsage(stats, findLeftovers(names))
   } catch (error) {
-    return failed(`${shm} cannot be read: ${(error as Error).message}`, 'Mount a tmpfs there')
+    return failed(`${shmPath} cannot be read: ${(error as Error).message}`, 'Mount a tmpfs there')
   }
 }
 
+function checkShmUsage({ bavail, blocks, bsize }: StatsFs, leftovers: readonly string[]): Verdict {
+  const freeBytes = bavail * bsize
+  const usage = `${shmPath} has ${formatBytes(freeBytes)} of ${formatBytes(blocks * bsize)} free`
+
+  // A tmpfs without a size limit reports zero blocks.
+  if (blocks > 0 && freeBytes < shmFreeBytesMin) {
+    return failed(
+      `${usage}, which is too little for new connections to Corosync`,
+      adviseFreeingSpace(leftovers),
+    )
+  }
+  if (bavail < shmFreeFractionMin * blocks) {
+    return warning(
+      `${usage}, which is less than ${100 * shmFreeFractionMin} %`,
+      adviseFreeingSpace(leftovers),
+    )
+  }
+  if (leftovers.length > 0) {
+    return warning(`${usage}, but contains leftover qb-* files`, adviseCleanup(leftovers))
+  }
+  return ok(usage)
+}
+
+function adviseCleanup(leftovers: readonly string[]): string {
+  return `Delete the files of processes that were killed: rm -r ${leftovers.join(' ')}`
+}
+
+function adviseFreeingSpace(leftovers: readonly string[]): string {
+  const advice = `Delete files there, or enlarge it: mount -o remount,size=SIZE ${shmPath}`
+  if (leftovers.length === 0) return advice
+
+  return `${adviseCleanup(leftovers)}. If that is not enough: ${advice}`
+}
+
 /**
- * Returns the beginnings of those names of libqb whose server has ended. The first number in a name is its
- * pid.
+ * Returns shell patterns for the files that libqb, Corosync's IPC library, left behind when a server died.
  */
 function findLeftovers(names: readonly string[]): string[] {
-  const found = names.flatMap((name) => {
-    const [start, pid] = /^qb-(?:corosync-)?([1-9]\d{0,6})-/.exec(name) ?? []
-    return start === undefined || isRunning(Number(pid)) ? [] : [start]
-  })
-  return [...new Set(found)]
+  const patterns = new Set<string>()
+
+  for (const name of names) {
+    const [prefix, serverPid] = /^qb-(?:corosync-)?([1-9]\d{0,6})-/.exec(name) ?? []
+    if (prefix !== undefined && !isRunning(Number(serverPid))) patterns.add(`${shmPath}/${prefix}*`)
+  }
+  return [...patterns]
 }
 
 function isRunning(pid: number): boolean {
   try {
+    // Signal 0 only tests whether the process exists.
     return process.kill(pid, 0)
   } catch (error) {
-    // A process of another user rejects the signal.
+    // The call also fails for another user's process, but with a different code.
     return (error as NodeJS.ErrnoException).code !== 'ESRCH'
   }
 }
 
-/** Each command waits for a sync. Above this median, the disk dominates the latency of the group. */
-const slowSyncMs = 10
-
-/** The measurement ends at the first of these limits. */
-const measurement = { syncsMax: 100, durationMsMax: 2_000 }
-
-/** The log grows by 4 MiB at a time. */
-const diskFreeBytesMin = 8 * 2 ** 20
-
-const tmpfsType = 0x01021994
-
 /**
- * Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a data directory nor outlives this
- * process.
+ * Checks the disk's free space and sync latency.
+ *
+ * @param dataDirectory an absolute path. If it does not exist yet, its nearest existing ancestor is measured
  */
-const namelessFile = 0o20000000 | constants.O_DIRECTORY
+export async function checkDisk(dataDirectory: string): Promise<Verdict> {
+  const hung = failed(
+    `The disk of ${dataDirectory} has not responded in ${checkTimeoutMs / 1000} s`,
+    'Check the disk, and see the kernel log',
+  )
 
-/**
- * @param storage absolute path of the storage. If it does not exist yet, the nearest folder above it is
- * measured
- */
-export async function checkDisk(storage: string): Promise<Verdict> {
   let timer: NodeJS.Timeout | undefined
-  const hung = new Promise<Verdict>((resolve) => {
-    const message = `The disk of ${storage} has not responded in ${checkTimeoutMs / 1000} s`
-    timer = setTimeout(
-      resolve,
-      checkTimeoutMs,
-      failed(message, 'Check the disk, and see the log of the kernel'),
-    )
+  const timeout = new Promise<Verdict>((resolve) => {
+    timer = setTimeout(() => resolve(hung), checkTimeoutMs)
   })
+
   try {
-    return await Promise.race([findExisting(storage).then(measureDisk), hung])
+    return await Promise.race([findNearestExisting(dataDirectory).then(measureDisk), timeout])
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'EACCES' || code === 'EPERM') {
-      return skipped(`This user cannot write to ${storage}`, 'Run this command as root')
-    }
-    if (code === 'ENOTSUP') {
-      return skipped(`The file system of ${storage} has no nameless files to try it with`)
-    }
-    return failed(
-      `Cannot write to ${storage}: ${message}`,
-      'Check the path, the room on the disk, and the log of the kernel',
-    )
+    return explainDiskError(dataDirectory, error as NodeJS.ErrnoException)
   } finally {
     clearTimeout(timer)
   }
 }
 
-const findExisting = (path: string): Promise<string> =>
-  statfs(path).then(
-    () => path,
-    (error) => (error.code === 'ENOENT' ? findExisting(dirname(path)) : Promise.reject(error)),
+function explainDiskError(directory: string, { code, message }: NodeJS.ErrnoException): Verdict {
+  if (code === 'EACCES' || code === 'EPERM') {
+    return skipped(`This user cannot write to ${directory}`, runAsRootHint)
+  }
+  if (code === 'ENOTSUP') {
+    return skipped(`The file system of ${directory} does not support O_TMPFILE, which this check needs`)
+  }
+  return failed(
+    `Cannot write to ${directory}: ${message}`,
+    'Check the path, the free disk space, and the kernel log',
   )
+}
 
-async function measureDisk(folder: string): Promise<Verdict> {
-  const { type, bavail, bsize } = await statfs(folder)
-  // Root may still be able to write, into the blocks that are reserved for it.
-  if (bavail * bsize < diskFreeBytesMin) {
+async function findNearestExisting(path: string): Promise<string> {
+  try {
+    await statfs(path)
+    return path
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    return findNearestExisting(dirname(path))
+  }
+}
+
+async function measureDisk(directory: string): Promise<Verdict> {
+  const { type, bavail, bsize } = await statfs(directory)
+  const freeBytes = bavail * bsize
+
+  // The test writes might not reveal a full disk, because root can still use its reserved blocks.
+  if (freeBytes < diskFreeBytesMin) {
     return failed(
-      `The disk of ${folder} is full: ${formatBytes(bavail * bsize)} are free`,
+      `The disk of ${directory} is full: ${formatBytes(freeBytes)} are free`,
       'Delete files there, or enlarge it',
     )
   }
   if (type === tmpfsType) {
-    return warning(`${folder} is in RAM, so its data does not survive a reboot`, 'Put the storage on a disk')
+    return warning(
+      `${directory} is in RAM, so its data does not survive a reboot`,
+      'Put the storage on a disk',
+    )
   }
-  const times = (await timeSyncs(folder)).sort((a, b) => a - b)
-  const medianMs = times[times.length >> 1] ?? 0
-  const slowestMs = times.at(-1) ?? 0
-  const message = `A sync in ${folder} takes ${medianMs.toFixed(1)} ms (the slowest of ${times.length}: ${slowestMs.toFixed(1)} ms)`
+
+  const durationsMs = await timeSyncs(directory)
+  durationsMs.sort((a, b) => a - b)
+  const medianMs = durationsMs[Math.floor(durationsMs.length / 2)] ?? 0
+  const slowestMs = durationsMs.at(-1) ?? 0
+
+  const message =
+    `A sync in ${directory} takes ${medianMs.toFixed(1)} ms ` +
+    `(the slowest of ${durationsMs.length}: ${slowestMs.toFixed(1)} ms)`
   if (medianMs <= slowSyncMs) return ok(message)
   return warning(
     `${message}, which slows down every write`,
@@ -131,17 +182,22 @@ async function measureDisk(folder: string): Promise<Verdict> {
   )
 }
 
-/** Writes as the storage does: into a file that has its length already. Returns the times in milliseconds. */
-async function timeSyncs(folder: string): Promise<number[]> {
-  const page = Buffer.alloc(4096, 'quorate')
-  await using file = await open(folder, namelessFile | constants.O_WRONLY | constants.O_DSYNC, 0o600)
-  await file.writeFile(Buffer.alloc(measurement.syncsMax * page.length))
-  const times: number[] = []
-  const endMs = performance.now() + measurement.durationMsMax
+/**
+ * Returns the durations of synchronous writes. Like the storage backend, it writes into a preallocated file.
+ */
+async function timeSyncs(directory: string): Promise<number[]> {
+  const page = Buffer.alloc(pageBytes, 'quorate')
+  await using file = await open(directory, tmpfileFlag | constants.O_WRONLY | constants.O_DSYNC, 0o600)
+  await file.writeFile(Buffer.alloc(measurement.syncsMax * pageBytes))
+
+  const durationsMs: number[] = []
+  const deadlineMs = performance.now() + measurement.durationMsMax
   do {
+    const position = durationsMs.length * pageBytes
     const startMs = performance.now()
-    await file.write(page, 0, page.length, times.length * page.length)
-    times.push(performance.now() - startMs)
-  } while (times.length < measurement.syncsMax && performance.now() < endMs)
-  return times
+    await file.write(page, 0, pageBytes, position)
+    durationsMs.push(performance.now() - startMs)
+  } while (durationsMs.length < measurement.syncsMax && performance.now() < deadlineMs)
+
+  return durationsMs
 }

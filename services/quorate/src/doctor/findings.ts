@@ -1,72 +1,45 @@
-// The results of `quorate doctor`, and how its checks run other programs.
+// The results of `quorate doctor`. Each check returns a verdict, which says what it found and what to do
+// about it.
 
-import { execFile } from 'node:child_process'
-
-/**
- * `failed`: the service cannot work properly. `warning`: it can, but with a risk. `skipped`: nothing is
- * known.
- */
-export type Result = 'ok' | 'warning' | 'failed' | 'skipped'
+export type Result =
+  | 'ok'
+  /** The service can work, but is at risk. */
+  | 'warning'
+  /** The service cannot work properly. */
+  | 'failed'
+  /** The check could not be carried out. */
+  | 'skipped'
 
 export interface Verdict {
   readonly result: Result
-  /** The result, or the reason why nothing could be checked. No full stop at the end. */
+
+  /** The finding, or the reason why the check was skipped, without a final full stop. */
   readonly message: string
-  /** The action to take; `null` if there is nothing to do. */
+
+  /** The action to take, or `null` if there is nothing to do. */
   readonly hint: string | null
 }
 
-/** Verdicts by the name of their check, in the order in which they are shown. */
+/** Verdicts by check name, in the order in which they are printed. */
 export type Verdicts = Readonly<Record<string, Verdict>>
 
-const verdict =
-  (result: Result) =>
-  (message: string, hint: string | null = null): Verdict => ({ result, message, hint })
-
-export const ok: (message: string) => Verdict = verdict('ok')
-export const warning: (message: string, hint: string) => Verdict = verdict('warning')
-export const failed: (message: string, hint: string) => Verdict = verdict('failed')
-export const skipped: (message: string, hint?: string) => Verdict = verdict('skipped')
-
-/** A program or a disk that does not respond within this time counts as hung, in milliseconds. */
+/** A tool, node or disk that does not respond within this time is considered hung. */
 export const checkTimeoutMs = 10_000
 
-export interface ToolRun {
-  readonly end: 'succeeded' | 'failed' | 'missing' | 'hung'
-  /** The output of the program on stdout and stderr. */
-  readonly output: string
+export const runAsRootHint = 'Run this command as root'
+
+export function ok(message: string): Verdict {
+  return { result: 'ok', message, hint: null }
 }
 
-export interface ToolOptions {
-  readonly signal: AbortSignal
-  readonly uid?: number
-  readonly gid?: number
+export function warning(message: string, hint: string): Verdict {
+  return { result: 'warning', message, hint }
 }
 
-/**
- * Runs a program of the system, and kills it after `checkTimeoutMs`. Corosync's libraries wait for a hung
- * daemon for ever, so the checks never load them into this process.
- *
- * @throws {Error} the signal has fired
- */
-export function runTool(program: string, args: readonly string[], options: ToolOptions): Promise<ToolRun> {
-  // Users other than root have a PATH that lacks Corosync's tools.
-  const env = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' }
-  const limits = { timeout: checkTimeoutMs, killSignal: 'SIGKILL' } as const
-  return new Promise((resolve, reject) => {
-    execFile(program, args, { ...options, ...limits, env, cwd: '/' }, (error, stdout, stderr) => {
-      const output = `${stdout}${stderr}`.trim()
-      if (error === null) resolve({ end: 'succeeded', output })
-      else if (options.signal.aborted) reject(error)
-      else if (error.code === 'ENOENT') resolve({ end: 'missing', output: `${program} is not installed` })
-      else if (error.killed) {
-        resolve({ end: 'hung', output: `${program} has not finished in ${checkTimeoutMs / 1000} s` })
-      } else {
-        resolve({ end: 'failed', output: output || error.message.trim() })
-      }
-    })
-  })
+export function failed(message: string, hint: string): Verdict {
+  return { result: 'failed', message, hint }
 }
 
-/** Returns the last line of a program's output, which usually says why it has failed. */
-export const readReason = ({ output }: ToolRun): string => output.replace(/^.*\n/s, '').replace(/\.$/, '')
+export function skipped(message: string, hint: string | null = null): Verdict {
+  return { result: 'skipped', message, hint }
+}

@@ -1,4 +1,5 @@
-// The checks that need the status of a running service.
+// Checks the health of the replicated group, based on the status that one of its nodes reports. If no status
+// is available, the `service` check explains why, and the checks that depend on it are skipped.
 
 import { existsSync } from 'node:fs'
 import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
@@ -6,45 +7,53 @@ import { explain, findServiceProblem, hasServiceUnit, unresponsive } from '@quor
 import { ClusterClient } from '../cluster/client.ts'
 import { hostPaths } from '../cluster/conf.ts'
 import { operatorSocket, quorate } from '../connection.ts'
-import { judgeGroupClock } from './clocks.ts'
+import { checkGroupClock } from './clocks.ts'
 import { checkTimeoutMs, failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
 import { checkPeers } from './safeguards.ts'
 import { checkServices } from './services.ts'
 
+export interface GroupTarget {
+  readonly connection: ClientOptions
+
+  /** True if the user named the nodes, and therefore expects them to respond. */
+  readonly hasExplicitUrls: boolean
+}
+
+/** Codes of the problems that put the quorum at risk. */
+const quorumRisks = ['fixed-voters', 'no-tolerance', 'qdevice-disabled']
+
+/** Codes of the problems that have a dedicated check. */
+const checkedElsewhere = ['clocks-disagree', 'direct-blocked', 'no-fencing', 'wrong-clock', ...quorumRisks]
+
 const needsStatus = skipped('This needs the status of the service')
 
-/** @param isNamed whether the user has named the nodes, and so expects them to respond */
-export async function checkGroup(
-  connection: ClientOptions,
-  isNamed: boolean,
-  signal: AbortSignal,
-): Promise<Verdicts> {
-  await using client = new ClusterClient({ ...connection, deadlineMs: 1, responseTimeoutMs: checkTimeoutMs })
+export async function checkGroup(target: GroupTarget, signal: AbortSignal): Promise<Verdicts> {
+  // The minimal deadline keeps the client from retrying.
+  await using client = new ClusterClient({
+    ...target.connection,
+    deadlineMs: 1,
+    responseTimeoutMs: checkTimeoutMs,
+  })
+
   try {
-    const askedMs = Date.now()
+    const sentAtMs = Date.now()
     const status = await client.status()
+
     return {
       service: ok(`Node ${status.node} responds`),
-      'group-clock': judgeGroupClock(status, askedMs, Date.now()),
-      direct: judgeDirectChannel(status),
-      quorum: judgeQuorum(status),
-      problems: judgeProblems(status),
+      'group-clock': checkGroupClock(status, sentAtMs, Date.now()),
+      direct: checkDirectChannel(status),
+      quorum: checkQuorum(status),
+      problems: checkProblems(status),
       peers: await checkPeers(status, client.nodes),
       ...(await checkServices(status, client, signal)),
     }
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error
-    const reason =
-      error.code === 'unavailable'
-        ? skipped(error.message, 'If the service runs on another host, name it with --url')
-        : skipped(explain(error, quorate))
-    const unreachable = isNamed
-      ? failed(error.message, 'Check --url and --ca, the service, and its certificate')
-      : reason
+
     return {
-      service:
-        error.code === 'unavailable' ? (judgeSilence(connection) ?? unreachable) : ok('The service responds'),
-      'group-clock': reason,
+      service: checkServiceAfterError(error, target),
+      'group-clock': skipBecauseOf(error),
       direct: needsStatus,
       quorum: needsStatus,
       problems: needsStatus,
@@ -54,43 +63,72 @@ export async function checkGroup(
   }
 }
 
-/** Returns `null` unless this host should have a running service. */
-function judgeSilence({ urls }: ClientOptions): Verdict | null {
-  if (!existsSync(hostPaths.key) || !hasServiceUnit('quorate')) return null
-  // A user without the socket may not know the port.
-  const problem =
-    findServiceProblem('quorate') ??
-    (urls.includes(`unix:${operatorSocket}`) ? unresponsive('quorate') : null)
-  return problem && failed(problem.message, problem.hint)
+function checkServiceAfterError(error: ServiceError, { connection, hasExplicitUrls }: GroupTarget): Verdict {
+  // Even a rejection shows that the service is running.
+  if (error.code !== 'unavailable') return ok('The service responds')
+
+  const localFailure = diagnoseLocalService(connection)
+  if (localFailure !== null) return localFailure
+
+  if (hasExplicitUrls) return failed(error.message, 'Check --url and --ca, the service, and its certificate')
+  return skipBecauseOf(error)
 }
 
-const quorumRisks = ['fixed-voters', 'no-tolerance', 'qdevice-disabled']
+function skipBecauseOf(error: ServiceError): Verdict {
+  if (error.code !== 'unavailable') return skipped(explain(error, quorate))
+  return skipped(error.message, 'If the service runs on another host, name it with --url')
+}
 
-function judgeQuorum({ node, quorum, voters, problems }: Status): Verdict {
-  const outage = problems.find((each) => each.node === node && each.isCritical)
+/**
+ * Explains why this host's service does not respond. Returns `null` if it need not run, or may well be
+ * healthy.
+ */
+function diagnoseLocalService({ urls }: ClientOptions): Verdict | null {
+  const shouldRun = existsSync(hostPaths.key) && hasServiceUnit('quorate')
+  if (!shouldRun) return null
+
+  const problem = findServiceProblem('quorate')
+  if (problem !== null) return failed(problem.message, problem.hint)
+
+  // A user who cannot use the operator socket may simply have tried the wrong port.
+  if (!urls.includes(`unix:${operatorSocket}`)) return null
+
+  const { message, hint } = unresponsive('quorate')
+  return failed(message, hint)
+}
+
+function checkQuorum({ node, quorum, voters, problems }: Status): Verdict {
   if (!quorum) {
-    return failed(outage?.message ?? `Node ${node} has no majority`, outage?.hint ?? 'See "quorate status"')
+    const outage = problems.find((problem) => problem.node === node && problem.isCritical)
+    if (outage !== undefined) return failed(outage.message, outage.hint)
+    return failed(`Node ${node} has no majority`, 'See "quorate status"')
   }
+
   const risk = problems.find(({ code }) => quorumRisks.includes(code))
   if (risk !== undefined) return warning(risk.message, risk.hint)
+
   return ok(`The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`)
 }
 
-/** Problems that other checks report. */
-const checkedElsewhere = ['clocks-disagree', 'direct-blocked', 'no-fencing', 'wrong-clock', ...quorumRisks]
-
-/** Reports the worst problem of `quorate status`. That of another node is only a warning on this host. */
-function judgeProblems({ node, quorum, problems }: Status): Verdict {
+/**
+ * Reports the worst problem in `quorate status`. Another node's problem is never more than a warning here.
+ */
+function checkProblems({ node, quorum, problems }: Status): Verdict {
   if (!quorum) return skipped('This needs a quorum')
-  const critical = problems.find((each) => each.isCritical && (each.node ?? node) === node)
+
+  // A problem that names no node concerns the whole group, including this node.
+  const critical = problems.find((problem) => problem.isCritical && (problem.node ?? node) === node)
   if (critical !== undefined) return failed(critical.message, critical.hint)
-  const other = problems.find(({ code }) => !checkedElsewhere.includes(code))
-  if (other !== undefined) return warning(other.message, `${other.hint}. "quorate status" lists all problems`)
-  return ok('The group reports no other problem')
+
+  const unreported = problems.find(({ code }) => !checkedElsewhere.includes(code))
+  if (unreported === undefined) return ok('The group reports no other problem')
+  return warning(unreported.message, `${unreported.hint}. "quorate status" lists all problems`)
 }
 
-function judgeDirectChannel({ node, problems }: Status): Verdict {
-  const problem = problems.find((each) => each.code === 'direct-blocked' && each.node === node)
-  if (problem === undefined) return ok(`Node ${node} reports no problem with its direct channel`)
-  return warning(problem.message, problem.hint)
+/** Checks the TCP channel over which nodes talk to each other without going through Corosync. */
+function checkDirectChannel({ node, problems }: Status): Verdict {
+  const blocked = problems.find((problem) => problem.code === 'direct-blocked' && problem.node === node)
+  if (blocked !== undefined) return warning(blocked.message, blocked.hint)
+
+  return ok(`Node ${node} reports no problem with its direct channel`)
 }

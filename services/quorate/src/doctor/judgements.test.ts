@@ -5,12 +5,12 @@ import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { judgeGroupClock } from './clocks.ts'
-import { corosyncVersionMin, judgeLatency, judgeLinks, judgeVersion } from './corosync.ts'
+import { checkGroupClock } from './clocks.ts'
+import { checkLinkStats, checkTotemSettings, checkVersion, corosyncVersionMin } from './corosync.ts'
 
 test('a Corosync before 3.1.6 fails, and an unknown version is a warning', () => {
   const check = (version: string): string =>
-    judgeVersion(`Corosync Cluster Engine, version '${version}'`).result
+    checkVersion(`Corosync Cluster Engine, version '${version}'`).result
 
   for (const version of ['2.4.6', '3.0.10', '3.1.5', '3.1.5.12-abcd']) is(check(version), 'failed', version)
   for (const version of ['3.1.6', '3.1.6-dirty', '3.1.10', '3.2.0', '10.0.0']) {
@@ -27,25 +27,25 @@ test('the Debian package requires the same Corosync version as doctor', () => {
 test('a second link that is down fails, although the first one works', () => {
   const line = (node: number, link: number, connected: number): string =>
     `stats.knet.node${node}.link${link}.connected (u8) = ${connected}\nstats.knet.node${node}.link${link}.enabled (u8) = 1\n`
-  const { result, message } = judgeLinks(`${line(1, 0, 1)}${line(2, 0, 1)}${line(2, 1, 0)}`, 1)
+  const { result, message } = checkLinkStats(`${line(1, 0, 1)}${line(2, 0, 1)}${line(2, 1, 0)}`, 1)
   equal([result, message], ['failed', 'Not connected: link 1 to node 2'])
 })
 
 test('links that Corosync does not report do not count as connected', () => {
-  is(judgeLinks('', 1).result, 'skipped')
+  is(checkLinkStats('', 1).result, 'skipped')
 })
 
 test('a token that rotates more than once after a message is a warning, and never a failure', () => {
   const judge = (rotations: number): string =>
-    judgeLatency(`runtime.config.totem.seqno_unchanged_const (u32) = ${rotations}`).result
+    checkTotemSettings(`runtime.config.totem.seqno_unchanged_const (u32) = ${rotations}`).result
   equal([1, 2, 10, 30].map(judge), ['ok', 'warning', 'warning', 'warning'])
-  is(judgeLatency('').result, 'skipped')
+  is(checkTotemSettings('').result, 'skipped')
 })
 
 test("the clock is judged by that of a node, and by what the group says about the node's", () => {
   const judge = (askedMs: number, respondedMs: number, wrongNode: number, quorum = true): string => {
     const problems = [{ code: 'wrong-clock', message: '', hint: '', node: wrongNode, isCritical: false }]
-    return judgeGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, respondedMs).result
+    return checkGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, respondedMs).result
   }
   is(judge(0, 200_000, 2), 'ok', 'a slow answer')
   is(judge(0, 10, 2), 'failed', 'this host is behind')
@@ -56,7 +56,7 @@ test("the clock is judged by that of a node, and by what the group says about th
 
 test('the clock does not pass while the voters disagree, even if it has the time of the group', () => {
   const problems = [{ code: 'clocks-disagree', message: '', hint: '', node: 2, isCritical: false }]
-  is(judgeGroupClock({ node: 1, quorum: true, timeMs: 5, problems }, 0, 10).result, 'failed')
+  is(checkGroupClock({ node: 1, quorum: true, timeMs: 5, problems }, 0, 10).result, 'failed')
 })
 
 test.run()

@@ -1,98 +1,126 @@
-// Tries what a healthy group never uses: the requests to other nodes, and Pacemaker's reports of fencing.
+// Exercises two mechanisms that a healthy group never uses, and whose faults would otherwise go unnoticed
+// until an outage: HTTPS requests to other nodes, and the alert with which Pacemaker reports that it has
+// fenced a host.
 
 import type { Status } from '@quorate/client'
 import type { Nodes } from '@quorate/client/base'
 import { Node } from '@quorate/client/internal'
 import { peerHint, probeAny } from '@quorate/server/internal/commands'
-import {
-  checkTimeoutMs,
-  failed,
-  ok,
-  readReason,
-  runTool,
-  skipped,
-  type Verdict,
-  warning,
-} from './findings.ts'
+import { checkTimeoutMs, failed, ok, runAsRootHint, skipped, type Verdict, warning } from './findings.ts'
+import { failureReason, isRoot, runTool } from './tools.ts'
 
-const harm = `root's commands cannot fail over, and "quorate force" cannot ask for a majority`
+interface FencingRecipients {
+  /** The services on this host that depend on fencing reports. */
+  readonly dependent: readonly string[]
 
-export async function checkPeers({ node: self, nodes: all }: Status, nodes: Nodes): Promise<Verdict> {
-  const others = all.filter(({ node, state }) => node !== self && state !== 'silent')
-  if (others.length === 0) return skipped('No other node is present')
-  if (others.every(({ url }) => url?.startsWith('http://127.0.0.1:'))) {
-    return skipped('All nodes run on one host, as in the playground')
-  }
-  const closed = others.find(({ url }) => !url?.startsWith('https:'))
-  if (closed !== undefined) {
-    return warning(`Node ${closed.node} offers no TLS to other hosts, so ${harm}`, 'Run "quorate tls enable"')
-  }
-  const { status, body } = await nodes.ask(() => ({ method: 'GET', path: '/tls/ca' }))
-  const cas = status === 200 ? [undefined, `${body}`] : [undefined]
-  const probe = async (url: string): Promise<string | null> => {
-    const ways = cas.map((ca) => new Node(url, { ca }))
-    // This route needs neither a token nor a majority.
-    const failure = await probeAny(ways, {
-      method: 'GET',
-      path: '/metrics',
-      responseTimeoutMs: checkTimeoutMs,
-    })
-    for (const way of ways) way.close()
-    return failure
-  }
-  const failure = (await Promise.all(others.flatMap(({ urls }) => urls.map(probe)))).find(Boolean)
-  if (failure) return warning(`A node cannot be used (${failure}). There, ${harm}`, peerHint)
-  return ok(`All other present nodes respond over TLS (${others.length})`)
+  /** The services on this host that do not respond. */
+  readonly unreachable: readonly string[]
 }
 
+const unreachablePeerImpact = `root's commands cannot fail over, and "quorate force" cannot ask for a majority`
 const alertAgent = '/usr/share/quorate/alert_fenced'
 
-/**
- * Sends an empty report through the alert agent, as Pacemaker's user.
- *
- * @param services the services of this host that need reports
- * @param silent those that do not respond
- */
-export async function checkFencing(
-  services: readonly string[],
-  silent: readonly string[],
-  signal: AbortSignal,
-): Promise<Verdict> {
-  if (process.getuid?.() !== 0) {
-    return skipped('Only root can try the alert agent', 'Run this command as root')
+/** Checks that every other node that is present in the group responds over TLS, at all of its URLs. */
+export async function checkPeers(status: Status, nodes: Nodes): Promise<Verdict> {
+  const peers = status.nodes.filter(({ node, state }) => node !== status.node && state !== 'silent')
+  if (peers.length === 0) return skipped('No other node is present')
+  if (peers.every(({ url }) => url?.startsWith('http://127.0.0.1:'))) {
+    return skipped('All nodes run on one host, as in the playground')
   }
-  const cib = await runTool('cibadmin', ['--query', '--scope=configuration'], { signal })
-  const waits = `so after a failure, these services wait for "quorate fenced --all": ${services.join(', ')}`
-  if (cib.end !== 'succeeded') {
+
+  const peerWithoutTls = peers.find(({ url }) => !url?.startsWith('https:'))
+  if (peerWithoutTls !== undefined) {
     return warning(
-      `Pacemaker cannot be asked for its alerts: ${readReason(cib)}`,
-      'Without Pacemaker, each failure of a host stops the services until you run "quorate fenced --all NODE". Three voters with the policy majority need no fencing: see docs/operations/pacemaker.md',
+      `Node ${peerWithoutTls.node} offers no TLS to other hosts, so ${unreachablePeerImpact}`,
+      'Run "quorate tls enable"',
     )
   }
-  if (!/<alert [^>]*alert_fenced"/.test(cib.output)) {
+
+  // Trust the system's CAs, which `undefined` selects, as well as the group's CA if it has one.
+  const caResponse = await nodes.ask(() => ({ method: 'GET', path: '/tls/ca' }))
+  const trustedCas = caResponse.status === 200 ? [undefined, `${caResponse.body}`] : [undefined]
+
+  const urls = peers.flatMap((peer) => peer.urls)
+  const failures = await Promise.all(urls.map((url) => probePeer(url, trustedCas)))
+  const failure = failures.find(Boolean)
+  if (failure) return warning(`A node cannot be used (${failure}). There, ${unreachablePeerImpact}`, peerHint)
+
+  return ok(`All other present nodes respond over TLS (${peers.length})`)
+}
+
+/** Returns why a peer is unusable, or `null` if it responds with a certificate from any of the CAs. */
+async function probePeer(url: string, trustedCas: readonly (string | undefined)[]): Promise<string | null> {
+  const connections = trustedCas.map((ca) => new Node(url, { ca }))
+
+  // This route needs neither a token nor a majority.
+  const failure = await probeAny(connections, {
+    method: 'GET',
+    path: '/metrics',
+    responseTimeoutMs: checkTimeoutMs,
+  })
+
+  for (const connection of connections) connection.close()
+  return failure
+}
+
+/**
+ * Checks Pacemaker's configuration (the CIB), and sends an empty report through the alert agent as
+ * Pacemaker's user.
+ */
+export async function checkFencing(
+  { dependent, unreachable }: FencingRecipients,
+  signal: AbortSignal,
+): Promise<Verdict> {
+  if (!isRoot()) return skipped('Only root can try the alert agent', runAsRootHint)
+
+  const cib = await runTool('cibadmin', ['--query', '--scope=configuration'], { signal })
+  if (cib.outcome !== 'succeeded') {
     return warning(
-      `Pacemaker has no alert for Quorate, ${waits}`,
+      `Pacemaker cannot be asked for its alerts: ${failureReason(cib)}`,
+      'Without Pacemaker, each failure of a host stops the services until you run "quorate fenced --all NODE". ' +
+        'Three voters with the policy majority need no fencing: see docs/operations/pacemaker.md',
+    )
+  }
+
+  const impact = `after a failure, these services wait for "quorate fenced --all": ${dependent.join(', ')}`
+  if (!hasAlert(cib.output)) {
+    return warning(
+      `Pacemaker has no alert for Quorate, so ${impact}`,
       `Run "pcs alert create id=quorate path=${alertAgent} meta timeout=90s"`,
     )
   }
+
   const trial = await runTool('runuser', ['--user=hacluster', '--', alertAgent, '--check'], { signal })
-  if (trial.end !== 'succeeded') {
+  if (trial.outcome !== 'succeeded') {
     return failed(
-      `The alert agent cannot report: ${readReason(trial)}`,
+      `The alert agent cannot report: ${failureReason(trial)}`,
       `Run "systemctl restart quorate-fenced.socket". If that does not help, see "journalctl --unit='quorate-fenced*'"`,
     )
   }
-  if (silent.length > 0) {
+
+  if (unreachable.length > 0) {
     return warning(
-      `A report would not reach ${silent.join(', ')}`,
+      `A report would not reach ${unreachable.join(', ')}`,
       'Start the service, as its own finding says',
     )
   }
-  if (/^(false|no|off|n|0)$/i.test(readPair(cib.output, 'stonith-enabled') ?? '')) {
-    return warning(`Pacemaker's fencing is disabled, ${waits}`, 'Run "pcs property set stonith-enabled=true"')
+
+  if (isFencingDisabled(cib.output)) {
+    return warning(
+      `Pacemaker's fencing is disabled, so ${impact}`,
+      'Run "pcs property set stonith-enabled=true"',
+    )
   }
-  return ok(`Pacemaker has the alert, and its agent can report to ${services.join(', ')}`)
+
+  return ok(`Pacemaker has the alert, and its agent can report to ${dependent.join(', ')}`)
 }
 
-const readPair = (xml: string, name: string): string | undefined =>
-  new RegExp(`<nvpair (?=[^>]*name="${name}")[^>]*value="([^"]*)"`).exec(xml)?.[1]
+function hasAlert(cibXml: string): boolean {
+  return /<alert [^>]*alert_fenced"/.test(cibXml)
+}
+
+function isFencingDisabled(cibXml: string): boolean {
+  // The lookahead lets the two attributes appear in either order.
+  const value = /<nvpair (?=[^>]*name="stonith-enabled")[^>]*value="([^"]*)"/.exec(cibXml)?.[1]
+  return value !== undefined && /^(false|no|off|n|0)$/i.test(value)
+}
