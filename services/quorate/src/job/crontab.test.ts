@@ -2,19 +2,13 @@ import { execFileSync } from 'node:child_process'
 import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
-import {
-  type CrontabOptions,
-  findSecrets,
-  isSystemCrontab,
-  ownerOfCrontab,
-  seemsToNameUsers,
-  translateCrontab,
-} from './crontab.ts'
-import { readJobs } from './yaml.ts'
+import { type CrontabOptions, findCrontabOwner, isSystemCrontab, translateCrontab } from './crontab.ts'
+import { findSecrets, seemsToNameUsers } from './crontab-heuristics.ts'
+import { parseJobFile } from './yaml.ts'
 
 const translate = (crontab: string, options: Partial<CrontabOptions> = {}) => {
   const text = translateCrontab(crontab, { hasUsers: false, timeZone: 'UTC', ...options })
-  return { text, jobs: readJobs(text, 'crontab') }
+  return { text, jobs: parseJobFile(text, 'crontab') }
 }
 
 /** Returns the job of a crontab with a single entry. */
@@ -109,7 +103,7 @@ test('the user of a command is named in its line, or given for the whole crontab
 
 test('the crontab of a user is recognized by its path', () => {
   const files = ['/var/spool/cron/crontabs/ann', 'web1/var/spool/cron/ann', '/home/ann/crontab', '-']
-  equal(files.map(ownerOfCrontab), ['ann', 'ann', undefined, undefined])
+  equal(files.map(findCrontabOwner), ['ann', 'ann', undefined, undefined])
 })
 
 test('a day and a weekday must both match if one of them begins with *', () => {

@@ -9,7 +9,7 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { finish, type Nodes, openTerminal, start } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
-import { readJobs } from './yaml.ts'
+import { parseJobFile } from './yaml.ts'
 
 const test = suite<{ nodes: Nodes }>('files of jobs')
 
@@ -80,7 +80,7 @@ test('apply changes nothing without a yes', async () => {
   const unasked = await apply(first)
   equal(
     [unasked.code, unasked.problems.split('\n')[0]],
-    [2, 'Add --yes to make these changes without a question.'],
+    [2, 'Add --yes to make these changes without confirmation.'],
   )
 })
 
@@ -243,7 +243,7 @@ test('import reads the files of a directory that cron reads', async () => {
   writeFileSync(join(directory, 'one'), 'MODE=fast\n0 1 * * * ann backup\n')
   for (const name of ['two', 'two.dpkg-old']) writeFileSync(join(directory, name), '0 2 * * * bob backup\n')
   const { out, problems } = await finish('job', 'import', 'crontab', directory, '--time-zone', 'UTC')
-  equal(readJobs(out.join('\n'), 'imported'), {
+  equal(parseJobFile(out.join('\n'), 'imported'), {
     one: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' } },
     two: { cron: '0 2 * * *', command: 'backup', user: 'bob' },
   })

@@ -1,24 +1,39 @@
-// `quorate job export`, `apply` and `import`: jobs as files.
+// Defines the commands that work with YAML files of jobs: `quorate job export` writes such a file, `apply`
+// makes the service match one, and `import` generates one from crontabs.
 
 import { statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { JobClient } from '@quorate/client'
+import { JobClient, type JobInfo } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/internal/spec'
-import type { Io } from '@quorate/server/internal/command-line'
-import { Argument, CliError, type Command, plain, UsageError } from '@quorate/server/internal/command-line'
-import { collect, withClient } from '../connection.ts'
-import { decodeText, describeFile, readFileOrInput } from '../text.ts'
-import { changesTo, checkChanges, differenceOf, makeChanges } from './changes.ts'
 import {
-  findSecrets,
-  isSystemCrontab,
-  ownerOfCrontab,
-  seemsToNameUsers,
-  translateCrontab,
-} from './crontab.ts'
-import { warnAbout } from './output.ts'
-import { readJobs, toFileJob, yamlOf } from './yaml.ts'
+  Argument,
+  CliError,
+  type Command,
+  type Io,
+  plain,
+  UsageError,
+} from '@quorate/server/internal/command-line'
+import { collect, withClient } from '../connection.ts'
+import { exitCodes } from '../errors.ts'
+import { decodeText, describeFile, formatCount, readFileOrInput } from '../text.ts'
+import { applyChanges, checkChanges, formatChange, type PlannedChange, planChanges } from './changes.ts'
+import { findCrontabOwner, isSystemCrontab, translateCrontab } from './crontab.ts'
+import { findSecrets, seemsToNameUsers } from './crontab-heuristics.ts'
+import { warnAboutJobs } from './output.ts'
+import { formatJobFile, type Jobs, parseJobFile, toFileJob } from './yaml.ts'
+
+interface ApplyOptions {
+  readonly prune?: boolean
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+}
+
+interface ImportOptions {
+  readonly system?: boolean
+  readonly user?: string
+  readonly timeZone?: string
+}
 
 const fileNotes = `
 A file looks like this:
@@ -36,22 +51,22 @@ const importNotes = `# Each run takes place on only one node. If every host need
 #   nodes: every
 `
 
-const readInput = async (file: string, io: Io): Promise<string> =>
-  decodeText(await readFileOrInput(file, io), describeFile(file), 'Convert it, for example with iconv')
-
-export function exportAndApply(group: Command, io: Io): void {
-  group
+export function addExportCommand(parent: Command, io: Io): void {
+  parent
     .command('export')
     .description('print jobs as a file for "quorate job apply"')
     .argument('[prefix]', 'only jobs that start with this', '')
     .action((prefix, _, self) =>
       withClient(JobClient, self, io, async (client) => {
         const jobs = await collect(client.list(prefix))
-        await io.write(yamlOf(Object.fromEntries(jobs.map((job) => [job.name, toFileJob(job)]))))
+        const jobsByName = Object.fromEntries(jobs.map((job) => [job.name, toFileJob(job)]))
+        await io.write(formatJobFile(jobsByName))
       }),
     )
+}
 
-  group
+export function addApplyCommand(parent: Command, io: Io): void {
+  parent
     .command('apply')
     .description('create and change jobs to match a file, after showing the differences')
     .argument('<file>', 'YAML or JSON; - is the standard input')
@@ -59,43 +74,62 @@ export function exportAndApply(group: Command, io: Io): void {
     .option('--dry-run', 'only show the differences, and check that the service would accept them')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', fileNotes)
-    .action(async (file, { prune = false, dryRun, yes }, self) => {
-      const jobs = readJobs(await readInput(file, io), describeFile(file))
-      // A failed generator can print `{}`, as can `job export` with a misspelt prefix.
-      if (prune && Object.keys(jobs).length === 0) {
+    .action(async (file, options, self) => {
+      const jobs = parseJobFile(await readText(file, io), describeFile(file))
+
+      // An empty set is probably an accident: a failed generator can print `{}`, as can `job export` with a
+      // misspelt prefix.
+      if (options.prune && Object.keys(jobs).length === 0) {
         throw new CliError(
-          1,
-          `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job delete`,
+          exitCodes.failure,
+          `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. ` +
+            'To delete the last jobs, use quorate job delete',
         )
       }
-      await withClient(JobClient, self, io, async (client) => {
-        const before = await collect(client.list())
-        const changes = changesTo(before, jobs, prune)
-        for (const change of changes) await io.out(differenceOf(change))
-        if (changes.length === 0) return io.out('All jobs in the file are up to date')
-        await checkChanges(client, before, changes)
-        if (dryRun) return
-        if (!yes && !io.isStdinTerminal) {
-          throw new UsageError('Add --yes to make these changes without a question.')
-        }
-        const count = changes.length === 1 ? '1 job' : `${changes.length} jobs`
-        if (!yes && !/^y(es)?$/i.test(await io.ask(`Change ${count}? [y/N] `))) {
-          throw new CliError(1, 'Nothing was changed')
-        }
-        await makeChanges(client, changes, io)
-        await io.out(`${count} changed`)
-        const present = await collect(client.list())
-        const changed = new Set(changes.map(({ job }) => job))
-        warnAbout(
-          present.filter(({ name, spec }) => changed.has(name) || changed.has(spec.after ?? '')),
-          io,
-        )
-      })
+
+      await withClient(JobClient, self, io, (client) => applyJobs(client, jobs, options, io))
     })
 }
 
-export function importCommand(group: Command, io: Io): void {
-  group
+async function applyJobs(
+  client: JobClient,
+  desiredJobs: Jobs,
+  { prune = false, dryRun, yes }: ApplyOptions,
+  io: Io,
+): Promise<void> {
+  const currentJobs = await collect(client.list())
+  const changes = planChanges(currentJobs, desiredJobs, { prune })
+  if (changes.length === 0) return io.out('All jobs in the file are up to date')
+
+  for (const change of changes) await io.out(formatChange(change))
+  await checkChanges(client, currentJobs, changes)
+  if (dryRun) return
+
+  const jobCount = formatCount(changes.length, 'job')
+  if (!yes) await requireConfirmation(`Change ${jobCount}?`, io)
+
+  await applyChanges(client, changes, io)
+  await io.out(`${jobCount} changed`)
+  warnAboutJobs(await fetchAffectedJobs(client, changes), io)
+}
+
+async function requireConfirmation(question: string, io: Io): Promise<void> {
+  if (!io.isStdinTerminal) throw new UsageError('Add --yes to make these changes without confirmation.')
+
+  const reply = await io.ask(`${question} [y/N] `)
+  if (!/^y(es)?$/i.test(reply)) throw new CliError(exitCodes.failure, 'Nothing was changed')
+}
+
+/** Returns the jobs that were changed, and those that run after a changed job. */
+async function fetchAffectedJobs(client: JobClient, changes: readonly PlannedChange[]): Promise<JobInfo[]> {
+  const jobs = await collect(client.list())
+  const changedNames = new Set(changes.map(({ name }) => name))
+
+  return jobs.filter(({ name, spec }) => changedNames.has(name) || changedNames.has(spec.after ?? ''))
+}
+
+export function addImportCommand(parent: Command, io: Io): void {
+  parent
     .command('import')
     .description('print the jobs of a crontab as a file for "quorate job apply"')
     .addArgument(new Argument('<format>').choices(['crontab'] as const))
@@ -103,52 +137,87 @@ export function importCommand(group: Command, io: Io): void {
     .option('--system', 'each line names a user; default for /etc/crontab and /etc/cron.d')
     .option('--user <name>', 'user whose crontab it is; default for files in /var/spool/cron: the file name')
     .option('--time-zone <zone>', 'time zone of the crontab; default: that of this host')
-    .action(
-      async (_, given, { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone, ...options }) => {
-        const parts = [] as string[]
-        const names = new Set<string>()
-        for (const file of await listCrontabs(given, io)) {
-          const { system = isSystemCrontab(file), user = ownerOfCrontab(file) } = options
-          const crontab = await readInput(file, io)
-          if (
-            !system &&
-            user === undefined &&
-            seemsToNameUsers(crontab, await readFile('/etc/passwd', 'utf8'))
-          ) {
-            throw new UsageError(
-              `Each line of ${file === '-' ? 'the crontab' : file} seems to name a user before its command, as in /etc/crontab. ` +
-                'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
-            )
-          }
-          const heading = file === given ? '' : `# From ${plain(file)}\n`
-          parts.push(
-            heading +
-              translateCrontab(crontab, { hasUsers: system, user, timeZone, file, warn: io.problem }, names),
-          )
-          for (const name of findSecrets(crontab)) {
-            io.problem(
-              `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,
-            )
-          }
-        }
-        await io.out([importNotes, ...parts].join('\n').trimEnd())
-        if (names.size === 0) {
-          throw new CliError(1, `${describeFile(given)} has no line that can become a job`)
-        }
-      },
-    )
+    .action((_format, path, options) => importCrontabs(path, options, io))
 }
 
-/** Returns the files of a directory that cron reads. Returns any other path unchanged. */
-async function listCrontabs(path: string, io: Io): Promise<string[]> {
-  // The path may be a pipe. After a stat of one without `bigint`, Node.js 20 can fail in its next import.
-  if (path === '-' || !statSync(path, { bigint: true, throwIfNoEntry: false })?.isDirectory()) return [path]
-  const files = (await readdir(path)).sort().map((name) => join(path, name))
-  // Debian's cron skips names with a dot in /etc/cron.d, such as backup.dpkg-old. The name of a user may have
+async function importCrontabs(path: string, options: ImportOptions, io: Io): Promise<void> {
+  const timeZone = options.timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone
+  const sections = [importNotes]
+  const jobNames = new Set<string>()
+
+  for (const file of await selectCrontabs(path, io)) {
+    const hasUsers = options.system ?? isSystemCrontab(file)
+    const user = options.user ?? findCrontabOwner(file)
+    const crontab = await readText(file, io)
+    if (!hasUsers && user === undefined) await checkHasNoUserColumn(file, crontab)
+
+    const heading = file === path ? '' : `# From ${plain(file)}\n`
+    const yaml = translateCrontab(crontab, { hasUsers, user, timeZone, file, warn: io.problem }, jobNames)
+    sections.push(heading + yaml)
+    warnAboutSecrets(crontab, io)
+  }
+
+  // Print the result even if it has no jobs, because its comments explain why.
+  await io.out(sections.join('\n').trimEnd())
+  if (jobNames.size === 0) {
+    throw new CliError(exitCodes.failure, `${describeFile(path)} has no line that can become a job`)
+  }
+}
+
+/** Guards against reading a system crontab as a user's, which would turn the user names into commands. */
+async function checkHasNoUserColumn(file: string, crontab: string): Promise<void> {
+  const passwd = await readFile('/etc/passwd', 'utf8')
+  if (!seemsToNameUsers(crontab, passwd)) return
+
+  const source = file === '-' ? 'the crontab' : file
+  throw new UsageError(
+    `Each line of ${source} seems to name a user before its command, as in /etc/crontab. ` +
+      'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
+  )
+}
+
+function warnAboutSecrets(crontab: string, io: Io): void {
+  for (const name of findSecrets(crontab)) {
+    io.problem(
+      `${name} looks like a password, and every reader of the jobs would see it. ` +
+        'Put its value into a file on the nodes, and name that file in envFiles',
+    )
+  }
+}
+
+/**
+ * Expands a directory into the files that cron would read, and reports the others. Any other path is returned
+ * as is.
+ */
+async function selectCrontabs(path: string, io: Io): Promise<string[]> {
+  if (path === '-') return [path]
+
+  // The path may be a pipe. After a stat of a pipe without `bigint`, the next import can fail in Node.js 20.
+  const stats = statSync(path, { bigint: true, throwIfNoEntry: false })
+  if (!stats?.isDirectory()) return [path]
+
+  const names = await readdir(path)
+  const crontabs: string[] = []
+  for (const name of names.sort()) {
+    const file = join(path, name)
+    if (isReadByCron(file)) {
+      crontabs.push(file)
+    } else {
+      io.problem(plain(`Skipped ${file}, as cron does`))
+    }
+  }
+  return crontabs
+}
+
+function isReadByCron(file: string): boolean {
+  if (!statSync(file, { throwIfNoEntry: false })?.isFile()) return false
+
+  // In /etc/cron.d, Debian's cron skips names with a dot, such as backup.dpkg-old. A user's name may contain
   // one.
-  const isRead = (file: string): boolean =>
-    statSync(file, { throwIfNoEntry: false })?.isFile() === true &&
-    (/^[\w-]+$/.test(basename(file)) || ownerOfCrontab(file) !== undefined)
-  for (const file of files) if (!isRead(file)) io.problem(plain(`Skipped ${file}, as cron does`))
-  return files.filter(isRead)
+  return /^[\w-]+$/.test(basename(file)) || findCrontabOwner(file) !== undefined
+}
+
+async function readText(file: string, io: Io): Promise<string> {
+  const data = await readFileOrInput(file, io)
+  return decodeText(data, describeFile(file), 'Convert it, for example with iconv')
 }

@@ -2,7 +2,7 @@ import type { JobClient, RunEvent, RunInfo } from '@quorate/client'
 import type { Io } from '@quorate/server/internal/command-line'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { follow } from './follow.ts'
+import { followRun } from './follow.ts'
 
 test('if output is missing in the middle of a line, the text after it begins a new line', async () => {
   const events: RunEvent[] = [
@@ -20,7 +20,7 @@ test('if output is missing in the middle of a line, the text after it begins a n
     out: async (line: string) => void printed.push(line),
     problem: (line: string) => void printed.push(`! ${line}`),
   } as Io
-  is(await follow(client, 1, io), 0)
+  is(await followRun(client, 1, io), 0)
   equal(printed, ['one', 'tw', '! 5 characters of the output are no longer kept', 'ee\nfour'])
 })
 

@@ -1,13 +1,13 @@
 import type { RunInfo } from '@quorate/client'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { runsText } from './output.ts'
+import { formatRunTable } from './output.ts'
 
 test('the duration of a run is rounded down', () => {
   const durationOf = (endedMs: number): string | undefined => {
     const times = { dueMs: 0, startedMs: 0, endedMs, nextAttemptMs: null, untilMs: null }
     const run = { id: 1, job: 'a', status: 'succeeded', attempt: 1, message: '', ...times }
-    return runsText([run as RunInfo])
+    return formatRunTable([run as RunInfo])
       .split('\n')[1]
       ?.split(/ {2,}/)[4]
   }

@@ -1,99 +1,135 @@
-// Jobs and their runs as text.
+// Formats jobs and their runs for the terminal.
 
 import type { JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
 import { formatElapsed } from '@quorate/jobs/internal/spec'
-import type { Io } from '@quorate/server/internal/command-line'
-import { plain, table } from '@quorate/server/internal/command-line'
-import { brief } from '../text.ts'
-import { toFileJob, yamlOf } from './yaml.ts'
+import { type Io, plain, table } from '@quorate/server/internal/command-line'
+import { abbreviate, formatTimestamp } from '../text.ts'
+import { formatJobFile, toFileJob } from './yaml.ts'
 
-export function jobsText(jobs: readonly JobInfo[]): string {
-  const head = ['JOB', 'WHEN', 'NEXT', 'LAST', 'STATUS']
-  const rows = jobs.map(({ name, spec, isPaused, isOverdue, nextMs, last, missingCause }) => [
-    name,
-    whenText(spec),
-    isPaused ? 'paused' : timeText(nextMs),
-    timeText(last?.dueMs ?? null),
-    `${lastText(spec, last)}${isOverdue ? ', overdue' : ''}${missingCause === null ? '' : `, but ${missingCause}`}`,
+/** Maximum number of upcoming start times to show for a job. */
+export const shownTimesMax = 3
+
+const shownRunsMax = 10
+
+/** Stands in for a value that does not exist. */
+const placeholder = '-'
+
+const noNodeHint =
+  'On each node, /etc/quorate/job-users and the options --job-kinds and --job-tags of quorate serve say what it can run'
+
+export function formatJobTable(jobs: readonly JobInfo[]): string {
+  const header = ['JOB', 'WHEN', 'NEXT', 'LAST', 'STATUS']
+  const rows = jobs.map((job) => [
+    job.name,
+    describeSchedule(job.spec),
+    job.isPaused ? 'paused' : formatOptionalTime(job.nextMs),
+    formatOptionalTime(job.last?.dueMs ?? null),
+    describeJobStatus(job),
   ])
-  return table([head, ...rows])
+
+  return table([header, ...rows])
 }
 
-/** For a job that runs on every node, this names the node that has not succeeded. */
-function lastText({ nodes }: JobSpec, last: RunInfo | null): string {
-  if (last === null) return '-'
-  const namesNode = nodes === 'every' && last.node !== null && last.status !== 'succeeded'
-  return namesNode ? `${last.status} on node ${last.node}` : last.status
+function describeSchedule({ cron, timeZone, every, at, after, on = 'success' }: JobSpec): string {
+  if (cron !== undefined) return timeZone === undefined ? cron : `${cron} ${timeZone}`
+  if (every !== undefined) return `every ${every}`
+  if (after !== undefined) return `after ${after}: ${on}`
+  if (at !== undefined) return 'once'
+  return 'by hand'
 }
 
-/** Names the next three times of a job, so that its author notices a schedule that was misread. */
-export const nextTimesText = (times: readonly number[]): string =>
-  `Next times: ${times.slice(0, 3).map(timeText).join(', ') || 'none'}`
+function describeJobStatus({ spec, last, isOverdue, missingCause }: JobInfo): string {
+  const parts = [describeLastRun(spec, last)]
+  if (isOverdue) parts.push('overdue')
+  if (missingCause !== null) parts.push(`but ${missingCause}`)
 
-/** Warns about each job that will not run as its author may expect. */
-export function warnAbout(jobs: readonly JobInfo[], io: Io): void {
+  return parts.join(', ')
+}
+
+function describeLastRun({ nodes }: JobSpec, run: RunInfo | null): string {
+  if (run === null) return placeholder
+
+  // If the job runs on every node, point out the node on which it has not succeeded.
+  if (nodes === 'every' && run.node !== null && run.status !== 'succeeded') {
+    return `${run.status} on node ${run.node}`
+  }
+  return run.status
+}
+
+/** Formats a job as `quorate job apply` reads it, followed by its state and its latest runs. */
+export function formatJobDetails(job: JobDetails): string {
+  const yaml = formatJobFile({ [job.name]: toFileJob(job) })
+  const nextTimes = formatTimeList(job.next) || placeholder
+
+  const stateLines = [
+    `changed  ${formatOptionalTime(job.changedMs)} by ${job.by}`,
+    `next     ${job.isPaused ? 'paused' : nextTimes}`,
+    `nodes    ${job.nodes.join(', ') || 'none can run it'}`,
+  ]
+  if (job.isOverdue) stateLines.push(`overdue  no run has succeeded for ${job.spec.overdueAfter}`)
+
+  const sections = [
+    yaml.trimEnd().split('\n').map(plain).join('\n'),
+    stateLines.map(plain).join('\n'),
+    formatRunTable(job.runs.slice(0, shownRunsMax)),
+  ]
+  return sections.join('\n\n')
+}
+
+/** Lists a job's next start times, so that its author notices if the schedule is not what they meant. */
+export function formatNextTimes(timesMs: readonly number[]): string {
+  return `Next times: ${formatTimeList(timesMs) || 'none'}`
+}
+
+/** Warns about each job that will not run the way its author probably expects. */
+export function warnAboutJobs(jobs: readonly JobInfo[], io: Io): void {
   const warn = (line: string): void => io.problem(plain(line))
+
   for (const { name, spec, nodes, nextMs, missingCause } of jobs) {
-    if (nodes.length === 0) warn(`No node can run '${name}' at present. ${howToPermit}`)
-    if (nextMs === null && spec.at !== undefined && Date.parse(spec.at) < Date.now()) {
-      warn(`'${name}' runs only by hand now, because its time has passed`)
-    }
+    const hasTimePassed = nextMs === null && spec.at !== undefined && Date.parse(spec.at) < Date.now()
+
+    if (nodes.length === 0) warn(`No node can run '${name}' at present. ${noNodeHint}`)
+    if (hasTimePassed) warn(`'${name}' runs only by hand now, because its time has passed`)
     if (missingCause !== null) warn(`'${name}' runs only by hand now, because ${missingCause}`)
   }
 }
 
-const howToPermit =
-  'On each node, /etc/quorate/job-users and the options --job-kinds and --job-tags of quorate serve say what it can run'
-
-export function runsText(runs: readonly RunInfo[]): string {
-  const head = ['RUN', 'JOB', 'DUE', 'STATUS', 'DURATION', 'EXIT', 'NODE', 'ATTEMPT', 'MESSAGE']
+export function formatRunTable(runs: readonly RunInfo[]): string {
+  const header = ['RUN', 'JOB', 'DUE', 'STATUS', 'DURATION', 'EXIT', 'NODE', 'ATTEMPT', 'MESSAGE']
   const rows = runs.map((run) => [
     `${run.id}`,
     run.job,
-    timeText(run.dueMs),
+    formatOptionalTime(run.dueMs),
     run.status,
-    run.startedMs === null || run.endedMs === null ? '-' : formatElapsed(run.endedMs - run.startedMs),
-    `${run.exitCode ?? '-'}`,
-    `${run.node ?? '-'}`,
+    formatRunDuration(run),
+    `${run.exitCode ?? placeholder}`,
+    `${run.node ?? placeholder}`,
     `${run.attempt}`,
-    messageOf(run),
+    explainRun(run),
   ])
-  return table([head, ...rows])
+
+  return table([header, ...rows])
 }
 
-/** Returns a job in the format of `quorate job apply`, followed by its state and its last runs. */
-export function detailsText(job: JobDetails): string {
-  const { name, spec, by, changedMs, isPaused, isOverdue, next, nodes, runs } = job
-  const lines = [
-    ...yamlOf({ [name]: toFileJob(job) })
-      .trimEnd()
-      .split('\n'),
-    '',
-    `changed  ${timeText(changedMs)} by ${by}`,
-    `next     ${isPaused ? 'paused' : next.slice(0, 3).map(timeText).join(', ') || '-'}`,
-    `nodes    ${nodes.join(', ') || 'none can run it'}`,
-    ...(isOverdue ? [`overdue  no run has succeeded for ${spec.overdueAfter}`] : []),
-    '',
-  ]
-  return [...lines.map(plain), runsText(runs.slice(0, 10))].join('\n')
+function formatRunDuration({ startedMs, endedMs }: RunInfo): string {
+  if (startedMs === null || endedMs === null) return placeholder
+  return formatElapsed(endedMs - startedMs)
 }
 
-/** Says why a run waits, did not start or has failed. */
-export function messageOf({ message, nextAttemptMs, untilMs }: RunInfo): string {
-  const more = [
-    ...(message === '' ? [] : [message]),
-    ...(nextAttemptMs === null ? [] : [`Starts at ${timeText(nextAttemptMs)}`]),
-    ...(untilMs === null ? [] : [`Covers all due times until ${timeText(untilMs)}`]),
-  ]
-  return brief(more.join('. '))
+/** Explains why a run is waiting, did not start, or failed. */
+export function explainRun({ message, nextAttemptMs, untilMs }: RunInfo): string {
+  const sentences: string[] = []
+  if (message !== '') sentences.push(message)
+  if (nextAttemptMs !== null) sentences.push(`Starts at ${formatTimestamp(nextAttemptMs)}`)
+  if (untilMs !== null) sentences.push(`Covers all due times until ${formatTimestamp(untilMs)}`)
+
+  return abbreviate(sentences.join('. '))
 }
 
-function whenText({ cron, timeZone, every, at, after, on = 'success' }: JobSpec): string {
-  if (cron !== undefined) return timeZone === undefined ? cron : `${cron} ${timeZone}`
-  if (every !== undefined) return `every ${every}`
-  if (after !== undefined) return `after ${after}: ${on}`
-  return at === undefined ? 'by hand' : 'once'
+function formatTimeList(timesMs: readonly number[]): string {
+  return timesMs.slice(0, shownTimesMax).map(formatTimestamp).join(', ')
 }
 
-const timeText = (ms: number | null): string =>
-  ms === null ? '-' : new Date(ms).toISOString().replace(/\.\d+/, '')
+function formatOptionalTime(timeMs: number | null): string {
+  return timeMs === null ? placeholder : formatTimestamp(timeMs)
+}

@@ -1,5 +1,5 @@
-// Options of `quorate serve` that say which jobs its node runs. They are not part of the replicated state,
-// because every user whom Corosync admits can change that state.
+// The options of `quorate serve` that control which jobs its node runs. They are deliberately kept out of the
+// replicated state, which any user whom Corosync admits can change.
 
 import type { JobKind, RunnerOptions } from '@quorate/jobs'
 import { jobKinds } from '@quorate/jobs/internal'
@@ -13,50 +13,62 @@ export interface JobOptions {
   readonly jobConcurrency?: number | undefined
 }
 
-export const addJobOptions = (cli: Command): Command<[], JobOptions & Record<string, unknown>> =>
-  cli
+export function addJobOptions(cli: Command): Command<[], JobOptions & Record<string, unknown>> {
+  return cli
     .option(
       '--privileged <socket>',
-      'let the privileged process at this socket run the commands of jobs, as the users that root has listed. Default: commands run as the user of this process',
+      'let the privileged process at this socket run the commands of jobs, as the users that root has listed. ' +
+        'Default: commands run as the user of this process',
     )
     .option(
       '--job-kinds <kinds>',
-      `jobs that this node runs: none, or some of ${jobKinds.join(',')}. Default: all, except for commands if they would run as root`,
-      kinds,
+      `jobs that this node runs: none, or some of ${jobKinds.join(',')}. ` +
+        'Default: all, except for commands if they would run as root',
+      parseKinds,
     )
-    .option('--job-tags <tags>', 'tags of this node, which jobs can require, such as db,ssd', tags)
+    .option('--job-tags <tags>', 'tags of this node, which jobs can require, such as db,ssd', parseTags)
     .option(
       '--job-concurrency <n>',
       'jobs that this node runs at the same time, not counting those that wait for a lock. Default: 200',
       wholeNumber({ min: 1 }),
     )
-
-const list = (text: string): string[] => text.split(',').map((each) => each.trim())
-
-function tags(text: string): string[] {
-  const found = list(text)
-  const [issue] = found.flatMap((tag) => jobSpec.shape.tag.safeParse(tag).error?.issues ?? [])
-  if (issue === undefined) return found
-  throw new InvalidArgumentError(`Each tag ${issue.message}.`)
 }
 
-function kinds(text: string): JobKind[] {
-  const found = text === 'none' ? [] : list(text)
-  const isKind = (each: string): each is JobKind => jobKinds.some((kind) => kind === each)
-  if (found.every(isKind)) return found
+export function toRunnerOptions(options: JobOptions & { readonly dev?: true | undefined }): RunnerOptions {
+  // By default, the runner does not execute commands as root. `--dev` allows this by listing all kinds
+  // explicitly.
+  const defaultKinds = options.dev ? jobKinds : undefined
+
+  return {
+    privileged: options.privileged,
+    kinds: options.jobKinds ?? defaultKinds,
+    tags: options.jobTags,
+    concurrency: options.jobConcurrency,
+  }
+}
+
+function parseTags(text: string): string[] {
+  const tags = splitList(text)
+
+  for (const tag of tags) {
+    const issue = jobSpec.shape.tag.safeParse(tag).error?.issues[0]
+    if (issue !== undefined) throw new InvalidArgumentError(`Each tag ${issue.message}.`)
+  }
+  return tags
+}
+
+function parseKinds(text: string): JobKind[] {
+  if (text === 'none') return []
+
+  const kinds = splitList(text)
+  if (kinds.every(isJobKind)) return kinds
   throw new InvalidArgumentError(`It must be none, or some of ${jobKinds.join(',')}.`)
 }
 
-/** @param dev whether this is a trial. Jobs can then run as the user of this process, even if that is root */
-export const runnerOptions = ({
-  privileged,
-  jobKinds: kinds,
-  jobTags: tags,
-  jobConcurrency: concurrency,
-  dev,
-}: JobOptions & { readonly dev?: true | undefined }): RunnerOptions => ({
-  privileged,
-  kinds: kinds ?? (dev ? jobKinds : undefined),
-  tags,
-  concurrency,
-})
+function isJobKind(name: string): name is JobKind {
+  return jobKinds.some((kind) => kind === name)
+}
+
+function splitList(text: string): string[] {
+  return text.split(',').map((item) => item.trim())
+}

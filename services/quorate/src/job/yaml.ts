@@ -1,91 +1,130 @@
-// Jobs as a YAML file.
+// Reads and writes job files: YAML documents that map each job's name to its specification.
 
 import type { JobInfo, JobSpec } from '@quorate/client'
 import { encodeJson } from '@quorate/client/internal'
 import { type jobSpec, jobSpecs } from '@quorate/jobs/internal/spec'
 import { CliError } from '@quorate/server/internal/command-line'
 import { parse, stringify, type YAMLParseError } from 'yaml'
+import { exitCodes } from '../errors.ts'
 
 /** A job in a file. Without `paused`, applying the file neither pauses nor resumes it. */
 export type FileJob = JobSpec & { readonly paused?: boolean | undefined }
 
 export type Jobs = Readonly<Record<string, FileJob>>
 
-/** Returns jobs as text that {@link readJobs} accepts. */
-export const yamlOf = (jobs: Jobs): string => stringify(jobs, { lineWidth: 0 })
-
-/** Returns a job as a file has it. */
-export const toFileJob = ({ spec, isPaused }: JobInfo): FileJob =>
-  isPaused ? { ...spec, paused: true } : spec
-
-const whereToSeeFile = 'quorate job apply --help shows a valid file, and lists all fields'
+type ValidationError = NonNullable<ReturnType<typeof jobSpec.safeParse>['error']>
+type Issue = ValidationError['issues'][number]
 
 /**
- * Parses a file of jobs.
- *
- * @throws {CliError} the file is empty or invalid; the message names each wrong job and field
+ * High enough for every job to use the same anchor. Without a limit, nested aliases could expand into
+ * billions of values.
  */
-export function readJobs(text: string, file: string): Jobs {
-  const parsed = parseYaml(text, file)
-  if (parsed === null) {
-    throw new CliError(1, `${file} is empty, so nothing was changed. Has the program that writes it failed?`)
-  }
-  keepStrings(parsed, () => parseYaml(text, file, 'failsafe'))
-  const { data, error } = jobSpecs.safeParse(parsed)
-  if (data !== undefined) return data
-  throw new CliError(
-    1,
-    `${[`${file} is invalid, so nothing was changed:`, ...problemsOf(error)].join('\n  ')}\n${whereToSeeFile}`,
-  )
-}
-
-/**
- * Replaces each number and boolean by its text where a job needs a string, as in `PORT: 8080`. `1.10` keeps
- * its zero.
- *
- * @param parseAsStrings parses the same file, but reads all values as strings
- */
-function keepStrings(parsed: unknown, parseAsStrings: () => unknown): void {
-  let strings: unknown
-  const find = (root: unknown, keys: readonly PropertyKey[]): unknown =>
-    keys.reduce((part, key) => Reflect.get(Object(part), key), root)
-  for (const issue of jobSpecs.safeParse(parsed).error?.issues ?? []) {
-    const { path } = issue
-    const needsString =
-      issue.code === 'invalid_type' ? issue.expected === 'string' : issue.code === 'invalid_union'
-    if (!needsString || !['number', 'boolean'].includes(typeof find(parsed, path))) continue
-    strings ??= parseAsStrings()
-    Reflect.set(Object(find(parsed, path.slice(0, -1))), path.at(-1) ?? '', find(strings, path))
-  }
-}
-
-/** Errors that a value without the necessary quotes can cause. */
-const quotesMissing = ['BAD_ALIAS', 'BAD_SCALAR_START', 'BLOCK_AS_IMPLICIT_KEY', 'UNEXPECTED_TOKEN']
-
-/** Each job may use the same anchor. Without a limit, nested aliases could unfold into billions of values. */
 const aliasesMax = 100_000
 
-function parseYaml(text: string, file: string, schema: 'core' | 'failsafe' = 'core'): unknown {
+/** The parser errors that missing quotes can cause. */
+const missingQuoteCodes = ['BAD_ALIAS', 'BAD_SCALAR_START', 'BLOCK_AS_IMPLICIT_KEY', 'UNEXPECTED_TOKEN']
+
+const quotingHint =
+  "Values that start with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
+
+/** Formats jobs as YAML that {@link parseJobFile} accepts, without folding long lines. */
+export function formatJobFile(jobs: Jobs): string {
+  return stringify(jobs, { lineWidth: 0 })
+}
+
+export function toFileJob({ spec, isPaused }: JobInfo): FileJob {
+  return isPaused ? { ...spec, paused: true } : spec
+}
+
+/**
+ * Parses and validates a job file.
+ *
+ * @param source names the file in error messages
+ * @throws {CliError} if the file is empty or invalid. The message lists every invalid job and field
+ */
+export function parseJobFile(text: string, source: string): Jobs {
+  const document = parseYaml(text, source, 'core')
+  if (document === null) {
+    throw new CliError(
+      exitCodes.failure,
+      `${source} is empty, so nothing was changed. Has the program that writes it failed?`,
+    )
+  }
+
+  restoreStrings(document, () => parseYaml(text, source, 'failsafe'))
+  const { data: jobs, error } = jobSpecs.safeParse(document)
+  if (jobs !== undefined) return jobs
+
+  const lines = [
+    `${source} is invalid, so nothing was changed:`,
+    ...formatIssues(error).map((issue) => `  ${issue}`),
+    'quorate job apply --help shows a valid file, and lists all fields',
+  ]
+  throw new CliError(exitCodes.failure, lines.join('\n'))
+}
+
+/** @param schema `core` recognizes numbers and booleans, whereas `failsafe` reads every scalar as a string */
+function parseYaml(text: string, source: string, schema: 'core' | 'failsafe'): unknown {
   try {
+    const document: unknown = parse(text, { schema, merge: true, maxAliasCount: aliasesMax })
+
     // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here,
     // `quorate job apply` would always find a difference.
-    return JSON.parse(encodeJson(parse(text, { schema, merge: true, maxAliasCount: aliasesMax })))
+    return JSON.parse(encodeJson(document))
   } catch (error) {
-    const { code, message } = error as YAMLParseError
-    // A value such as *.log looks like an alias without an anchor.
-    const needsQuotes = message.startsWith('Unresolved alias') || quotesMissing.includes(code)
-    const hint = needsQuotes
-      ? "\n\nValues that start with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
-      : ''
-    throw new CliError(1, `${file}: ${message.trimEnd()}${hint}`)
+    throw new CliError(exitCodes.failure, `${source}: ${explainParseError(error as YAMLParseError)}`)
   }
 }
 
-type Invalid = NonNullable<ReturnType<typeof jobSpec.safeParse>['error']>
+function explainParseError({ code, message }: YAMLParseError): string {
+  // An unquoted value such as *.log looks like an alias without an anchor.
+  const mayLackQuotes = message.startsWith('Unresolved alias') || missingQuoteCodes.includes(code)
+  if (!mayLackQuotes) return message.trimEnd()
 
-/** Describes each problem in one line, such as `backup.every: must be a duration such as 10m`. */
-export const problemsOf = ({ issues }: Pick<Invalid, 'issues'>): string[] =>
-  issues.map((issue) => {
-    const { message } = (issue.code === 'invalid_key' && issue.issues[0]) || issue
+  return `${message.trimEnd()}\n\n${quotingHint}`
+}
+
+/**
+ * Modifies `document` wherever YAML produced a number or boolean but a job needs a string, as in
+ * `PORT: 8080`. The string comes from a second parse rather than from a conversion, so that `1.10` keeps its
+ * trailing zero.
+ */
+function restoreStrings(document: unknown, parseAsStrings: () => unknown): void {
+  const issues = jobSpecs.safeParse(document).error?.issues ?? []
+  let stringDocument: unknown
+
+  for (const { path } of issues.filter(mayNeedString)) {
+    const value = getAtPath(document, path)
+    if (typeof value !== 'number' && typeof value !== 'boolean') continue
+
+    stringDocument ??= parseAsStrings()
+    setAtPath(document, path, getAtPath(stringDocument, path))
+  }
+}
+
+function mayNeedString(issue: Issue): boolean {
+  if (issue.code === 'invalid_type') return issue.expected === 'string'
+  return issue.code === 'invalid_union'
+}
+
+function getAtPath(root: unknown, path: readonly PropertyKey[]): unknown {
+  let value = root
+  for (const key of path) value = Reflect.get(Object(value), key)
+  return value
+}
+
+function setAtPath(root: unknown, path: readonly PropertyKey[], value: unknown): void {
+  const parent = getAtPath(root, path.slice(0, -1))
+  Reflect.set(Object(parent), path.at(-1) ?? '', value)
+}
+
+/** Describes each validation issue in one line, such as `backup.every: must be a duration such as 10m`. */
+export function formatIssues({ issues }: Pick<ValidationError, 'issues'>): string[] {
+  return issues.map((issue) => {
+    // For an invalid key, only the nested issue says what is wrong with it.
+    const nestedIssue = issue.code === 'invalid_key' ? issue.issues[0] : undefined
+    const { message } = nestedIssue ?? issue
+
     return issue.path.length === 0 ? message : `${issue.path.join('.')}: ${message}`
   })
+}
