@@ -1,10 +1,10 @@
-// `quorate kv`: reads and changes keys of the configuration store from the shell.
+// Defines the subcommands of `quorate kv`, which read, change and watch the keys in the store.
 
 import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/internal/command-line'
 import {
   CliError,
   type Command,
+  type Io,
   Option,
   plain,
   UsageError,
@@ -12,108 +12,177 @@ import {
 } from '@quorate/server/internal/command-line'
 import { durationUpTo } from '@quorate/server/internal/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
-import { followCommand } from './follow.ts'
-import { historyCommands } from './history.ts'
-import { countKeys, describeValue, previewDeletion } from './output.ts'
-import { exportAndImport } from './transfer.ts'
+import { exitCodes } from '../errors.ts'
+import { jsonHelp, type OutputOptions } from '../text.ts'
+import { addFollowCommand } from './follow.ts'
+import { addCompactCommand, addHistoryCommand, addRollbackCommand } from './history.ts'
+import { describeValue, formatKeyCount, previewDeletion } from './output.ts'
+import { addExportCommand, addImportCommand } from './transfer.ts'
 
-export function kvCommands(cli: Command, io: Io): void {
-  const group = cli.command('kv').description('read, change and watch keys')
-  const command = (name: string, description: string) =>
-    group.command(name).description(description).option('--json', 'print one JSON object per line')
-  const ifRevision = [
-    '--if-revision <n>',
-    'only if the key has this revision',
-    wholeNumber({ min: 1 }),
-  ] as const
+const ifRevisionHelp = 'only if the key has this revision'
+const ttlDaysMax = 1
 
-  command('get', 'print the value of a key, exactly as it is')
+export function addKvCommands(cli: Command, io: Io): void {
+  const parent = cli.command('kv').description('read, change and watch keys')
+
+  addGetCommand(parent, io)
+  addPutCommand(parent, io)
+  addDeleteCommand(parent, io)
+  addListCommand(parent, io)
+  addWatchCommand(parent, io)
+  addHistoryCommand(parent, io)
+  addRollbackCommand(parent, io)
+  addCompactCommand(parent, io)
+  addExportCommand(parent, io)
+  addImportCommand(parent, io)
+  addFollowCommand(parent, io)
+
+  for (const command of parent.commands) addConnectionOptions(command)
+}
+
+function addGetCommand(parent: Command, io: Io): void {
+  parent
+    .command('get')
+    .description('print the value of a key, exactly as it is')
+    .option('--json', jsonHelp)
     .argument('<key>')
     .action((key, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        const found = (await client.get(key)) ?? missing(key)
-        await (json ? io.out(JSON.stringify(found)) : io.write(decodeValue(found)))
+        const entry = await client.get(key)
+        if (entry === null) throw noSuchKeyError(key)
+
+        if (json) {
+          await io.out(JSON.stringify(entry))
+        } else {
+          await io.write(decodeValue(entry))
+        }
       }),
     )
+}
 
-  command('put', 'set a key to a value, or to the standard input')
+function addPutCommand(parent: Command, io: Io): void {
+  parent
+    .command('put')
+    .description('set a key to a value, or to the standard input')
+    .option('--json', jsonHelp)
     .argument('<key>')
     .argument('[value]', 'default: the standard input, which may be any file')
-    .option('--ttl <duration>', 'delete the key after this time, such as 5m; at most 1d', durationUpTo(1))
-    .option(...ifRevision)
+    .option(
+      '--ttl <duration>',
+      'delete the key after this time, such as 5m; at most 1d',
+      durationUpTo(ttlDaysMax),
+    )
+    .option('--if-revision <n>', ifRevisionHelp, wholeNumber({ min: 1 }))
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifRevision'))
-    .action(async (key, given, { json, ttl: ttlMs, ifRevision: revision, ifAbsent }, self) => {
-      if (given === undefined && io.isStdinTerminal) throw new UsageError('VALUE is missing.')
-      const value = given ?? (await io.input())
-      // The user has probably forgotten VALUE. Under cron and systemd, the standard input is usually empty.
-      if (given === undefined && value.length === 0) {
-        throw new UsageError(
-          "VALUE is missing, and the standard input is empty. To set an empty value, give ''.",
-        )
-      }
+    .action(async (key, valueArgument, { json, ttl: ttlMs, ifRevision, ifAbsent }, self) => {
+      const value = valueArgument ?? (await readValueFromStdin(io))
+      const condition = ifAbsent ? 'absent' : ifRevision
+
       await withClient(StoreClient, self, io, async (client) => {
-        const condition = ifAbsent ? 'absent' : revision
-        const put = { key, revision: await client.put(key, value, { condition, ttlMs }) }
-        await io.out(json ? JSON.stringify(put) : `${key}: revision ${put.revision}`)
+        const revision = await client.put(key, value, { condition, ttlMs })
+        await io.out(json ? JSON.stringify({ key, revision }) : `${key}: revision ${revision}`)
       })
     })
+}
 
-  command('delete', 'delete a key, or all keys with a prefix')
+async function readValueFromStdin(io: Io): Promise<Uint8Array> {
+  if (io.isStdinTerminal) throw new UsageError('VALUE is missing.')
+
+  const value = await io.input()
+  if (value.length === 0) {
+    // The standard input is usually empty under cron and systemd, so the user has probably forgotten VALUE.
+    throw new UsageError("VALUE is missing, and the standard input is empty. To set an empty value, give ''.")
+  }
+  return value
+}
+
+function addDeleteCommand(parent: Command, io: Io): void {
+  parent
+    .command('delete')
+    .description('delete a key, or all keys with a prefix')
+    .option('--json', jsonHelp)
     .argument('<key>')
-    .option(...ifRevision)
+    .option('--if-revision <n>', ifRevisionHelp, wholeNumber({ min: 1 }))
     .addOption(new Option('--prefix', 'delete all keys that start with KEY').conflicts('ifRevision'))
     .option('--dry-run', 'only list the keys that would be deleted')
-    .action((key, { json = false, ifRevision: condition, prefix, dryRun }, self) =>
-      withClient(StoreClient, self, io, async (client) => {
-        if (prefix) {
-          const deleted = await client.deletePrefix(key, { dryRun })
-          if (dryRun) return previewDeletion(client.list(key), json, io)
-          return io.out(json ? JSON.stringify({ prefix: key, deleted }) : `Deleted ${countKeys(deleted)}`)
-        }
-        if (!(await client.delete(key, { condition, dryRun }))) missing(key)
-        if (dryRun) return previewDeletion([{ key }], json, io)
-        await io.out(json ? JSON.stringify({ key }) : `${key}: deleted`)
-      }),
-    )
+    .action((key, options, self) => {
+      const remove = options.prefix ? deletePrefix : deleteKey
+      return withClient(StoreClient, self, io, (client) => remove(client, key, options, io))
+    })
+}
 
-  command('ls', 'list keys with their values')
+interface DeleteOptions extends OutputOptions {
+  readonly ifRevision?: number
+  readonly dryRun?: boolean
+}
+
+async function deleteKey(
+  client: StoreClient,
+  key: string,
+  { json, ifRevision, dryRun }: DeleteOptions,
+  io: Io,
+): Promise<void> {
+  const existed = await client.delete(key, { condition: ifRevision, dryRun })
+  if (!existed) throw noSuchKeyError(key)
+  if (dryRun) return previewDeletion([{ key }], { json }, io)
+
+  await io.out(json ? JSON.stringify({ key }) : `${key}: deleted`)
+}
+
+async function deletePrefix(
+  client: StoreClient,
+  prefix: string,
+  { json, dryRun }: DeleteOptions,
+  io: Io,
+): Promise<void> {
+  const deleted = await client.deletePrefix(prefix, { dryRun })
+  if (dryRun) return previewDeletion(client.list(prefix), { json }, io)
+
+  await io.out(json ? JSON.stringify({ prefix, deleted }) : `Deleted ${formatKeyCount(deleted)}`)
+}
+
+function addListCommand(parent: Command, io: Io): void {
+  parent
+    .command('ls')
+    .description('list keys with their values')
+    .option('--json', jsonHelp)
     .argument('[prefix]', 'only keys that start with this', '')
     .action((prefix, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        for await (const found of client.list(prefix)) {
-          await io.out(json ? JSON.stringify(found) : lineOf(found))
+        for await (const entry of client.list(prefix)) {
+          await io.out(json ? JSON.stringify(entry) : formatEntry(entry))
         }
       }),
     )
+}
 
-  command('watch', 'list keys, and then print each change until Ctrl-C')
+function addWatchCommand(parent: Command, io: Io): void {
+  parent
+    .command('watch')
+    .description('list keys, and then print each change until Ctrl-C')
+    .option('--json', jsonHelp)
     .argument('[prefix]', 'only keys that start with this', '')
-    .action((prefix, { json }, self) =>
-      withClient(
-        StoreClient,
-        self,
-        io,
-        async (client) => {
-          for await (const change of client.watch(prefix, { signal: io.signal })) {
-            if (json) await io.out(JSON.stringify(change))
-            else if (change.type !== 'current') await io.out(lineOf(change))
+    .action((prefix, { json }, self) => {
+      async function printChanges(client: StoreClient): Promise<void> {
+        for await (const change of client.watch(prefix, { signal: io.signal })) {
+          if (json) {
+            await io.out(JSON.stringify(change))
+          } else if (change.type !== 'current') {
+            await io.out(formatEntry(change))
           }
-        },
-        { role: 'reader', prefixes: { keys: [prefix] } },
-      ),
-    )
+        }
+      }
 
-  historyCommands(group, io)
-  exportAndImport(group, io)
-  followCommand(group, io)
-
-  for (const each of group.commands) addConnectionOptions(each)
+      return withClient(StoreClient, self, io, printChanges, { role: 'reader', prefixes: { keys: [prefix] } })
+    })
 }
 
-const missing = (key: string): never => {
-  throw new CliError(3, `There is no key '${key}'`)
+function noSuchKeyError(key: string): CliError {
+  return new CliError(exitCodes.notFound, `There is no key '${key}'`)
 }
 
-/** Describes a key in one line. Long values are shortened. */
-const lineOf = (found: KeyValue | Exclude<KeyChange, { readonly type: 'current' }>): string =>
-  plain(found.key) + ('value' in found ? ` = ${describeValue(found)}` : ' deleted')
+/** Describes a key, or a change to it, in one line. Long values are truncated. */
+function formatEntry(entry: KeyValue | Exclude<KeyChange, { readonly type: 'current' }>): string {
+  if ('value' in entry) return `${plain(entry.key)} = ${describeValue(entry)}`
+  return `${plain(entry.key)} deleted`
+}

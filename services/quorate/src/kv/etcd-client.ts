@@ -1,8 +1,15 @@
-// A client of etcd that can only read. It speaks gRPC: etcd's JSON gateway may be switched off, and rejects
-// the client certificates of etcd's users.
+// A minimal, read-only etcd client for `quorate kv import --from-etcd`.
+//
+// It speaks gRPC, because etcd's JSON gateway may be disabled, and rejects the client certificates of etcd's
+// users. A gRPC call is an HTTP/2 POST with one framed protobuf message in each direction.
 
-import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
-import { unescape as decodeText } from 'node:querystring'
+import {
+  type ClientHttp2Session,
+  connect,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+} from 'node:http2'
+import { unescape as percentDecode } from 'node:querystring'
 import { buffer } from 'node:stream/consumers'
 import type { SecureContext } from 'node:tls'
 import { reasonOf } from '@quorate/client/base'
@@ -10,9 +17,10 @@ import { createClientContext } from '@quorate/client/internal/system-trust'
 import { rpcCodes } from '@quorate/server/internal'
 import { CliError, UsageError } from '@quorate/server/internal/command-line'
 import { readEtcdProtocol } from '@quorate/store/internal'
+import { exitCodes } from '../errors.ts'
 import type { EtcdOptions } from './etcd-options.ts'
 
-/** The responses by method. Default values are left out, and numbers are strings. */
+/** The response to each method. Fields with a default value are omitted, and 64-bit integers are strings. */
 interface Responses {
   'KV/Range': {
     readonly header: { readonly revision: string }
@@ -21,37 +29,57 @@ interface Responses {
     readonly count?: string
   }
   'Lease/LeaseLeases': { readonly leases?: readonly { readonly ID: string }[] }
+
   /** `grantedTTL` is missing if the lease does not exist. */
   'Lease/LeaseTimeToLive': { readonly grantedTTL?: string }
+
   'Cluster/MemberList': { readonly members: readonly { readonly peerURLs?: readonly string[] }[] }
   'Auth/Authenticate': { readonly token: string }
 }
 
-export interface EtcdKey extends Readonly<Record<'create_revision' | 'mod_revision' | 'version', string>> {
+export interface EtcdKey {
   readonly key: Buffer
   readonly value?: Buffer
   readonly lease?: string
+  readonly create_revision: string
+  readonly mod_revision: string
+  readonly version: string
 }
 
-type EtcdResponse<Result> = { readonly result: Result } | { readonly code: number; readonly message: string }
+/** The outcome of a call that reached etcd: either its result, or a gRPC error. */
+type Outcome<Result> = { readonly result: Result } | { readonly code: number; readonly message: string }
 
-/** Time that etcd may stay silent, in milliseconds. */
-const silenceMs = 60_000
+interface HttpResponse {
+  readonly body: Buffer
 
-/** Each message starts with a flag for compression, and four bytes of length. */
-const headBytes = 5
+  /** The headers and trailers combined, since the gRPC status can arrive in either. */
+  readonly metadata: IncomingHttpHeaders
+}
+
+const idleTimeoutMs = 60_000
+const grpcStatusOk = '0'
+
+/** A gRPC frame starts with a one-byte compression flag, followed by a four-byte length. */
+const frameHeader = { bytes: 5, lengthOffset: 1 }
 
 export class EtcdClient implements Disposable {
   readonly #options: EtcdOptions
   readonly #signal: AbortSignal
   readonly #secureContext: SecureContext
+
+  /** The connection, which the first call opens. */
   #session: ClientHttp2Session | null = null
+
+  /** etcd's authentication token, or `null` while the client is not logged in. */
   #token: string | null = null
 
-  /** @throws {UsageError} the CA has no certificate, or the certificate and the key do not belong together */
+  /**
+   * @throws {UsageError} if the CA file has no certificate, or the client certificate does not match its key
+   */
   constructor(options: EtcdOptions, signal: AbortSignal) {
     this.#options = options
     this.#signal = signal
+
     try {
       this.#secureContext = createClientContext(options.tls)
     } catch (error) {
@@ -59,73 +87,105 @@ export class EtcdClient implements Disposable {
     }
   }
 
-  /** @throws {CliError} etcd does not respond, or rejects */
+  /**
+   * Calls a method, and logs in first if necessary.
+   *
+   * @throws {CliError} if etcd does not respond, or rejects the request
+   */
   async call<Method extends keyof Responses>(method: Method, request: object): Promise<Responses[Method]> {
     const { user } = this.#options
-    if (this.#token !== null || user === null) {
-      const response = await this.#call(method, request)
-      if ('result' in response || response.code !== rpcCodes.unauthenticated || user === null) {
-        return this.#accept(response)
-      }
+    if (user === null) return this.#unwrap(await this.#send(method, request))
+
+    if (this.#token !== null) {
+      const outcome = await this.#send(method, request)
+      const hasTokenExpired = 'code' in outcome && outcome.code === rpcCodes.unauthenticated
+      if (!hasTokenExpired) return this.#unwrap(outcome)
     }
-    // There is no token yet, or it has expired.
+
+    // Drop the expired token first, so that it is not sent along with the login.
     this.#token = null
-    this.#token = this.#accept(await this.#call('Auth/Authenticate', user)).token
-    return this.#accept(await this.#call(method, request))
+    const login = this.#unwrap(await this.#send('Auth/Authenticate', user))
+    this.#token = login.token
+
+    return this.#unwrap(await this.#send(method, request))
   }
 
   [Symbol.dispose](): void {
     this.#session?.destroy()
   }
 
-  async #call<Method extends keyof Responses>(
-    path: Method,
+  async #send<Method extends keyof Responses>(
+    method: Method,
     request: object,
-  ): Promise<EtcdResponse<Responses[Method]>> {
-    const [, method] = path.split('/')
-    const input = readEtcdProtocol().lookupType(`${method}Request`)
-    const output = readEtcdProtocol().lookupType(`${method}Response`)
-    const bytes = input.encode(input.fromObject(request)).finish()
-    const head = Buffer.alloc(headBytes)
-    head.writeUInt32BE(bytes.length, 1)
-    const { body, status } = await this.#post(`/etcdserverpb.${path}`, Buffer.concat([head, bytes]))
-    const { 'grpc-status': code, 'grpc-message': message } = status
-    if (code !== '0') return { code: Number(code), message: decodeText(`${message}`) }
-    return {
-      result: output.toObject(output.decode(body.subarray(headBytes)), {
-        longs: String,
-      }) as Responses[Method],
-    }
+  ): Promise<Outcome<Responses[Method]>> {
+    const [, methodName] = method.split('/')
+    const requestType = readEtcdProtocol().lookupType(`${methodName}Request`)
+    const responseType = readEtcdProtocol().lookupType(`${methodName}Response`)
+
+    const encodedRequest = requestType.encode(requestType.fromObject(request)).finish()
+    const { body, metadata } = await this.#post(`/etcdserverpb.${method}`, toFrame(encodedRequest))
+
+    const { 'grpc-status': status, 'grpc-message': message } = metadata
+    if (status !== grpcStatusOk) return { code: Number(status), message: percentDecode(`${message}`) }
+
+    const response = responseType.decode(body.subarray(frameHeader.bytes))
+    return { result: responseType.toObject(response, { longs: String }) as Responses[Method] }
   }
 
-  async #post(path: string, request: Buffer): Promise<{ body: Buffer; status: IncomingHttpHeaders }> {
-    const { url } = this.#options
-    if (this.#session === null || this.#session.closed || this.#session.destroyed) {
-      // The stream receives the error, too.
-      this.#session = connect(url, { secureContext: this.#secureContext }).on('error', () => {})
+  async #post(path: string, frame: Buffer): Promise<HttpResponse> {
+    const headers: OutgoingHttpHeaders = {
+      ':method': 'POST',
+      ':path': path,
+      'content-type': 'application/grpc',
+      te: 'trailers',
     }
-    const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
-    const stream = this.#session.request(
-      { ...headers, ...(this.#token && { token: this.#token }) },
-      { signal: this.#signal },
-    )
-    const status: IncomingHttpHeaders = {}
-    for (const event of ['response', 'trailers']) stream.on(event, (more) => Object.assign(status, more))
-    stream.setTimeout(silenceMs, () => stream.destroy(new Error(`It was silent for ${silenceMs} ms`)))
+    if (this.#token) headers['token'] = this.#token
+
+    const stream = this.#ensureSession().request(headers, { signal: this.#signal })
+    const metadata: IncomingHttpHeaders = {}
+    stream.on('response', (responseHeaders) => Object.assign(metadata, responseHeaders))
+    stream.on('trailers', (trailers) => Object.assign(metadata, trailers))
+    stream.setTimeout(idleTimeoutMs, () => stream.destroy(new Error(`It was silent for ${idleTimeoutMs} ms`)))
+
     try {
-      const body = await buffer(stream.end(request))
-      if (!('grpc-status' in status)) throw new Error('The call has ended without a status of gRPC')
-      return { body, status }
+      stream.end(frame)
+      const body = await buffer(stream)
+      if (!('grpc-status' in metadata)) throw new Error('The response has no gRPC status')
+      return { body, metadata }
     } catch (error) {
       this.#signal.throwIfAborted()
+
       const { cause = error } = error as Error
+      const reason = reasonOf(cause as Error).trim()
       const advice = 'Check the URL, --etcd-ca, and whether etcd needs --etcd-cert'
-      throw new CliError(1, `etcd does not respond at ${url}: ${reasonOf(cause as Error).trim()}. ${advice}`)
+      throw new CliError(
+        exitCodes.failure,
+        `etcd does not respond at ${this.#options.url}: ${reason}. ${advice}`,
+      )
     }
   }
 
-  #accept<Result>(response: EtcdResponse<Result>): Result {
-    if ('result' in response) return response.result
-    throw new CliError(1, `etcd at ${this.#options.url} has rejected the request: ${response.message}`)
+  #ensureSession(): ClientHttp2Session {
+    if (this.#session === null || this.#session.closed || this.#session.destroyed) {
+      this.#session = connect(this.#options.url, { secureContext: this.#secureContext })
+
+      // A session's errors also reach its streams, which is where we handle them.
+      this.#session.on('error', () => {})
+    }
+    return this.#session
   }
+
+  #unwrap<Result>(outcome: Outcome<Result>): Result {
+    if ('result' in outcome) return outcome.result
+    throw new CliError(
+      exitCodes.failure,
+      `etcd at ${this.#options.url} has rejected the request: ${outcome.message}`,
+    )
+  }
+}
+
+function toFrame(message: Uint8Array): Buffer {
+  const header = Buffer.alloc(frameHeader.bytes)
+  header.writeUInt32BE(message.length, frameHeader.lengthOffset)
+  return Buffer.concat([header, message])
 }

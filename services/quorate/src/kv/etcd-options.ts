@@ -1,4 +1,4 @@
-// The options with which `quorate kv import` reaches an etcd.
+// The options that tell `quorate kv import` how to reach an etcd cluster, and what to copy from it.
 
 import { readFileSync } from 'node:fs'
 import {
@@ -8,7 +8,26 @@ import {
   UsageError,
 } from '@quorate/server/internal/command-line'
 
-const heading = 'etcd:'
+export interface EtcdOptions {
+  readonly url: string
+
+  /** The prefix of the keys to copy. An empty prefix selects all keys. */
+  readonly prefix: string
+
+  /** The identity that will own the imported leases. */
+  readonly leaseOwner: string | undefined
+
+  /** Whether to first delete the store's existing keys with the prefix. */
+  readonly replace: boolean
+
+  /** The contents of the TLS files, in PEM. */
+  readonly tls: Readonly<Record<'ca' | 'cert' | 'key', string | undefined>>
+
+  readonly user: { readonly name: string; readonly password: string } | null
+}
+
+/** Groups the options in the help, and thereby also marks them as requiring `--from-etcd`. */
+const helpHeading = 'etcd:'
 
 export function addEtcdOptions(command: AnyCommand): void {
   const options = [
@@ -24,7 +43,8 @@ export function addEtcdOptions(command: AnyCommand): void {
     new Option('--etcd-user <name>', 'user of etcd'),
     new Option('--etcd-password-file <file>', 'file that contains the password of this user'),
   ]
-  for (const option of options) command.addOption(option.helpGroup(heading))
+
+  for (const option of options) command.addOption(option.helpGroup(helpHeading))
 }
 
 function parseUrl(text: string): string {
@@ -32,60 +52,58 @@ function parseUrl(text: string): string {
   throw new InvalidArgumentError('It must be a URL such as https://10.0.0.1:2379.')
 }
 
-export interface EtcdOptions {
-  readonly url: string
-  readonly prefix: string
-  readonly leaseOwner: string | undefined
-  readonly replaces: boolean
-  /** In PEM. */
-  readonly tls: { readonly [Name in 'ca' | 'cert' | 'key']: string | undefined }
-  readonly user: { readonly name: string; readonly password: string } | null
-}
-
 /**
- * Returns `null` without `--from-etcd`.
+ * Validates the options and reads the files that they name. Returns `null` if `--from-etcd` was not given.
  *
- * @throws {UsageError} an option lacks its partner, or a file cannot be read
+ * @throws {UsageError} if an option requires another one that is missing, or a file cannot be read
  */
 export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
-  const given = command.opts() as Readonly<Record<string, string | undefined>>
-  const {
-    fromEtcd: url,
-    etcdPrefix: prefix = '',
-    etcdCa,
-    etcdCert,
-    etcdKey,
-    etcdUser,
-    etcdPasswordFile,
-  } = given
+  const values = command.opts() as Readonly<Record<string, string | undefined>>
+
+  const { fromEtcd: url, etcdPrefix: prefix = '', leaseOwner } = values
   if (url === undefined) {
-    const stray = command.options.find(
-      (each) => each.helpGroupHeading === heading && each.attributeName() in given,
-    )
-    if (stray !== undefined) throw new UsageError(`${stray.long} needs --from-etcd.`)
+    checkNoEtcdOptions(command)
     return null
   }
+
+  const { etcdCa, etcdCert, etcdKey, etcdUser, etcdPasswordFile } = values
   if ((etcdCert === undefined) !== (etcdKey === undefined)) {
     throw new UsageError('--etcd-cert and --etcd-key must be given together.')
   }
   if ((etcdUser === undefined) !== (etcdPasswordFile === undefined)) {
     throw new UsageError('--etcd-user and --etcd-password-file must be given together.')
   }
-  const [ca, cert, key, password = ''] = [etcdCa, etcdCert, etcdKey, etcdPasswordFile].map(readOption)
-  const user = etcdUser === undefined ? null : { name: etcdUser, password: password.replace(/\r?\n$/, '') }
-  return {
-    url,
-    prefix,
-    leaseOwner: given['leaseOwner'],
-    replaces: 'replace' in given,
-    tls: { ca, cert, key },
-    user,
+
+  const tls = {
+    ca: readOptionalFile(etcdCa),
+    cert: readOptionalFile(etcdCert),
+    key: readOptionalFile(etcdKey),
+  }
+  const user = etcdUser === undefined ? null : { name: etcdUser, password: readPassword(etcdPasswordFile) }
+  return { url, prefix, leaseOwner, replace: 'replace' in values, tls, user }
+}
+
+function checkNoEtcdOptions(command: AnyCommand): void {
+  const values = command.opts()
+
+  for (const option of command.options) {
+    if (option.helpGroupHeading === helpHeading && option.attributeName() in values) {
+      throw new UsageError(`${option.long} needs --from-etcd.`)
+    }
   }
 }
 
-function readOption(path: string | undefined): string | undefined {
+/** Reads a password file, without its final newline. */
+function readPassword(path: string | undefined): string {
+  const content = readOptionalFile(path) ?? ''
+  return content.replace(/\r?\n$/, '')
+}
+
+function readOptionalFile(path: string | undefined): string | undefined {
+  if (path === undefined) return undefined
+
   try {
-    return path === undefined ? undefined : readFileSync(path, 'utf8')
+    return readFileSync(path, 'utf8')
   } catch (error) {
     throw new UsageError(`Cannot read ${path}: ${(error as Error).message}`)
   }

@@ -1,17 +1,35 @@
-// `quorate kv follow`: keeps files equal to keys, and tells their reader about changes.
+// Defines `quorate kv follow`, which mirrors the keys with a prefix into the files of a folder (see
+// mirror.ts). After each change it can run a hook, a shell command that tells an application to reload them.
 
-import { spawn } from 'node:child_process'
-import { addAbortListener, EventEmitter, once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ServiceError, StoreClient, type TrackedChanges } from '@quorate/client'
-import type { Io } from '@quorate/server/internal/command-line'
-import { type Command, plain, UsageError } from '@quorate/server/internal/command-line'
-import { announceWait, durationUpTo } from '@quorate/server/internal/commands'
+import { StoreClient, type TrackedChanges } from '@quorate/client'
+import { type Command, type Io, plain, UsageError } from '@quorate/server/internal/command-line'
+import { durationUpTo } from '@quorate/server/internal/commands'
 import { withClient } from '../connection.ts'
+import { hasErrorCode } from '../errors.ts'
+import { formatCount } from '../text.ts'
+import { Hook } from './hook.ts'
 import { Mirror } from './mirror.ts'
 
-export function followCommand(group: Command, io: Io): void {
-  group
+/** Values by the path of their file, which is the key without the prefix. */
+type Values = ReadonlyMap<string, string | Uint8Array>
+
+interface FollowOptions {
+  readonly prefix: string
+  readonly folder: string
+  readonly hook: Hook | null
+}
+
+const defaultHookTimeoutMs = 120_000
+const hookTimeoutDaysMax = 1
+const connectRetryDelayMs = 1_000
+
+/** How often to look for files that were edited or deleted behind our back. */
+const repairIntervalMs = 5_000
+
+export function addFollowCommand(parent: Command, io: Io): void {
+  parent
     .command('follow')
     .description('keep the files of a folder equal to the keys with a prefix, until Ctrl-C')
     .argument('<prefix>', 'ends with a slash. The rest of each key is the path of its file')
@@ -20,152 +38,123 @@ export function followCommand(group: Command, io: Io): void {
     .option(
       '--exec-timeout <duration>',
       'kill and repeat a command that takes longer; default: 2m',
-      durationUpTo(1),
+      durationUpTo(hookTimeoutDaysMax),
     )
-    .action((prefix, { to, exec, execTimeout = 120_000 }, self) => {
+    .action((prefix, { to: folder, exec, execTimeout = defaultHookTimeoutMs }, self) => {
       if (!prefix.endsWith('/')) throw new UsageError('PREFIX must end with a slash, as in nginx/.')
       if (execTimeout === 0) throw new UsageError('--exec-timeout must be a positive duration (got 0).')
+
       const hook = exec === undefined ? null : new Hook(exec, execTimeout, io)
-      return withClient(
-        StoreClient,
-        self,
-        io,
-        async (client) => {
-          const mirror = new Mirror(to, prefix)
-          let known = new Map<string, string>()
-          for await (const values of followValues(client, prefix, hook, io)) {
-            const { changed, rejections } = mirror.update(values)
-            for (const [path, reason] of rejections) {
-              if (known.get(path) !== reason) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
-            }
-            known = rejections
-            if (changed > 0) await io.out(`Updated ${changed} ${changed === 1 ? 'file' : 'files'}`)
-            if (mirror.isUnsettled && (hook === null || (await hook.run()))) mirror.settle()
-          }
-        },
-        { role: 'reader', prefixes: { keys: [prefix] } },
-      )
+      const follow = (client: StoreClient) => mirrorKeys(client, { prefix, folder, hook }, io)
+      return withClient(StoreClient, self, io, follow, { role: 'reader', prefixes: { keys: [prefix] } })
     })
 }
 
-/**
- * Pause between attempts to reach the group at the start, and after a command's first failure, in
- * milliseconds.
- */
-const retryMs = 1_000
-/** The pause doubles with each further failure of the command, up to this. */
-const retryMsMax = 60_000
-/** Pause between two searches for edited and deleted files, in milliseconds. */
-const repairMs = 5_000
-
-/**
- * Yields the values of all keys by their paths, and again after each transaction. Transactions that arrive
- * while the caller is busy are joined, so it never falls behind. The map continues to change, so read it
- * immediately. Also yields them when a failed command is due again, or else after `repairMs`.
- */
-async function* followValues(
+async function mirrorKeys(
   client: StoreClient,
-  prefix: string,
-  hook: Hook | null,
+  { prefix, folder, hook }: FollowOptions,
   io: Io,
-): AsyncGenerator<ReadonlyMap<string, string | Uint8Array>> {
-  const values = new Map<string, string | Uint8Array>()
-  const news = new EventEmitter()
-  let hasNews = true
-  let failure: Error | null = null
-  const take = ({ differences }: Pick<TrackedChanges, 'differences'>): void => {
-    for (const { key, value: found } of differences) {
-      if (found === undefined) values.delete(key.slice(prefix.length))
-      else values.set(key.slice(prefix.length), found.value)
-    }
-    hasNews = true
-    news.emit('news')
-  }
-  const fail = (error: Error): void => {
-    failure = error
-    news.emit('news')
-  }
-  const { entries } = await untilAvailable(() => client.track({ prefix }, take, fail), io)
-  take({ differences: entries.map((value) => ({ key: value.key, value })) })
+): Promise<void> {
+  const mirror = new Mirror(folder, prefix)
+  const tracker = await ValueTracker.start(client, prefix, io)
+  let reportedRejections = new Map<string, string>()
+
   for (;;) {
-    if (failure !== null) throw failure
-    if (hasNews) {
-      hasNews = false
-      yield values
-    } else {
-      const timer = setTimeout(take, hook?.retryMs ?? repairMs, { differences: [] })
-      await once(news, 'news', { signal: io.signal }).finally(() => clearTimeout(timer))
+    // Even if no key changes, wake up to retry a failed hook or to repair the files.
+    const values = await tracker.waitForChange(hook?.retryDelayMs ?? repairIntervalMs)
+    const { changed, rejections } = mirror.update(values)
+
+    for (const [path, reason] of rejections) {
+      const isNew = reportedRejections.get(path) !== reason
+      if (isNew) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
+    }
+    reportedRejections = rejections
+    if (changed > 0) await io.out(`Updated ${formatCount(changed, 'file')}`)
+
+    // The mirror stays unsettled until the hook succeeds, even across restarts.
+    if (mirror.isUnsettled) {
+      const hasSucceeded = hook === null || (await hook.run())
+      if (hasSucceeded) mirror.settle()
     }
   }
 }
 
-/** A host may boot while the group is away. Its applications then start with the files that it has. */
-async function untilAvailable<Result>(ask: () => Promise<Result>, io: Io): Promise<Result> {
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      return await ask()
-    } catch (error) {
-      if (!(error instanceof ServiceError && error.code === 'unavailable') || io.signal.aborted) throw error
-      if (isFirst) io.problem(`${error.message}. The files stay as they are until the group responds`)
+/**
+ * An in-memory copy of the keys with a prefix. Transactions that arrive while the caller is busy are merged,
+ * so that a slow caller never builds up a backlog.
+ */
+class ValueTracker {
+  readonly #prefix: string
+  readonly #signal: AbortSignal
+  readonly #values = new Map<string, string | Uint8Array>()
+  readonly #events = new EventEmitter()
+  #hasUnseenChanges = false
+  #failure: Error | null = null
+
+  private constructor(prefix: string, signal: AbortSignal) {
+    this.#prefix = prefix
+    this.#signal = signal
+  }
+
+  /** Loads the current values, which count as the first change. */
+  static async start(client: StoreClient, prefix: string, io: Io): Promise<ValueTracker> {
+    const tracker = new ValueTracker(prefix, io.signal)
+    const onChanges = ({ differences }: TrackedChanges): void => tracker.#apply(differences)
+    const onFailure = (error: Error): void => tracker.#fail(error)
+
+    const { entries } = await retryUntilAvailable(() => client.track({ prefix }, onChanges, onFailure), io)
+    tracker.#apply(entries.map((entry) => ({ key: entry.key, value: entry })))
+    return tracker
+  }
+
+  /**
+   * Returns the values once they have changed since the previous call, or after `timeoutMs` at the latest.
+   * The map is updated in place, so the caller must read it immediately.
+   */
+  async waitForChange(timeoutMs: number): Promise<Values> {
+    if (!this.#hasUnseenChanges && this.#failure === null) {
+      const timer = setTimeout(() => this.#events.emit('wake'), timeoutMs)
+      await once(this.#events, 'wake', { signal: this.#signal }).finally(() => clearTimeout(timer))
     }
-    await sleep(retryMs, undefined, { signal: io.signal })
-  }
-}
+    if (this.#failure !== null) throw this.#failure
 
-/** The command of `--exec`. */
-class Hook {
-  /** Time until a failed command runs again, in milliseconds; `null` unless the last run has failed. */
-  retryMs: number | null = null
-  readonly #command: string
-  readonly #timeoutMs: number
-  readonly #io: Io
-
-  constructor(command: string, timeoutMs: number, io: Io) {
-    this.#command = command
-    this.#timeoutMs = timeoutMs
-    this.#io = io
+    this.#hasUnseenChanges = false
+    return this.#values
   }
 
-  /** Returns whether the command has succeeded. */
-  async run(): Promise<boolean> {
-    const failure = await this.#attempt()
-    this.retryMs = failure === null ? null : Math.min(2 * (this.retryMs ?? retryMs / 2), retryMsMax)
-    if (this.retryMs !== null) {
-      this.#io.problem(`The command has failed (${failure}). It runs again in ${this.retryMs / 1000} s`)
-    }
-    return failure === null
-  }
-
-  /** Returns how the command has failed; `null` if it has succeeded. */
-  async #attempt(): Promise<string | null> {
-    const { signal } = this.#io
-    signal.throwIfAborted()
-    // The command has no use for the access token.
-    const { QUORATE_TOKEN: _token, ...env } = process.env
-    // With its own process group, its children can be killed, too.
-    const child = spawn('sh', ['-c', this.#command], {
-      env,
-      stdio: ['ignore', 'inherit', 'inherit'],
-      detached: true,
-    })
-    const kill = (name: NodeJS.Signals): boolean => {
-      try {
-        return process.kill(-(child.pid as number), name)
-      } catch (error) {
-        this.#io.problem(`The command (pid ${child.pid}) cannot be stopped: ${(error as Error).message}`)
-        return false
+  #apply(differences: TrackedChanges['differences']): void {
+    for (const { key, value: entry } of differences) {
+      const path = key.slice(this.#prefix.length)
+      if (entry === undefined) {
+        this.#values.delete(path)
+      } else {
+        this.#values.set(path, entry.value)
       }
     }
-    let isLate = false
-    const timer = setTimeout(() => {
-      isLate = kill('SIGKILL')
-    }, this.#timeoutMs)
-    using _stop = addAbortListener(signal, () => kill('SIGTERM'))
-    using _wait = announceWait(this.#io, () => 'the command. No file changes until it ends')
-    const [code, by] = await once(child, 'exit', { signal }).finally(() => clearTimeout(timer))
-    if (code === 0) return null
-    return isLate
-      ? `killed after ${this.#timeoutMs / 1000} s: see --exec-timeout`
-      : (by ?? `exit code ${code}`)
+
+    this.#hasUnseenChanges = true
+    this.#events.emit('wake')
+  }
+
+  #fail(error: Error): void {
+    this.#failure = error
+    this.#events.emit('wake')
+  }
+}
+
+/**
+ * Retries indefinitely, because a host may boot during an outage. Its applications then start with the
+ * existing files.
+ */
+async function retryUntilAvailable<Result>(request: () => Promise<Result>, io: Io): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request()
+    } catch (error) {
+      if (!hasErrorCode(error, 'unavailable') || io.signal.aborted) throw error
+      if (attempt === 1) io.problem(`${error.message}. The files stay as they are until the group responds`)
+    }
+
+    await sleep(connectRetryDelayMs, undefined, { signal: io.signal })
   }
 }

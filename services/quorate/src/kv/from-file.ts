@@ -1,36 +1,64 @@
-// Reads the files that `quorate kv export` writes.
+// Parses the files that `quorate kv export` writes, which have one JSON object per line and key.
 
 import { isUtf8 } from 'node:buffer'
 import type { KeyContent } from '@quorate/client'
 import { CliError } from '@quorate/server/internal/command-line'
 import { keyContent } from '@quorate/store/internal'
+import { exitCodes } from '../errors.ts'
 
-/** Checks the whole file before anything is changed. */
-export function parseLines(data: Uint8Array, source: string): KeyContent[] {
+/**
+ * Parses and validates a whole file, so that an invalid line is found before anything is imported.
+ *
+ * @param source names the file in error messages
+ * @throws {CliError} if the file is invalid, or has no keys
+ */
+export function parseExportFile(data: Uint8Array, source: string): KeyContent[] {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
-  if (!isUtf8(bytes)) throw new CliError(1, `${source} must be UTF-8, as "quorate kv export" writes it`)
-  const contents: KeyContent[] = []
-  // The file may be too long for one string.
-  for (let [start, number] = [0, 1]; start < bytes.length; number++) {
-    const end = bytes.indexOf('\n', start) + 1 || bytes.length
-    const line = bytes.toString('utf8', start, end)
-    if (line.trim() !== '') contents.push(parseLine(line, `${source}, line ${number}`))
-    start = end
+  if (!isUtf8(bytes)) {
+    throw new CliError(exitCodes.failure, `${source} must be UTF-8, as "quorate kv export" writes it`)
   }
-  if (contents.length === 0) throw new CliError(1, `${source} has no keys`)
-  return contents
+
+  const entries: KeyContent[] = []
+  let lineNumber = 0
+  for (const line of decodeLines(bytes)) {
+    lineNumber += 1
+    if (line.trim() !== '') entries.push(parseLine(line, `${source}, line ${lineNumber}`))
+  }
+
+  if (entries.length === 0) throw new CliError(exitCodes.failure, `${source} has no keys`)
+  return entries
 }
 
-function parseLine(line: string, place: string): KeyContent {
-  const fail = (problem: string): never => {
-    throw new CliError(1, `${place}: ${problem}. A line looks like {"key":"app/size","value":"10"}`)
+/** Decodes one line at a time, because the whole file may exceed the maximum length of a string. */
+function* decodeLines(bytes: Buffer): Generator<string> {
+  let start = 0
+
+  while (start < bytes.length) {
+    const newline = bytes.indexOf('\n', start)
+    const end = newline === -1 ? bytes.length : newline + 1
+    yield bytes.toString('utf8', start, end)
+    start = end
   }
+}
+
+function parseLine(line: string, location: string): KeyContent {
   let json: unknown
   try {
     json = JSON.parse(line)
   } catch (error) {
-    fail((error as Error).message)
+    throw invalidLineError(location, (error as Error).message)
   }
-  const { data, error } = keyContent.safeParse(json)
-  return data ?? fail(error.issues.map(({ path, message }) => [...path, message].join(': ')).join('; '))
+
+  const result = keyContent.safeParse(json)
+  if (result.success) return result.data
+
+  const problems = result.error.issues.map(({ path, message }) => [...path, message].join(': '))
+  throw invalidLineError(location, problems.join('; '))
+}
+
+function invalidLineError(location: string, problem: string): CliError {
+  return new CliError(
+    exitCodes.failure,
+    `${location}: ${problem}. A line looks like {"key":"app/size","value":"10"}`,
+  )
 }

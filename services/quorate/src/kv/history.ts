@@ -1,100 +1,151 @@
-// `quorate kv history`, `rollback` and `compact`.
+// Defines the commands that work with the history of keys: `quorate kv history`, `rollback` and `compact`.
+//
+// A key's history lists its changes from the newest to the oldest. A change with the value `null` is a
+// deletion.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
-import type { Io } from '@quorate/server/internal/command-line'
-import { CliError, type Command, table, wholeNumber } from '@quorate/server/internal/command-line'
+import { CliError, type Command, type Io, table, wholeNumber } from '@quorate/server/internal/command-line'
 import { collect, withClient } from '../connection.ts'
+import { exitCodes } from '../errors.ts'
+import { formatTimestamp, jsonHelp } from '../text.ts'
 import { describeValue } from './output.ts'
 
-const json = ['--json', 'print one JSON object per line'] as const
-const positive = wholeNumber({ min: 1 })
+interface Rollback {
+  readonly latest: KeyRevision
 
-export function historyCommands(group: Command, io: Io): void {
-  group
+  /** The value to return to. */
+  readonly target: Pick<KeyRevision, 'value' | 'encoding'>
+}
+
+const defaultHistoryLength = 20
+const parsePositive = wholeNumber({ min: 1 })
+
+export function addHistoryCommand(parent: Command, io: Io): void {
+  parent
     .command('history')
     .description('show when a key was changed, and by whom, the newest change first')
     .argument('<key>')
-    .option('--limit <n>', 'show at most N changes', positive, 20)
-    .option(...json)
+    .option('--limit <n>', 'show at most N changes', parsePositive, defaultHistoryLength)
+    .option('--json', jsonHelp)
     .action((key, { json, limit }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const changes = await collect(client.history(key), limit)
-        if (changes.length === 0) rejectUnknown(key)
-        const lines = json
-          ? changes.map((change) => JSON.stringify(change))
-          : table([['REVISION', 'TIME', 'BY', 'VALUE'], ...changes.map(showChange)]).split('\n')
+        if (changes.length === 0) throw noHistoryError(key)
+
+        const lines = json ? changes.map((change) => JSON.stringify(change)) : formatHistoryLines(changes)
         for (const line of lines) await io.out(line)
       }),
     )
+}
 
-  group
+export function addRollbackCommand(parent: Command, io: Io): void {
+  parent
     .command('rollback')
     .description('undo the last change of a key, or return it to an earlier revision')
     .argument('<key>')
-    .option('--to <n>', 'a revision that "quorate kv history" shows', positive)
-    .option(...json)
+    .option('--to <n>', 'a revision that "quorate kv history" shows', parsePositive)
+    .option('--json', jsonHelp)
     .action((key, { json, to }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        const { last, wanted } = await findRollback(client.history(key), key, to)
-        // Nobody's change may be lost between reading the history and now.
-        const condition = last.value === null ? 'absent' : last.revision
-        const { value, encoding } = wanted
-        if (value === null) {
-          await client.delete(key, { condition })
-          return io.out(json ? JSON.stringify({ key, revision: null }) : `${key}: deleted`)
-        }
-        const revision = await client.put(key, decodeValue({ value, encoding }), {
-          condition,
-          keepLease: true,
-        })
-        await io.out(json ? JSON.stringify({ key, revision }) : `${key}: revision ${revision}`)
+        const rollback =
+          to === undefined ? await planUndo(client, key) : await planRollbackTo(client, key, to)
+        const revision = await applyRollback(client, key, rollback)
+
+        const message = revision === null ? `${key}: deleted` : `${key}: revision ${revision}`
+        await io.out(json ? JSON.stringify({ key, revision }) : message)
       }),
     )
+}
 
-  group
+export function addCompactCommand(parent: Command, io: Io): void {
+  parent
     .command('compact')
     .description('drop the history of all keys, to make room. The current values stay')
-    .option('--revision <n>', 'keep the history from this revision on (default: the current one)', positive)
-    .option(...json)
+    .option(
+      '--revision <n>',
+      'keep the history from this revision on (default: the current one)',
+      parsePositive,
+    )
+    .option('--json', jsonHelp)
     .option('--dry-run', 'only check the revision, and show it')
     .action(({ json, revision, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const compacted = await client.compact(revision, { dryRun })
-        const text = dryRun ? 'Would drop the history before' : 'The history now starts at'
-        await io.out(json ? JSON.stringify({ compacted }) : `${text} revision ${compacted}`)
+
+        if (json) return io.out(JSON.stringify({ compacted }))
+        if (dryRun) return io.out(`Would drop the history before revision ${compacted}`)
+        return io.out(`The history now starts at revision ${compacted}`)
       }),
     )
 }
 
-function showChange({ revision, timeMs, by, value, encoding }: KeyRevision): string[] {
-  const gone = by === null ? '(expired)' : '(deleted)'
-  const time = new Date(timeMs).toISOString().replace(/\.\d+/, '')
-  return [`${revision}`, time, by ?? '-', value === null ? gone : describeValue({ value, encoding })]
+function formatHistoryLines(changes: readonly KeyRevision[]): string[] {
+  const header = ['REVISION', 'TIME', 'BY', 'VALUE']
+  const rows = changes.map((change) => [
+    `${change.revision}`,
+    formatTimestamp(change.timeMs),
+    change.by ?? '-',
+    describeChange(change),
+  ])
+
+  return table([header, ...rows]).split('\n')
 }
 
-function rejectUnknown(key: string): never {
-  throw new CliError(3, `There is no key '${key}', and no history of it`)
+function describeChange({ by, value, encoding }: KeyRevision): string {
+  if (value !== null) return describeValue({ value, encoding })
+  return by === null ? '(expired)' : '(deleted)'
 }
 
-/**
- * Returns the last change of a key, and what the key was at revision `to`. Default: before the last change.
- */
-async function findRollback(
-  history: AsyncIterable<KeyRevision>,
-  key: string,
-  to: number | undefined,
-): Promise<{ last: KeyRevision; wanted: Pick<KeyRevision, 'value' | 'encoding'> }> {
-  let last: KeyRevision | undefined
-  for await (const change of history) {
-    last ??= change
-    if (to === undefined ? change !== last : change.revision === to) return { last, wanted: change }
-    if (to === undefined && change.created) return { last, wanted: { value: null } }
-    if (to !== undefined && change.revision < to) break
+/** Plans to undo the key's latest change. */
+async function planUndo(client: StoreClient, key: string): Promise<Rollback> {
+  let latest: KeyRevision | undefined
+
+  for await (const change of client.history(key)) {
+    if (latest !== undefined) return { latest, target: change }
+
+    // Undoing a key's creation deletes it, and needs no earlier revision.
+    latest = change
+    if (latest.created) return { latest, target: { value: null } }
   }
-  if (last === undefined) rejectUnknown(key)
-  const problem = to === undefined ? 'no earlier revision' : `no revision ${to}`
-  throw new CliError(
-    3,
-    `The history of '${key}' has ${problem}. "quorate kv history" shows what was not compacted`,
-  )
+
+  if (latest === undefined) throw noHistoryError(key)
+  throw missingRevisionError(`The history of '${key}' has no earlier revision`)
+}
+
+async function planRollbackTo(client: StoreClient, key: string, revision: number): Promise<Rollback> {
+  let latest: KeyRevision | undefined
+
+  for await (const change of client.history(key)) {
+    latest ??= change
+    if (change.revision === revision) return { latest, target: change }
+    if (change.revision < revision) break
+  }
+
+  if (latest === undefined) throw noHistoryError(key)
+  throw missingRevisionError(`The history of '${key}' has no revision ${revision}`)
+}
+
+/** Returns the key's new revision, or `null` if the rollback deleted it. */
+async function applyRollback(
+  client: StoreClient,
+  key: string,
+  { latest, target }: Rollback,
+): Promise<number | null> {
+  // Fail rather than overwrite a change that somebody made after we read the history.
+  const condition = latest.value === null ? 'absent' : latest.revision
+
+  const { value, encoding } = target
+  if (value === null) {
+    await client.delete(key, { condition })
+    return null
+  }
+  return client.put(key, decodeValue({ value, encoding }), { condition, keepLease: true })
+}
+
+function noHistoryError(key: string): CliError {
+  return new CliError(exitCodes.notFound, `There is no key '${key}', and no history of it`)
+}
+
+function missingRevisionError(message: string): CliError {
+  return new CliError(exitCodes.notFound, `${message}. "quorate kv history" shows what was not compacted`)
 }

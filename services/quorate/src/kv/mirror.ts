@@ -1,8 +1,14 @@
-// A folder whose files equal keys. Any client with the right prefix can choose the names, so they count as
-// hostile.
+// A mirror is a folder that has one file for each key with a given prefix. Any client with access to the
+// prefix can choose the keys, so their paths are treated as hostile: they must not leave the folder or lead
+// through a symlink.
 //
-// The folder `.quorate` within it has the list of the files that came from keys. No other file is ever
-// deleted, and the file of a key is deleted even if the key has gone while no process ran.
+// The subfolder `.quorate` holds the manifest, which lists the files that came from keys. It ensures that no
+// other file is ever deleted, and that a key's file is deleted even if the key disappeared while no process
+// was running.
+//
+// A mirror is unsettled from the moment a file changes until the caller confirms, with `settle`, that it has
+// notified the files' reader. The manifest records this as well, so that a crash cannot lose the
+// notification.
 
 import {
   closeSync,
@@ -25,47 +31,62 @@ import {
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { CliError } from '@quorate/server/internal/command-line'
+import { exitCodes } from '../errors.ts'
 
-const ownFolder = '.quorate'
-
-/** Longest name of a file, in bytes. */
-const nameBytesMax = 255
-
-/** Resolution of the timestamps of the coarsest file systems, in milliseconds. */
-const timestampMs = 2_000
+type Value = string | Uint8Array
 
 interface Manifest {
   readonly prefix: string
   readonly files: readonly string[]
-  /** True from the first change of a file until `settle`. */
   readonly isUnsettled: boolean
 }
 
+export interface UpdateResult {
+  /** The number of files that were written or deleted. */
+  readonly changed: number
+
+  /** The paths that could not be written, each with the reason. */
+  readonly rejections: Map<string, string>
+}
+
+/** For each path that is about to change, the temporary file that holds its new content. */
+type StagedFiles = Map<string, string>
+
+const stateFolderName = '.quorate'
+const reservedNames = ['', '.', '..', stateFolderName]
+const fileNameBytesMax = 255
+
+/** The timestamp resolution of the coarsest file systems. */
+const timestampResolutionMs = 2_000
+
 export class Mirror {
   readonly #root: string
+  readonly #stateFolder: string
+  readonly #stagingFolder: string
   readonly #manifestPath: string
-  readonly #staging: string
   #manifest: Manifest
-  /**
-   * The files that were found to equal their values, so that they are not read again while both stay the
-   * same.
-   */
-  readonly #equal = new Map<string, { readonly value: string | Uint8Array; readonly stamp: string }>()
 
-  /** @throws {CliError} the folder follows another prefix */
+  /**
+   * Files that are known to match their value, and need not be read again until either of the two changes.
+   */
+  readonly #verified = new Map<string, { readonly value: Value; readonly fingerprint: string }>()
+
+  /** @throws {CliError} if the folder already mirrors another prefix */
   constructor(root: string, prefix: string) {
-    const own = join(root, ownFolder)
     this.#root = root
-    this.#manifestPath = join(own, 'files.json')
-    this.#staging = join(own, 'new')
+    this.#stateFolder = join(root, stateFolderName)
+    this.#stagingFolder = join(this.#stateFolder, 'new')
+    this.#manifestPath = join(this.#stateFolder, 'files.json')
+
     this.#ensureFolders()
     this.#manifest = existsSync(this.#manifestPath)
       ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
       : { prefix, files: [], isUnsettled: false }
+
     if (this.#manifest.prefix !== prefix) {
       throw new CliError(
-        1,
-        `${root} follows the prefix '${this.#manifest.prefix}'. Use another folder, or delete ${own}`,
+        exitCodes.failure,
+        `${root} follows the prefix '${this.#manifest.prefix}'. Use another folder, or delete ${this.#stateFolder}`,
       )
     }
   }
@@ -76,162 +97,224 @@ export class Mirror {
   }
 
   settle(): void {
-    this.#save({ isUnsettled: false })
+    this.#saveManifest({ isUnsettled: false })
   }
 
   /**
-   * Makes the files equal to `values`, also if somebody has edited or deleted them. First writes all
-   * new contents, so that a full disk changes no file.
+   * Makes the files match `values`, even if somebody has edited or deleted them.
    *
-   * @param values by their path within the folder
-   * @returns the number of changed files, and the reason for each path that cannot be a file
+   * @param values the content of each file, by its path within the folder
    */
-  update(values: ReadonlyMap<string, string | Uint8Array>): {
-    changed: number
-    rejections: Map<string, string>
-  } {
-    const rejections = findUnusable([...values.keys()])
-    const wanted = new Map([...values].filter(([path]) => !rejections.has(path)))
-    const obsolete = this.#manifest.files.filter((path) => !wanted.has(path))
-    const leaving = new Set(obsolete)
-    this.#ensureFolders()
-    rmSync(this.#staging, { recursive: true, force: true })
-    mkdirSync(this.#staging)
-    const staged = new Map<string, string>()
-    for (const [path, value] of wanted) {
-      const obstacle = this.#findObstacle(path, leaving) ?? this.#stage(path, value, staged)
-      if (obstacle !== null) rejections.set(path, obstacle)
+  update(values: ReadonlyMap<string, Value>): UpdateResult {
+    const rejections = findInvalidPaths([...values.keys()])
+    const validValues = new Map([...values].filter(([path]) => !rejections.has(path)))
+    const obsolete = new Set(this.#manifest.files.filter((path) => !validValues.has(path)))
+
+    // Stage all new contents before touching any file, so that a full disk leaves the mirror as it was.
+    this.#resetStagingFolder()
+    const staged: StagedFiles = new Map()
+    for (const [path, value] of validValues) {
+      let rejection = this.#findObstacle(path, obsolete)
+      if (rejection === null) rejection = this.#stageIfChanged(path, value, staged)
+      if (rejection !== null) rejections.set(path, rejection)
     }
-    for (const path of rejections.keys()) wanted.delete(path)
-    // A file that could not be replaced is still deleted with its key.
-    const outdated = this.#manifest.files.filter((path) => rejections.has(path) && !leaving.has(path))
-    const files = [...wanted.keys(), ...outdated]
-    const changed = obsolete.length + staged.size
-    if (changed > 0) this.#save({ files: [...obsolete, ...files], isUnsettled: true })
-    const needed = new Set(files.flatMap(listFolders))
-    for (const path of obsolete) this.#remove(path, needed)
-    for (const [path, source] of staged) {
-      mkdirSync(dirname(join(this.#root, path)), { recursive: true })
-      // This replaces a symbolic link, and does not follow it.
-      renameSync(source, join(this.#root, path))
+
+    // A file that could not be replaced stays in the manifest, so that it is still deleted along with its
+    // key.
+    const accepted = [...validValues.keys()].filter((path) => !rejections.has(path))
+    const stale = this.#manifest.files.filter((path) => rejections.has(path) && !obsolete.has(path))
+    this.#commit([...accepted, ...stale], obsolete, staged)
+
+    return { changed: obsolete.size + staged.size, rejections }
+  }
+
+  /** Deletes the obsolete files, moves the staged ones into place, and records `files` in the manifest. */
+  #commit(files: readonly string[], obsolete: ReadonlySet<string>, staged: StagedFiles): void {
+    // List both the old and the new files first, so that a crash halfway through cannot orphan any of them.
+    if (obsolete.size > 0 || staged.size > 0) {
+      this.#saveManifest({ files: [...obsolete, ...files], isUnsettled: true })
     }
+
+    const neededFolders = new Set(files.flatMap(listAncestors))
+    for (const path of obsolete) this.#remove(path, neededFolders)
+
+    for (const [path, stagedPath] of staged) {
+      const target = this.#resolve(path)
+      mkdirSync(dirname(target), { recursive: true })
+
+      // If the target is a symlink, renaming replaces it rather than following it.
+      renameSync(stagedPath, target)
+    }
+
     if (!isDeepStrictEqual(files, this.#manifest.files) || !existsSync(this.#manifestPath)) {
-      this.#save({ files })
+      this.#saveManifest({ files })
     }
-    for (const path of obsolete) this.#equal.delete(path)
-    return { changed, rejections }
+    for (const path of obsolete) this.#verified.delete(path)
   }
 
   #ensureFolders(): void {
-    const own = dirname(this.#staging)
     mkdirSync(this.#root, { recursive: true })
-    if (look(own) === undefined) mkdirSync(own, 0o700)
-    if (!look(own)?.isDirectory()) throw new CliError(1, `${own} must be a folder. Delete it`)
+    if (lstatIfExists(this.#stateFolder) === undefined) mkdirSync(this.#stateFolder, 0o700)
+
+    if (!lstatIfExists(this.#stateFolder)?.isDirectory()) {
+      throw new CliError(exitCodes.failure, `${this.#stateFolder} must be a folder. Delete it`)
+    }
   }
 
-  #hasValue(path: string, { ino, size, ctimeMs }: Stats, value: string | Uint8Array): boolean {
-    const stamp = `${ino} ${size} ${ctimeMs}`
-    const known = this.#equal.get(path)
-    if (known?.value === value && known.stamp === stamp) return true
-    if (
-      size !== Buffer.byteLength(value) ||
-      !Buffer.from(value).equals(readFileSync(join(this.#root, path)))
-    ) {
-      return false
+  #resetStagingFolder(): void {
+    this.#ensureFolders()
+    rmSync(this.#stagingFolder, { recursive: true, force: true })
+    mkdirSync(this.#stagingFolder)
+  }
+
+  /**
+   * Returns why no file can be written at `path` even after the obsolete files are gone, or `null` if one
+   * can.
+   */
+  #findObstacle(path: string, obsolete: ReadonlySet<string>): string | null {
+    for (const ancestor of listAncestors(path)) {
+      const stats = lstatIfExists(this.#resolve(ancestor))
+      if (stats?.isDirectory()) continue
+
+      // The ancestor will be created afresh, so nothing below it can be in the way.
+      if (stats === undefined || obsolete.has(ancestor)) return null
+
+      return stats.isSymbolicLink() ? `${ancestor} is a symbolic link` : `${ancestor} is not a folder`
     }
-    // Timestamps are coarse, so a file that has just changed can change again without a new one.
-    if (Date.now() - ctimeMs > timestampMs) this.#equal.set(path, { value, stamp })
+
+    if (this.#isFolder(path) && !this.#willBeRemoved(path, obsolete)) return 'a folder has this name'
+    return null
+  }
+
+  #willBeRemoved(path: string, obsolete: ReadonlySet<string>): boolean {
+    if (!this.#isFolder(path)) return obsolete.has(path)
+
+    // A folder is only removed together with its last file, so one that is already empty stays.
+    const names = readdirSync(this.#resolve(path))
+    return names.length > 0 && names.every((name) => this.#willBeRemoved(`${path}/${name}`, obsolete))
+  }
+
+  /**
+   * Adds the value to `staged`, unless its file is up to date. Returns a reason if the file cannot be
+   * replaced.
+   */
+  #stageIfChanged(path: string, value: Value, staged: StagedFiles): string | null {
+    const stats = this.#statWithoutSymlinks(path)
+    const oldFile = stats?.isFile() ? stats : undefined
+    const stagedPath = join(this.#stagingFolder, `${staged.size}`)
+
+    try {
+      const isUpToDate = oldFile !== undefined && this.#compareAndCache(path, oldFile, value)
+      if (isUpToDate) return null
+
+      writeDurably(stagedPath, value, oldFile)
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      const isDenied = code === 'EPERM' || code === 'EACCES'
+      if (oldFile === undefined || !isDenied) throw error
+
+      // We must not fall back to another owner or group, with which the same mode could expose a secret.
+      return (
+        'the old file stays, because this user cannot read it or keep its owner and group ' +
+        `(${oldFile.uid}:${oldFile.gid}). Change them, or run as root`
+      )
+    }
+
+    staged.set(path, stagedPath)
+    return null
+  }
+
+  /** Returns whether a file contains `value`, and remembers a match in `#verified`. */
+  #compareAndCache(path: string, { ino, size, ctimeMs }: Stats, value: Value): boolean {
+    const fingerprint = `${ino} ${size} ${ctimeMs}`
+    const cached = this.#verified.get(path)
+    if (cached?.value === value && cached.fingerprint === fingerprint) return true
+
+    if (size !== Buffer.byteLength(value)) return false
+    if (!Buffer.from(value).equals(readFileSync(this.#resolve(path)))) return false
+
+    // A file that has only just changed could change again without getting a new timestamp.
+    const isFingerprintReliable = Date.now() - ctimeMs > timestampResolutionMs
+    if (isFingerprintReliable) this.#verified.set(path, { value, fingerprint })
     return true
   }
 
   /**
-   * Returns why no file can be written at this path once the files in `leaving` are gone; `null` if it can.
-   */
-  #findObstacle(path: string, leaving: ReadonlySet<string>): string | null {
-    for (const folder of listFolders(path)) {
-      const found = look(join(this.#root, folder))
-      if (found === undefined || (leaving.has(folder) && !found.isDirectory())) return null
-      if (!found.isDirectory()) {
-        return `${folder} is ${found.isSymbolicLink() ? 'a symbolic link' : 'no folder'}`
-      }
-    }
-    const vanishes = (inner: string): boolean => {
-      if (!look(join(this.#root, inner))?.isDirectory()) return leaving.has(inner)
-      const names = readdirSync(join(this.#root, inner))
-      return names.length > 0 && names.every((name) => vanishes(`${inner}/${name}`))
-    }
-    return look(join(this.#root, path))?.isDirectory() && !vanishes(path) ? 'a folder has this name' : null
-  }
-
-  /** Returns the file at a path, unless the way to it leads through anything but real folders. */
-  #find(path: string): Stats | undefined {
-    const isReachable = listFolders(path).every((folder) => look(join(this.#root, folder))?.isDirectory())
-    return isReachable ? look(join(this.#root, path)) : undefined
-  }
-
-  /** Returns why the file cannot be replaced; `null` if it can, or need not be. */
-  #stage(path: string, value: string | Uint8Array, staged: Map<string, string>): string | null {
-    const found = this.#find(path)
-    const old = found?.isFile() ? found : undefined
-    const source = join(this.#staging, `${staged.size}`)
-    try {
-      if (old !== undefined && this.#hasValue(path, old, value)) return null
-      writeDurably(source, value, old)
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException
-      if (old === undefined || (code !== 'EPERM' && code !== 'EACCES')) throw error
-      // With another owner or group, the same mode would let other users read a secret.
-      return `the old file stays, because this user cannot read it or keep its owner and group (${old.uid}:${old.gid}). Change them, or run as root`
-    }
-    staged.set(path, source)
-    return null
-  }
-
-  /**
-   * Deletes a file, and the folders that this leaves empty. A folder in `needed` stays, and so keeps its
+   * Deletes a file, and the folders that this leaves empty. Needed folders stay, so that they keep their
    * permissions.
    */
-  #remove(path: string, needed: ReadonlySet<string>): void {
-    if (this.#find(path)?.isDirectory() !== false) return
-    unlinkSync(join(this.#root, path))
-    for (const folder of listFolders(path).reverse()) {
-      if (needed.has(folder) || readdirSync(join(this.#root, folder)).length > 0) return
-      rmdirSync(join(this.#root, folder))
+  #remove(path: string, neededFolders: ReadonlySet<string>): void {
+    const stats = this.#statWithoutSymlinks(path)
+    if (stats === undefined || stats.isDirectory()) return
+    unlinkSync(this.#resolve(path))
+
+    for (const folder of listAncestors(path).reverse()) {
+      if (neededFolders.has(folder) || readdirSync(this.#resolve(folder)).length > 0) return
+      rmdirSync(this.#resolve(folder))
     }
   }
 
-  #save(change: Partial<Manifest>): void {
+  #saveManifest(change: Partial<Manifest>): void {
     this.#manifest = { ...this.#manifest, ...change }
-    writeDurably(`${this.#manifestPath}.new`, JSON.stringify(this.#manifest))
-    renameSync(`${this.#manifestPath}.new`, this.#manifestPath)
+
+    const temporaryPath = `${this.#manifestPath}.new`
+    writeDurably(temporaryPath, JSON.stringify(this.#manifest))
+    renameSync(temporaryPath, this.#manifestPath)
+  }
+
+  /** Like lstat, but treats the path as missing unless all of its ancestors are real folders. */
+  #statWithoutSymlinks(path: string): Stats | undefined {
+    const isReachable = listAncestors(path).every((ancestor) => this.#isFolder(ancestor))
+    return isReachable ? lstatIfExists(this.#resolve(path)) : undefined
+  }
+
+  #isFolder(path: string): boolean {
+    return lstatIfExists(this.#resolve(path))?.isDirectory() ?? false
+  }
+
+  #resolve(path: string): string {
+    return join(this.#root, path)
   }
 }
 
-const look = (path: string): Stats | undefined => lstatSync(path, { throwIfNoEntry: false })
+function lstatIfExists(path: string): Stats | undefined {
+  return lstatSync(path, { throwIfNoEntry: false })
+}
 
 /** Returns `a` and `a/b` for `a/b/c`. */
-const listFolders = (path: string): string[] =>
-  [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index))
+function listAncestors(path: string): string[] {
+  const slashes = [...path.matchAll(/\//g)]
+  return slashes.map(({ index }) => path.slice(0, index))
+}
 
-/** Returns the paths that cannot be files in any folder, with the reasons. */
-function findUnusable(paths: readonly string[]): Map<string, string> {
+/** Returns the paths that cannot be files regardless of what is on disk, each with the reason. */
+function findInvalidPaths(paths: readonly string[]): Map<string, string> {
   const rejections = new Map<string, string>()
-  const isName = (name: string): boolean =>
-    !/^\.{0,2}$|\0/.test(name) && name !== ownFolder && Buffer.byteLength(name) <= nameBytesMax
   for (const path of paths) {
-    if (!path.split('/').every(isName)) rejections.set(path, 'it is no valid path of a file')
+    if (!path.split('/').every(isValidName)) rejections.set(path, 'it is not a valid file path')
   }
-  const folders = new Set(paths.filter((path) => !rejections.has(path)).flatMap(listFolders))
-  for (const path of paths) if (folders.has(path)) rejections.set(path, 'it is also the folder of other keys')
+
+  const folders = new Set(paths.filter((path) => !rejections.has(path)).flatMap(listAncestors))
+  for (const path of paths) {
+    if (folders.has(path)) rejections.set(path, 'it is also the folder of other keys')
+  }
   return rejections
 }
 
-/** @param old the file whose owner, group and mode the new one gets */
-function writeDurably(path: string, data: string | Uint8Array, old?: Stats): void {
+function isValidName(name: string): boolean {
+  return !reservedNames.includes(name) && !name.includes('\0') && Buffer.byteLength(name) <= fileNameBytesMax
+}
+
+/** Writes and syncs a file, which inherits its owner, group and mode from `predecessor` if there is one. */
+function writeDurably(path: string, data: Value, predecessor?: Stats): void {
   const file = openSync(path, 'w')
+
   try {
-    if (old !== undefined) fchownSync(file, old.uid, old.gid)
-    if (old !== undefined) fchmodSync(file, old.mode & 0o777)
+    if (predecessor !== undefined) {
+      fchownSync(file, predecessor.uid, predecessor.gid)
+      fchmodSync(file, predecessor.mode & 0o777)
+    }
+
     writeFileSync(file, data)
     fsyncSync(file)
   } finally {

@@ -1,17 +1,18 @@
-// Keys and values for people.
+// Formats keys and values for the terminal.
 
 import type { KeyContent, KeyName } from '@quorate/client'
-import type { Io } from '@quorate/server/internal/command-line'
-import { plain } from '@quorate/server/internal/command-line'
-import { brief } from '../text.ts'
+import { type Io, plain } from '@quorate/server/internal/command-line'
+import { abbreviate, type OutputOptions } from '../text.ts'
 
-export const countKeys = (count: number): string =>
-  `${count.toLocaleString('en')} ${count === 1 ? 'key' : 'keys'}`
+/** Formats a number of keys with thousands separators, as in `1,500 keys`. */
+export function formatKeyCount(count: number): string {
+  return count === 1 ? '1 key' : `${count.toLocaleString('en')} keys`
+}
 
 /** Prints the keys that a command would delete without `--dry-run`. */
 export async function previewDeletion(
   keys: AsyncIterable<KeyName> | Iterable<KeyName>,
-  json: boolean,
+  { json }: OutputOptions,
   io: Io,
 ): Promise<void> {
   let count = 0
@@ -19,11 +20,16 @@ export async function previewDeletion(
     await io.out(json ? JSON.stringify({ key, keyBase64 }) : plain(key))
     count += 1
   }
-  if (!json) await io.out(`Would delete ${countKeys(count)}`)
+
+  if (!json) await io.out(`Would delete ${formatKeyCount(count)}`)
 }
 
-/** Describes a value in one line. */
-export const describeValue = ({ value, encoding }: Pick<KeyContent, 'value' | 'encoding'>): string =>
-  encoding === undefined
-    ? brief(value)
-    : `(${Buffer.byteLength(value, encoding).toLocaleString('en')} bytes of binary data)`
+/**
+ * Describes a value in one line. Only binary values have an `encoding`, and they are described by their size.
+ */
+export function describeValue({ value, encoding }: Pick<KeyContent, 'value' | 'encoding'>): string {
+  if (encoding === undefined) return abbreviate(value)
+
+  const bytes = Buffer.byteLength(value, encoding)
+  return `(${bytes.toLocaleString('en')} bytes of binary data)`
+}

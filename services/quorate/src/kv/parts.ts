@@ -1,98 +1,141 @@
-// Sends the keys of an import in parts, each of which is one request. An import does this twice: first it has
-// the store check all parts, and only then it changes anything.
+// Splits an import into parts, each of which fits into a single request. An import makes two passes over its
+// keys: the first has the store check every part, and only the second one changes anything.
 
-import { type KeyContent, ServiceError } from '@quorate/client'
-import type { Io } from '@quorate/server/internal/command-line'
-import { CliError, plain } from '@quorate/server/internal/command-line'
-import { countKeys } from './output.ts'
+import type { KeyContent } from '@quorate/client'
+import { CliError, type Io, plain } from '@quorate/server/internal/command-line'
+import { exitCodes, hasErrorCode } from '../errors.ts'
+import { formatKeyCount } from './output.ts'
 
-/** A part takes no further key beyond these. */
-const part = { keysMax: 1_000, bytesMax: 1024 * 1024 }
+/** Describes one pass over the items of an import, each of which holds a key. */
+interface Pass<Item> {
+  readonly progressLabel: 'Checked' | 'Imported'
 
-/** An error shows this many characters of a key. */
-const shownLengthMax = 200
+  /** Tells the user what to do if the pass fails halfway. A pass that only checks needs no advice. */
+  readonly recoveryAdvice?: string
 
-/** Errors that are due to the size of a part, or to one of its items. */
-const contentCodes = ['too-large', 'body-too-large', 'bad-request']
-
-interface Target<Item> {
   contentOf(item: Item): KeyContent
-  send(items: readonly Item[]): Promise<unknown>
-  /** Says what to do after a failure in the middle. `null` if `send` only checks. */
-  readonly advice: string | null
+  send(part: readonly Item[]): Promise<unknown>
 }
 
+interface ImportSize {
+  keys: number
+
+  /** The size of the keys and their values. */
+  bytes: number
+
+  /** The size of the keys alone. */
+  keyBytes: number
+}
+
+const partItemsMax = 1_000
+
+/** A part only exceeds this size if it consists of a single item. */
+const partBytesMax = 1024 * 1024
+
+/** Error messages truncate a key to this many characters. */
+const shownKeyLengthMax = 200
+
 /**
- * Returns the number of keys, and their size with and without their values.
+ * Sends all keys while showing the progress, and returns their total size.
  *
- * @throws {CliError} the store rejects a key
+ * @throws {CliError} if the store rejects a key
  */
-export async function sendInParts<Item>(
+export async function sendKeysInParts<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
   io: Io,
-  { contentOf, send, advice }: Target<Item>,
-): Promise<{ keys: number; bytes: number; keyBytes: number }> {
-  const total = { keys: 0, bytes: 0, keyBytes: 0 }
-  const sendPart = async (keys: readonly Item[]): Promise<void> => {
-    await send(keys)
-    total.keys += keys.length
-    io.progress?.(`${advice === null ? 'Checked' : 'Imported'} ${countKeys(total.keys)}`)
+  pass: Pass<Item>,
+): Promise<ImportSize> {
+  const total: ImportSize = { keys: 0, bytes: 0, keyBytes: 0 }
+  const describe = (item: Item): string => describeKey(pass.contentOf(item))
+
+  async function sendAndReport(part: readonly Item[]): Promise<void> {
+    await pass.send(part)
+    total.keys += part.length
+    io.progress?.(`${pass.progressLabel} ${formatKeyCount(total.keys)}`)
   }
-  const describe = (item: Item): string => {
-    const { key } = contentOf(item)
-    return `The key '${plain(key.slice(0, shownLengthMax))}${key.length > shownLengthMax ? '...' : ''}'`
-  }
-  let keys = [] as Item[]
-  let bytes = 0
+
   try {
-    for await (const item of items) {
-      const { key, keyBase64, value, encoding } = contentOf(item)
-      const keySize =
-        keyBase64 === undefined ? Buffer.byteLength(key) : Buffer.byteLength(keyBase64, 'base64')
-      const size = keySize + Buffer.byteLength(value, encoding)
-      if (keys.length === part.keysMax || (keys.length > 0 && bytes + size > part.bytesMax)) {
-        await sendAll(keys, sendPart, describe)
-        ;[keys, bytes] = [[], 0]
-      }
-      keys.push(item)
-      bytes += size
-      total.bytes += size
-      total.keyBytes += keySize
+    for await (const part of splitIntoParts(items, pass.contentOf)) {
+      await sendWithBisection(part.items, sendAndReport, describe)
+      total.bytes += part.bytes
+      total.keyBytes += part.keyBytes
     }
-    await sendAll(keys, sendPart, describe)
+    return total
   } catch (error) {
-    if (advice !== null && total.keys > 0) {
-      io.problem(`The import has stopped after ${countKeys(total.keys)}. ${advice}`)
+    if (pass.recoveryAdvice !== undefined && total.keys > 0) {
+      io.problem(`The import has stopped after ${formatKeyCount(total.keys)}. ${pass.recoveryAdvice}`)
     }
     throw error
   } finally {
     io.progress?.('')
   }
-  return total
+}
+
+interface Part<Item> extends Omit<ImportSize, 'keys'> {
+  readonly items: Item[]
+}
+
+async function* splitIntoParts<Item>(
+  items: Iterable<Item> | AsyncIterable<Item>,
+  contentOf: (item: Item) => KeyContent,
+): AsyncGenerator<Part<Item>> {
+  let part: Part<Item> = { items: [], bytes: 0, keyBytes: 0 }
+
+  for await (const item of items) {
+    const content = contentOf(item)
+    const keyBytes = measureKey(content)
+    const bytes = keyBytes + Buffer.byteLength(content.value, content.encoding)
+
+    const fits = part.items.length < partItemsMax && part.bytes + bytes <= partBytesMax
+    if (!fits && part.items.length > 0) {
+      yield part
+      part = { items: [], bytes: 0, keyBytes: 0 }
+    }
+
+    part.items.push(item)
+    part.bytes += bytes
+    part.keyBytes += keyBytes
+  }
+
+  if (part.items.length > 0) yield part
 }
 
 /**
- * Sends items in parts that the store accepts. It halves a part that is too large or invalid, because the
- * store may have lower limits than the defaults, and to find the item at fault.
+ * Sends items in parts, and halves any part that the store rejects as too large or invalid. This both adapts
+ * to a store with lower limits than the defaults, and narrows an error down to the item that caused it.
  *
- * @throws {CliError} the store rejects a single item
+ * @throws {CliError} if the store rejects a single item
  */
-export async function sendAll<Item>(
+export async function sendWithBisection<Item>(
   items: readonly Item[],
-  send: (items: readonly Item[]) => Promise<unknown>,
+  send: (part: readonly Item[]) => Promise<unknown>,
   describe: (item: Item) => string,
-  countMax: number = part.keysMax,
+  partLength: number = partItemsMax,
 ): Promise<void> {
-  for (let start = 0; start < items.length; start += countMax) {
-    const some = items.slice(start, start + countMax)
+  for (let start = 0; start < items.length; start += partLength) {
+    const part = items.slice(start, start + partLength)
+
     try {
-      await send(some)
+      await send(part)
     } catch (error) {
-      if (!(error instanceof ServiceError && contentCodes.includes(error.code))) throw error
-      if (some.length === 1) {
-        throw new CliError(1, `${describe(some[0] as Item)} cannot be imported. ${plain(error.message)}`)
+      if (!hasErrorCode(error, 'too-large', 'body-too-large', 'bad-request')) throw error
+      if (part.length === 1) {
+        throw new CliError(
+          exitCodes.failure,
+          `${describe(part[0] as Item)} cannot be imported. ${plain(error.message)}`,
+        )
       }
-      await sendAll(some, send, describe, Math.ceil(some.length / 2))
+
+      await sendWithBisection(part, send, describe, Math.ceil(part.length / 2))
     }
   }
+}
+
+function measureKey({ key, keyBase64 }: KeyContent): number {
+  return keyBase64 === undefined ? Buffer.byteLength(key) : Buffer.byteLength(keyBase64, 'base64')
+}
+
+function describeKey({ key }: KeyContent): string {
+  if (key.length <= shownKeyLengthMax) return `The key '${plain(key)}'`
+  return `The key '${plain(key.slice(0, shownKeyLengthMax))}...'`
 }
