@@ -19,6 +19,7 @@ interface Context {
 }
 
 const test = suite<Context>('quorate lock')
+
 /** Options for a session that does not expire on a slow host. */
 const lasting = ['--ttl', '60']
 const folder = mkdtempSync(join(tmpdir(), 'quorate-lock-'))

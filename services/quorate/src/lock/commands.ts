@@ -1,14 +1,15 @@
-// `quorate lock`: uses the lock service from the shell.
+// Defines the subcommands of `quorate lock`, which make locks, semaphores and elections available to shell
+// scripts.
 
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
-import type { Io } from '@quorate/server/internal/command-line'
-import { type Command, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
+import { type Command, type Io, UsageError, wholeNumber } from '@quorate/server/internal/command-line'
 import { readNodeOptions } from '@quorate/server/internal/command-line/nodes'
 import { duration, durationUpTo } from '@quorate/server/internal/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
-import { detailsOf, leaderText, lineOf } from './output.ts'
-import { runCommand } from './run.ts'
+import { formatCount, jsonHelp, type OutputOptions } from '../text.ts'
+import { formatLeader, formatLockDetails, formatLockSummary } from './output.ts'
+import { runWithLock } from './run.ts'
 import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'
 
 const runNotes = `
@@ -40,30 +41,34 @@ Exit codes: the code of COMMAND (128 + N if signal N killed it), or
   126  COMMAND cannot be executed
   127  COMMAND was not found`
 
-export function lockCommands(cli: Command, io: Io): void {
-  const group = cli.command('lock').description('use locks, and see who holds them')
-  const command = (name: string, description: string) =>
-    group.command(name).description(description).option('--json', 'print one JSON object per line')
-  const timeout = [
-    '--timeout <duration>',
-    'give up after waiting this long; 0 does not wait; default: no limit',
-    durationUpTo(365),
-  ] as const
+const timeoutHelp = 'give up after waiting this long; 0 does not wait; default: no limit'
+const timeoutDaysMax = 365
+const parsePermitCount = wholeNumber({ min: 1, max: 999_999_999 })
 
-  group
+export function addLockCommands(cli: Command, io: Io): void {
+  const parent = cli.command('lock').description('use locks, and see who holds them')
+
+  addRunCommand(parent, io)
+  addListCommand(parent, io)
+  addShowCommand(parent, io)
+  addWatchCommand(parent, io)
+  addReleaseCommand(parent, io)
+  addElectCommand(parent, io)
+
+  for (const command of parent.commands) addConnectionOptions(command)
+}
+
+function addRunCommand(parent: Command, io: Io): void {
+  parent
     .command('run')
     .description('run COMMAND while holding a lock')
     .usage('[options] <lock> -- <command...>')
     .argument('<lock>', 'name of the lock')
     .argument('<command...>', 'command with its arguments, after --')
     .option('--shared', 'share the lock with others that use --shared')
-    .option(
-      '--permits <n>',
-      'hold N of the M permits of a semaphore',
-      wholeNumber({ min: 1, max: 999_999_999 }),
-    )
-    .option('--of <m>', 'number of permits of the semaphore', wholeNumber({ min: 1, max: 999_999_999 }))
-    .option(...timeout)
+    .option('--permits <n>', 'hold N of the M permits of a semaphore', parsePermitCount)
+    .option('--of <m>', 'number of permits of the semaphore', parsePermitCount)
+    .option('--timeout <duration>', timeoutHelp, durationUpTo(timeoutDaysMax))
     .option(
       '--ttl <duration>',
       'time until others get the lock if the service cannot be reached; default: enough to survive a dead host',
@@ -76,121 +81,158 @@ export function lockCommands(cli: Command, io: Io): void {
     )
     .option('--pass-token', 'let COMMAND inherit the access token in $QUORATE_TOKEN')
     .addHelpText('after', runNotes)
-    .action(async (name, words, options, self) => {
-      const { ttl: ttlMs, grace: graceMs } = options
+    .action(async (name, commandWords, options, self) => {
+      const { timeout: waitMs, ttl: ttlMs, grace: graceMs, passToken = false } = options
       if (ttlMs !== undefined && graceMs !== undefined && graceMs >= ttlMs) {
         throw new UsageError(
           `--grace must be shorter than --ttl (got ${graceMs / 1_000} s and ${ttlMs / 1_000} s).`,
         )
       }
-      const acquire = { name, want: wantOf(name, options), waitMs: options.timeout, ttlMs, graceMs }
-      await runCommand(
-        words,
-        { ...acquire, passesToken: options.passToken === true },
-        readNodeOptions(self),
-        io,
-      )
-    })
 
-  command('ls', 'list the locks in use')
+      const want = parseLockMode(name, options)
+      const runOptions = { name, want, waitMs, ttlMs, graceMs, passToken }
+      await runWithLock(commandWords, runOptions, readNodeOptions(self), io)
+    })
+}
+
+/**
+ * Returns the request for an exclusive lock, a shared lock or some permits of a semaphore.
+ *
+ * @throws {UsageError} if the options contradict each other
+ */
+function parseLockMode(name: string, options: { permits?: number; of?: number; shared?: true }): Want {
+  const { permits: count, of: capacity } = options
+  if (count === undefined && capacity === undefined) return options.shared ? shared(name) : name
+
+  if (count === undefined || capacity === undefined || options.shared) {
+    throw new UsageError('--permits N and --of M must be used together, and without --shared.')
+  }
+  if (count > capacity) {
+    throw new UsageError(`--permits must be at most --of (got ${count} and ${capacity}).`)
+  }
+  return permits(name, count, capacity)
+}
+
+function addListCommand(parent: Command, io: Io): void {
+  parent
+    .command('ls')
+    .description('list the locks in use')
+    .option('--json', jsonHelp)
     .argument('[prefix]', 'only locks whose name starts with this', '')
     .action((prefix, { json }, self) =>
       withClient(LockClient, self, io, async (client) => {
-        for await (const lock of client.list(prefix)) await io.out(json ? JSON.stringify(lock) : lineOf(lock))
+        for await (const lock of client.list(prefix)) {
+          await io.out(json ? JSON.stringify(lock) : formatLockSummary(lock))
+        }
       }),
     )
+}
 
-  command('show', 'print the holders, waiters and values of a lock')
+function addShowCommand(parent: Command, io: Io): void {
+  parent
+    .command('show')
+    .description('print the holders, waiters and values of a lock')
+    .option('--json', jsonHelp)
     .argument('<lock>', 'name of the lock')
     .action((name, { json }, self) =>
       withClient(LockClient, self, io, async (client) => {
         const lock = await client.get(name)
-        await io.out(json ? JSON.stringify(lock) : detailsOf(lock))
+        await io.out(json ? JSON.stringify(lock) : formatLockDetails(lock))
       }),
     )
+}
 
-  command('watch', 'list the locks in use, and then print each change until Ctrl-C')
+function addWatchCommand(parent: Command, io: Io): void {
+  parent
+    .command('watch')
+    .description('list the locks in use, and then print each change until Ctrl-C')
+    .option('--json', jsonHelp)
     .argument('[prefix]', 'only locks whose name starts with this', '')
-    .action((prefix, { json }, self) =>
-      withClient(
-        LockClient,
-        self,
-        io,
-        async (client) => {
-          for await (const lock of client.watch(prefix, { signal: io.signal })) {
-            await io.out(json ? JSON.stringify(lock) : lineOf(lock))
-          }
-        },
-        { role: 'reader', prefixes: { locks: [prefix] } },
-      ),
-    )
+    .action((prefix, { json }, self) => {
+      async function printChanges(client: LockClient): Promise<void> {
+        for await (const lock of client.watch(prefix, { signal: io.signal })) {
+          await io.out(json ? JSON.stringify(lock) : formatLockSummary(lock))
+        }
+      }
 
-  command('release', 'take a lock away from its holders')
+      return withClient(LockClient, self, io, printChanges, { role: 'reader', prefixes: { locks: [prefix] } })
+    })
+}
+
+function addReleaseCommand(parent: Command, io: Io): void {
+  parent
+    .command('release')
+    .description('take a lock away from its holders')
+    .option('--json', jsonHelp)
     .argument('<lock>', 'name of the lock')
     .requiredOption('--force', 'required, because the holders may still be working')
     .action((name, { json }, self) =>
       withClient(LockClient, self, io, async (client) => {
         const requests = await client.forceRelease(name)
-        const text = `${name}: taken from ${requests} ${requests === 1 ? 'holder' : 'holders'}`
-        await io.out(json ? JSON.stringify({ lock: name, requests }) : text)
+
+        const message = `${name}: taken from ${formatCount(requests, 'holder')}`
+        await io.out(json ? JSON.stringify({ lock: name, requests }) : message)
       }),
     )
+}
 
-  command(
-    'elect',
-    'stand for election and lead until Ctrl-C; without VALUE, print the leader and each change',
-  )
+function addElectCommand(parent: Command, io: Io): void {
+  parent
+    .command('elect')
+    .description('stand for election and lead until Ctrl-C; without VALUE, print the leader and each change')
+    .option('--json', jsonHelp)
     .argument('<election>', 'name of the election, and of its lock')
     .argument('[value]', 'text that others see, such as an address')
-    .option(...timeout)
+    .option('--timeout <duration>', timeoutHelp, durationUpTo(timeoutDaysMax))
     .option(
       '--ttl <duration>',
       'time until others may lead if the service cannot be reached; default: enough to survive a dead host',
       duration,
     )
-    .action((name, value, { json = false, timeout: waitMs, ttl }, self) =>
-      withClient(
-        LockClient,
-        self,
-        io,
-        async (client) => {
-          if (value !== undefined) {
-            return campaign(client, { name, value, want: name, waitMs, ttlMs: ttl }, json, io)
-          }
-          if (waitMs !== undefined || ttl !== undefined) {
-            throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
-          }
-          for await (const leader of client.observe(name, { signal: io.signal })) {
-            await io.out(json ? JSON.stringify(leader) : leaderText(leader))
-          }
-        },
-        { role: value === undefined ? 'reader' : 'client', prefixes: { locks: [name] } },
-      ),
-    )
+    .action((name, value, { json, timeout: waitMs, ttl: ttlMs }, self) => {
+      async function elect(client: LockClient): Promise<void> {
+        if (value !== undefined) {
+          return campaign(client, { name, value, want: name, waitMs, ttlMs }, { json }, io)
+        }
 
-  for (const each of group.commands) addConnectionOptions(each)
+        if (waitMs !== undefined || ttlMs !== undefined) {
+          throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
+        }
+        return printLeaders(client, name, { json }, io)
+      }
+
+      const role = value === undefined ? 'reader' : 'client'
+      return withClient(LockClient, self, io, elect, { role, prefixes: { locks: [name] } })
+    })
 }
 
 /**
- * Stands for election, and leads until the lock is lost. Ctrl-C ends the client, and with it the leadership.
+ * Stands for election, and leads until the lock is lost. Ctrl-C closes the client, which gives up the
+ * leadership.
  */
-async function campaign(client: LockClient, candidacy: AcquireOptions, json: boolean, io: Io): Promise<void> {
-  const { name, value } = candidacy
-  const { token, signal } = (await waitForLock(client, candidacy, io)).lock
-  await io.out(json ? JSON.stringify({ election: name, token, value }) : `elected (token ${token})`)
-  if (!signal.aborted) await once(signal, 'abort')
-  signal.throwIfAborted()
+async function campaign(
+  client: LockClient,
+  candidacy: AcquireOptions,
+  { json }: OutputOptions,
+  io: Io,
+): Promise<void> {
+  const { lock } = await waitForLock(client, candidacy, io)
+
+  const result = { election: candidacy.name, token: lock.token, value: candidacy.value }
+  await io.out(json ? JSON.stringify(result) : `elected (token ${lock.token})`)
+
+  // The lock's signal fires when the leadership is lost, and its reason becomes the command's error.
+  if (!lock.signal.aborted) await once(lock.signal, 'abort')
+  lock.signal.throwIfAborted()
 }
 
-/** @throws {UsageError} the options do not fit together */
-function wantOf(
-  name: string,
-  { permits: count, of, shared: isShared }: { permits?: number; of?: number; shared?: true },
-): Want {
-  if (count === undefined && of === undefined) return isShared ? shared(name) : name
-  if (count === undefined || of === undefined || isShared) {
-    throw new UsageError('--permits N and --of M must be used together, and without --shared.')
+async function printLeaders(
+  client: LockClient,
+  election: string,
+  { json }: OutputOptions,
+  io: Io,
+): Promise<void> {
+  for await (const leader of client.observe(election, { signal: io.signal })) {
+    await io.out(json ? JSON.stringify(leader) : formatLeader(leader))
   }
-  if (count > of) throw new UsageError(`--permits must be at most --of (got ${count} and ${of}).`)
-  return permits(name, count, of)
 }

@@ -21,6 +21,7 @@ test.after(({ nodes }) => nodes.close())
 
 const root = temporaryFolder('hangup')
 const main = fileURLToPath(new URL('../main.ts', import.meta.url))
+
 /** The program as npm installs it. */
 const direct = [process.execPath, ...process.execArgv, main].join(' ')
 

@@ -1,58 +1,83 @@
-// Locks and leaders as text.
+// Formats locks and election leaders for the terminal. A request is a session's claim on a lock, which is
+// either holding the lock or waiting for it.
 
 import type { LockInfo, RequestInfo } from '@quorate/client'
 import { plain } from '@quorate/server/internal/command-line'
-import { brief } from '../text.ts'
+import { abbreviate, formatCount } from '../text.ts'
 
 /** Describes a lock in one line, such as `backup: held by ann:9f0c (token 17); 2 waiting`. */
-export function lineOf(view: LockInfo): string {
-  const { lock, waiting, delayedUntilMs } = view
-  // `delayedUntilMs` is cluster time. It is not printed, because it can differ from the time of day.
-  const delay = delayedUntilMs === 0 ? [] : ['blocked for a while, because a holder lost its session']
-  const waits = waiting === 0 ? [] : [`${waiting} waiting`]
-  return plain(`${lock}: ${[heldBy(view), ...delay, ...waits].join('; ')}`)
-}
+export function formatLockSummary(info: LockInfo): string {
+  const parts = [describeOccupancy(info)]
 
-/** Describes the holders of a lock. Returns `null` if there are none. */
-export function holdersText({ holders }: LockInfo): string | null {
-  const [first] = holders
-  if (first === undefined) return null
-  const others = holders.length - 1
-  const more = others === 0 ? '' : ` and ${others} more`
-  return plain(`held by ${brief(first.value ?? first.application ?? first.session)}${more}`)
+  // We do not print `delayedUntilMs` itself, because it is cluster time, which can differ from the wall
+  // clock.
+  if (info.delayedUntilMs !== 0) parts.push('blocked for a while, because a holder lost its session')
+  if (info.waiting > 0) parts.push(`${info.waiting} waiting`)
+
+  return plain(`${info.lock}: ${parts.join('; ')}`)
 }
 
 /** Describes a lock with all its holders, waiters and values. */
-export function detailsOf(view: LockInfo): string {
-  return [
-    lineOf(view),
-    ...view.holders.map((holder) => `  holder  ${requestText(holder)}`),
-    ...view.waiters.map((waiter) => `  waiter  ${requestText(waiter)}`),
-    ...Object.entries(view.values).map(([name, value]) => `  value   ${name} = ${JSON.stringify(value)}`),
-  ]
-    .map(plain)
-    .join('\n')
+export function formatLockDetails(info: LockInfo): string {
+  const lines = [formatLockSummary(info)]
+
+  for (const holder of info.holders) lines.push(`  holder  ${describeRequest(holder)}`)
+  for (const waiter of info.waiters) lines.push(`  waiter  ${describeRequest(waiter)}`)
+  for (const [name, value] of Object.entries(info.values)) {
+    lines.push(`  value   ${name} = ${JSON.stringify(value)}`)
+  }
+
+  return lines.map(plain).join('\n')
 }
 
-export const leaderText = (leader: RequestInfo | null): string =>
-  leader === null
-    ? 'no leader'
-    : plain(`leader: ${leader.session} (token ${leader.token})${valueText(leader)}`)
-
-function heldBy({ holders, permits, used, sharers, delayedUntilMs }: LockInfo): string {
+/** Names a lock's holders, as in `held by pg_dump and 2 more`. Returns `null` if there are none. */
+export function describeHolders({ holders }: LockInfo): string | null {
   const [first] = holders
-  if (first === undefined) return delayedUntilMs === 0 ? 'free' : 'held by nobody'
+  if (first === undefined) return null
+
+  const name = abbreviate(labelOf(first) ?? first.session)
+  if (holders.length === 1) return `held by ${name}`
+  return `held by ${name} and ${holders.length - 1} more`
+}
+
+export function formatLeader(leader: RequestInfo | null): string {
+  if (leader === null) return 'no leader'
+  return plain(appendLabel(`leader: ${leader.session} (token ${leader.token})`, leader.value))
+}
+
+function describeOccupancy({ holders, permits, used, sharers, delayedUntilMs }: LockInfo): string {
+  const [holder] = holders
+  if (holder === undefined) return delayedUntilMs === 0 ? 'free' : 'held by nobody'
   if (permits > 0) return `${used} of ${permits} permits in use`
   if (sharers > 1) return `shared by ${sharers} holders`
-  const name = first.value ?? first.application
-  const value = name === null ? '' : `: ${brief(name)}`
-  return `${first.mode === 'shared' ? 'shared' : 'held'} by ${first.session} (token ${first.token})${value}`
+
+  const verb = holder.mode === 'shared' ? 'shared' : 'held'
+  const label = labelOf(holder)
+  return appendLabel(`${verb} by ${holder.session} (token ${holder.token})`, label && abbreviate(label))
 }
 
-function requestText({ session, owner, id, mode, count, token, value, application }: RequestInfo): string {
-  const how = mode === 'permits' ? `${count} permit${count === 1 ? '' : 's'}` : mode
-  const who = owner === '' || owner === id ? session : `${session}, for ${owner}`
-  return `${who} (${how}${token === null ? '' : `, token ${token}`})${valueText({ value: value ?? application })}`
+/** Describes a holder or a waiter, as in `ann:9f0c (2 permits, token 17): pg_dump`. */
+function describeRequest(request: RequestInfo): string {
+  const details = [describeMode(request)]
+  if (request.token !== null) details.push(`token ${request.token}`)
+
+  return appendLabel(`${describeRequester(request)} (${details.join(', ')})`, labelOf(request))
 }
 
-const valueText = ({ value }: Pick<RequestInfo, 'value'>): string => (value === null ? '' : `: ${value}`)
+function describeMode({ mode, count }: RequestInfo): string {
+  return mode === 'permits' ? formatCount(count, 'permit') : mode
+}
+
+function describeRequester({ session, owner, id }: RequestInfo): string {
+  const hasNamedOwner = owner !== '' && owner !== id
+  return hasNamedOwner ? `${session}, for ${owner}` : session
+}
+
+/** Returns the string by which people can best recognize a request, if it has one. */
+function labelOf({ value, application }: RequestInfo): string | null {
+  return value ?? application
+}
+
+function appendLabel(description: string, label: string | null): string {
+  return label === null ? description : `${description}: ${label}`
+}

@@ -23,8 +23,10 @@ interface Context {
 
 const test = suite<Context>('quorate lock run, the process')
 const program = [...process.execArgv, fileURLToPath(new URL('../main.ts', import.meta.url))]
+
 /** Options for a session that does not expire on a slow host. */
 const lasting = ['--ttl', '60']
+
 /** A command that prints its process id and ignores SIGTERM. */
 const deaf = ['sh', '-c', "trap '' TERM; echo $$; while :; do sleep 0.1; done"]
 
