@@ -1,73 +1,104 @@
-// The light load of the playground: some keys, two workers that compete for a lock, and a few jobs. These are
-// ordinary clients, which fail over when a node crashes.
+// Puts a light load on the playground, so that there is something to watch: some keys, a few jobs, and two
+// workers that compete for a lock. The load comes from ordinary clients, which fail over when a node crashes.
 
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { type ClientOptions, JobClient, LockClient, ServiceError, StoreClient } from '@quorate/client'
+import { JobClient, LockClient, ServiceError, StoreClient } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import { findFirstError } from '@quorate/server/internal/command-line'
 
+const hostCount = 200
+const rackCount = 4
 const rooms = ['kitchen', 'lab', 'office', 'cellar']
+const temperatureRange = { from: 18, below: 25 }
 
-const jobs = {
+const sampleJobs = {
   heartbeat: { every: '30s', command: 'date' },
   'disk-usage': { every: '5m', command: 'df -h .' },
   'nightly-report': { cron: '0 2 * * *', command: 'echo "All is well"' },
 }
 
-/** Runs until the signal fires. */
+const repeatDelayMs = 2_000
+const sessionTtlMs = 30_000
+const lockHoldMs = 4_000
+
+/** Runs the load until the signal fires. */
 export async function runSampleLoad(
   urls: readonly string[],
   token: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const startingAt = (first: number): ClientOptions => ({
-    urls: [...urls.slice(first), ...urls.slice(0, first)],
-    token,
-  })
-  const store = new StoreClient(startingAt(0))
-  const scheduler = new JobClient(startingAt(0))
-  const workers = [1, 2].map((first) => new LockClient({ ...startingAt(first), warn: () => {} }))
-  const closed = Promise.resolve(signal.aborted || once(signal, 'abort')).then(() =>
-    Promise.all([store, scheduler, ...workers].map((client) => client.close({ signal }))),
+  // A client tries its URLs in order, so rotating them spreads the clients across the nodes.
+  const store = new StoreClient({ urls: [...urls], token })
+  const scheduler = new JobClient({ urls: [...urls], token })
+  const workers = [1, 2].map(
+    (offset) => new LockClient({ urls: rotate(urls, offset), token, warn: () => {} }),
   )
-  const hosts = Array.from({ length: 200 }, (_, place) => ({
-    key: `hosts/rack-${1 + (place % 4)}/web-${place + 1}`,
-    value: JSON.stringify({
-      address: `10.0.${place % 4}.${place + 1}`,
-      port: 8080,
-      weight: 10,
-      zone: 'eu-1',
-    }),
-  }))
-  let isFilled = false
+
+  async function closeOnAbort(): Promise<void> {
+    if (!signal.aborted) await once(signal, 'abort')
+    await Promise.all([store, scheduler, ...workers].map((client) => client.close({ signal })))
+  }
+
   await Promise.all([
-    closed,
-    repeat(signal, async () => {
-      if (!isFilled) {
-        await store.putAll(hosts)
-        for (const [name, spec] of Object.entries(jobs)) await scheduler.put(name, spec)
-        isFilled = true
-      }
-      await store.put(`sensors/${rooms[randomInt(rooms.length)]}`, `${randomInt(18, 25)} °C`)
-    }),
-    ...workers.map((client, place) => repeat(signal, () => print(client, `worker-${place + 1}`, signal))),
+    runWriter(store, scheduler, signal),
+    ...workers.map((client, index) => runWorker(client, `worker-${index + 1}`, signal)),
+    closeOnAbort(),
   ])
 }
 
-async function print(client: LockClient, name: string, signal: AbortSignal): Promise<void> {
-  await using session = await client.openSession({ application: name, ttlMs: 30_000 })
-  while (!signal.aborted) {
-    await using lock = await session.acquire('printer', { signal })
-    await pause(4_000, { signal: AbortSignal.any([signal, lock.signal]) })
-  }
+function rotate(urls: readonly string[], offset: number): string[] {
+  return [...urls.slice(offset), ...urls.slice(0, offset)]
 }
 
-/** The visitor may take the majority away, end a session, or set a limit. The load then tries again. */
-async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-  for (; !signal.aborted; await pause(2_000, { signal })) {
+/** Creates the sample keys and jobs, and then keeps writing sensor readings. */
+function runWriter(store: StoreClient, scheduler: JobClient, signal: AbortSignal): Promise<void> {
+  const hosts = Array.from({ length: hostCount }, (_, index) => createHostEntry(index))
+  let isSeeded = false
+
+  return repeatUntilAborted(signal, async () => {
+    // Seeding happens inside the loop, so that it is retried like any other write.
+    if (!isSeeded) {
+      await store.putAll(hosts)
+      for (const [name, spec] of Object.entries(sampleJobs)) await scheduler.put(name, spec)
+      isSeeded = true
+    }
+
+    const room = rooms[randomInt(rooms.length)]
+    const temperature = randomInt(temperatureRange.from, temperatureRange.below)
+    await store.put(`sensors/${room}`, `${temperature} °C`)
+  })
+}
+
+function createHostEntry(index: number): { key: string; value: string } {
+  const rackIndex = index % rackCount
+  const hostNumber = index + 1
+  const host = { address: `10.0.${rackIndex}.${hostNumber}`, port: 8080, weight: 10, zone: 'eu-1' }
+
+  return { key: `hosts/rack-${rackIndex + 1}/web-${hostNumber}`, value: JSON.stringify(host) }
+}
+
+/** Takes turns with the other worker at holding the lock `printer`. */
+function runWorker(client: LockClient, name: string, signal: AbortSignal): Promise<void> {
+  return repeatUntilAborted(signal, async () => {
+    await using session = await client.openSession({ application: name, ttlMs: sessionTtlMs })
+
+    while (!signal.aborted) {
+      await using lock = await session.acquire('printer', { signal })
+      await pause(lockHoldMs, { signal: AbortSignal.any([signal, lock.signal]) })
+    }
+  })
+}
+
+async function repeatUntilAborted(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+  while (!signal.aborted) {
     await work().catch((error) => {
-      if (!(findFirstError(error) instanceof ServiceError) && !signal.aborted) throw error
+      // Service errors are expected, since the visitor may take away the majority, close a session or set a
+      // limit.
+      const isExpected = findFirstError(error) instanceof ServiceError || signal.aborted
+      if (!isExpected) throw error
     })
+
+    await pause(repeatDelayMs, { signal })
   }
 }

@@ -1,93 +1,134 @@
-// The guided tour of the playground, which `npm start -- --once` prints. Visitors may cause faults between
-// the steps, so each step first restores what it needs. An outcome stays on the page while the sample load
-// continues, so it must not name a current index or digest.
+// The playground's guided tour, which `npm start -- --once` prints. Each step acts on the nodes, waits for
+// the effect, and returns its outcome: a short explanation for the visitor.
+//
+// Visitors may cause faults between the steps, so each step first restores the state that it needs. An
+// outcome stays on the page while the sample load continues, so it must not mention a current index or
+// digest.
 
 import { addAbortListener } from 'node:events'
 import { StoreClient } from '@quorate/client'
 import { formatBytes } from '@quorate/client/internal'
 import type { Playground, TourStep } from '@quorate/server/internal/playground'
 
-async function put({ stage, signal }: Playground, key: string, value: string): Promise<void> {
-  await using client = new StoreClient({ urls: [stage.url(1)], deadlineMs: 60_000 })
-  using _ = addAbortListener(signal, () => void client.close())
-  await client.put(key, value)
-}
+export const tour: readonly TourStep[] = [
+  { title: 'Write a key', run: writeKey },
+  { title: 'Isolate node 3', run: isolateNode },
+  { title: 'Crash and wipe it', run: wipeNode },
+  { title: 'Bring it back', run: restartNode },
+  { title: 'Change a CMAP key', run: changeSetting },
+]
 
-async function write(playground: Playground): Promise<string> {
-  const applied = await playground.recover()
-  const isWrite = ({ index, input }: { readonly index: number; readonly input: unknown }): boolean =>
-    index > applied && JSON.stringify(input).includes('greeting')
+const writeDeadlineMs = 60_000
+
+/** The last step alternates between two values, so that repeating it always changes the setting. */
+const sampleSetting = { key: 'quorate.locks.ttlMsMax', value: 500_000, otherValue: 1_000_000 }
+
+async function writeKey(playground: Playground): Promise<string> {
+  const appliedBefore = await playground.recover()
   await put(playground, 'greeting', 'Hello')
-  const entries = await playground.until('node 1 reports', ([first]) => first?.entries)
-  const { index, chain } = entries.find(isWrite) ?? {}
-  // The write can share its entry with another command, which the entry then shows instead.
-  if (index === undefined) return write(playground)
-  await playground.until('all nodes have committed the write', (reports) =>
-    reports.every((each) => each?.entries.some((entry) => entry.isCommitted && entry.chain === chain)),
+
+  const entries = await playground.until('node 1 reports', ([node1]) => node1?.entries)
+  const written = entries.find(
+    ({ index, input }) => index > appliedBefore && JSON.stringify(input).includes('greeting'),
   )
-  return `Node 1 received "put greeting = Hello". It was delivered to all three nodes as entry ${index}, and committed once a majority had it on disk.`
+
+  // The write may share its log entry with another command, which the entry then shows instead. If so, try
+  // again.
+  if (written === undefined) return writeKey(playground)
+
+  await playground.until('all nodes have committed the write', (reports) =>
+    reports.every((report) =>
+      report?.entries.some(({ isCommitted, chain }) => isCommitted && chain === written.chain),
+    ),
+  )
+
+  return (
+    `Node 1 received "put greeting = Hello". It was delivered to all three nodes as entry ${written.index}, ` +
+    'and committed once a majority had it on disk.'
+  )
 }
 
-async function isolate(playground: Playground): Promise<string> {
+async function isolateNode(playground: Playground): Promise<string> {
   await playground.recover()
   await playground.act('isolate', 3)
-  await playground.until('node 3 has lost its majority', ([, , third]) => !third?.isPrimary)
-  for (const count of [1, 2, 3]) await put(playground, 'missed', `${count}`)
+  await playground.until('node 3 has lost its majority', ([, , node3]) => !node3?.isPrimary)
+
+  for (const value of ['1', '2', '3']) await put(playground, 'missed', value)
   await playground.until(
     'node 3 is behind',
-    ([first, , third]) => (first?.applied ?? 0) > (third?.applied ?? 0),
+    ([node1, , node3]) => (node1?.applied ?? 0) > (node3?.applied ?? 0),
   )
-  return 'Nodes 1 and 2 are a majority and keep committing. Node 3 is alone, so it rejects writes and falls behind.'
+
+  return (
+    'Nodes 1 and 2 are a majority and keep committing. ' +
+    'Node 3 is alone, so it rejects writes and falls behind.'
+  )
 }
 
-async function wipe(playground: Playground): Promise<string> {
+async function wipeNode(playground: Playground): Promise<string> {
   await playground.act('crash', 3)
-  for (const action of ['reconnect', 'restart'] as const) {
-    for (const node of [1, 2]) await playground.act(action, node)
-  }
+
+  // Repair the other two nodes first, because they are about to hold the only copies of the data.
+  for (const node of [1, 2]) await playground.act('reconnect', node)
+  for (const node of [1, 2]) await playground.act('restart', node)
   await playground.until(
     'nodes 1 and 2 are a majority',
-    ([first, second]) => first?.isPrimary && second?.isPrimary,
+    ([node1, node2]) => node1?.isPrimary && node2?.isPrimary,
   )
+
   await playground.act('wipe', 3)
   await put(playground, 'missed', 'everything')
+
   return 'Node 3 has lost its process and its disk, but nodes 1 and 2 still have all data and keep committing.'
 }
 
-async function restart(playground: Playground): Promise<string> {
-  const isWiped = await playground.until('the nodes report', (_, { nodes }) => [
-    nodes[2]?.process === 'wiped',
-  ])
-  if (!isWiped[0]) await wipe(playground)
+async function restartNode(playground: Playground): Promise<string> {
+  const [, , node3State] = await playground.until('the nodes report', (_reports, { nodes }) => nodes)
+  if (node3State?.process !== 'wiped') await wipeNode(playground)
+
   await playground.recover()
-  return playground.until('node 3 has received the state', ([first, , third], { agreement }) => {
-    const transfer = third?.events.findLast(({ kind }) => kind === 'transfer')
+  const { donor, bytes } = await waitForTransfer(playground)
+
+  return (
+    'Corosync announced node 3 (confchg), the nodes chose one log (round), ' +
+    `and node ${donor} sent ${formatBytes(bytes)} (transfer). All three digests are equal again.`
+  )
+}
+
+/** Waits until the nodes agree again, and node 1 has also recorded the state transfer to node 3. */
+function waitForTransfer(playground: Playground): Promise<{ donor: unknown; bytes: number }> {
+  return playground.until('node 3 has received the state', ([node1, , node3], { agreement }) => {
+    const transfer = node3?.events.findLast(({ kind }) => kind === 'transfer')
+    const isKnownToNode1 = node1?.events.some(({ message }) => message === transfer?.message)
+
     const { donor, bytes } = transfer?.facts ?? {}
-    return (
-      agreement &&
-      first?.events.some(({ message }) => message === transfer?.message) &&
-      bytes !== undefined &&
-      `Corosync announced node 3 (confchg), the nodes chose one log (round), and node ${donor} sent ${formatBytes(Number(bytes))} (transfer). All three digests are equal again.`
-    )
+    if (!agreement || !isKnownToNode1 || bytes === undefined) return null
+    return { donor, bytes: Number(bytes) }
   })
 }
 
-async function configure(playground: Playground): Promise<string> {
+async function changeSetting(playground: Playground): Promise<string> {
   await playground.recover()
-  const key = 'quorate.locks.ttlMsMax'
-  const before = await playground.until('node 2 reports', ([, second]) => second?.settings[key])
-  const value = before === 500_000 ? 1_000_000 : 500_000
-  await playground.setKey(2, key, value)
+
+  const { key, value, otherValue } = sampleSetting
+  const oldValue = await playground.until('node 2 reports', ([, node2]) => node2?.settings[key])
+  const newValue = oldValue === value ? otherValue : value
+
+  await playground.setKey(2, key, newValue)
   await playground.until('all nodes use the new value', (reports) =>
-    reports.every((each) => each?.settings[key] === value),
+    reports.every((report) => report?.settings[key] === newValue),
   )
-  return `CMAP is Corosync's configuration on each host. ${key} changed on node 2 only, passed through the log, and is now ${value} on all three nodes.`
+
+  return (
+    `CMAP is Corosync's configuration on each host. ${key} changed on node 2 only, ` +
+    `passed through the log, and is now ${newValue} on all three nodes.`
+  )
 }
 
-export const tour: readonly TourStep[] = [
-  { title: 'Write a key', run: write },
-  { title: 'Isolate node 3', run: isolate },
-  { title: 'Crash and wipe it', run: wipe },
-  { title: 'Bring it back', run: restart },
-  { title: 'Change a CMAP key', run: configure },
-]
+/** Writes a key through node 1. */
+async function put({ stage, signal }: Playground, key: string, value: string): Promise<void> {
+  await using client = new StoreClient({ urls: [stage.url(1)], deadlineMs: writeDeadlineMs })
+  using _abortListener = addAbortListener(signal, () => void client.close())
+
+  await client.put(key, value)
+}
