@@ -1,5 +1,5 @@
-// Installs the dependencies if they are missing, or older than the lockfile or a manifest. Needs nothing but
-// Node.js and npm, because it runs first in a fresh clone.
+// Installs the dependencies if they are missing, or older than the lockfile or a manifest. This is the first
+// thing to run in a fresh clone, so it may rely on nothing but Node.js and npm.
 
 import { spawnSync } from 'node:child_process'
 import {
@@ -17,7 +17,9 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
-const installed = 'node_modules/.modules.yaml'
+
+/** pnpm writes this file, and its modification time tells us when the last installation started. */
+const installMarker = 'node_modules/.modules.yaml'
 
 /** Returns the paths, below the root, of all folders that hold a package. */
 export function packageFolders() {
@@ -38,7 +40,7 @@ function removeDeletedPackages() {
   const ignored = ['node_modules', 'dist']
   for (const folder of packageFolders()) {
     const path = join(root, folder)
-    if (readdirSync(path).every((left) => ignored.includes(left))) rmSync(path, { recursive: true })
+    if (readdirSync(path).every((name) => ignored.includes(name))) rmSync(path, { recursive: true })
   }
 }
 
@@ -53,34 +55,36 @@ function readManifest() {
 }
 
 /** Returns the command that runs the version of pnpm that package.json names. */
-function pnpmCommand(...arguments_) {
-  return ['npx', '--yes', readManifest().packageManager, ...arguments_]
+function pnpmCommand(...args) {
+  return ['npx', '--yes', readManifest().packageManager, ...args]
 }
 
-/** Ends the process with a message if this Node.js is too old. */
+/** Exits with a message if this Node.js is too old. */
 function requireNode() {
   const { node } = readManifest().engines
-  const wanted = node.replace('>=', '').split('.').map(Number)
-  const running = process.versions.node.split('.').map(Number)
-  const isNewEnough = running[0] > wanted[0] || (running[0] === wanted[0] && running[1] >= wanted[1])
+  const [majorMin, minorMin] = node.replace('>=', '').split('.').map(Number)
+  const [major, minor] = process.versions.node.split('.').map(Number)
+  const isNewEnough = major > majorMin || (major === majorMin && minor >= minorMin)
   if (isNewEnough) return
+
   console.error(`Quorate needs Node ${node}; this is ${process.version}.`)
   process.exit(1)
 }
 
 /**
- * Makes a command wait for other installations, if flock is available. Two installations at once would break
- * `node_modules`, or npx's cache, which all clones share. The kernel releases the lock when its holder ends.
+ * Wraps a command in flock, if that is available. Concurrent installations would corrupt `node_modules`, or
+ * npx's cache, which all clones share. The kernel releases the lock when its holder exits.
  */
-function exclusively(command) {
+function withInstallLock(command) {
   const flock = '/usr/bin/flock'
   if (!existsSync(flock)) return command
-  // Everybody who can read a file can lock it. So the file is private, and lies where no other user can
-  // create it.
+
+  // Anybody who can read a file can lock it, so the lock file is private and in a directory of our own user.
   const cache = process.env.npm_config_cache ?? join(homedir(), '.npm')
   const lock = join(cache, 'quorate-install.lock')
   mkdirSync(cache, { recursive: true })
   appendFileSync(lock, '', { mode: 0o600 })
+
   return [flock, lock, ...command]
 }
 
@@ -92,16 +96,17 @@ function explainFailure(command, { stdout, stderr, status, error, signal }) {
   console.error(`  ${pnpmCommand('install', '--no-frozen-lockfile').join(' ')}`)
 }
 
-/** Installs what the lockfile names. Does nothing if the installation is up to date. */
+/** Installs the dependencies from the lockfile, unless they are up to date. */
 export function bootstrap() {
   requireNode()
   removeDeletedPackages()
-  if (modifiedMs(installed) > inputsModifiedMs()) return
+  if (modifiedMs(installMarker) > inputsModifiedMs()) return
+
   console.error('Installing the dependencies with pnpm. The first time, this can take some minutes ...')
   const startedAt = new Date()
   const command = pnpmCommand('install', '--frozen-lockfile', '--reporter=append-only')
-  const [program, ...arguments_] = exclusively(command)
-  const result = spawnSync(program, arguments_, {
+  const [executable, ...args] = withInstallLock(command)
+  const result = spawnSync(executable, args, {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
     encoding: 'utf8',
@@ -111,8 +116,8 @@ export function bootstrap() {
     explainFailure(command, result)
     process.exit(1)
   }
-  // If pnpm had nothing to do, it does not update .modules.yaml, and the next run would install again. So set
-  // the file's time here: to the start of the installation, because changes made since then may not be
-  // installed.
-  utimesSync(join(root, installed), startedAt, startedAt)
+
+  // pnpm leaves the marker alone if it had nothing to do, which would make the next run install again. We use
+  // the start time, because a manifest that changed during the installation may not have been picked up.
+  utimesSync(join(root, installMarker), startedAt, startedAt)
 }

@@ -1,5 +1,5 @@
-// Builds the Debian package of the program `quorate`. The folder debian/ describes it, and Debian's tools
-// build it.
+// Builds the Debian package of `quorate`. This file assembles a source tree with the bundled CLI and its
+// documentation, and Debian's tools then build the package that debian/ describes.
 
 import {
   copyFileSync,
@@ -19,16 +19,14 @@ import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { build } from 'vite'
 import { createManPages } from './docs/man-pages.ts'
 
-const program = join(root, 'services/quorate')
+const cliFolder = join(root, 'services/quorate')
 
-/**
- * Files of koffi that the program does not need: sources, documentation, and binaries for the C library musl.
- */
-const unneeded =
+/** Matches koffi's sources, documentation and musl binaries, which the package does not need. */
+const unneededKoffiFiles =
   /\/(abi|doc|lib|vendor|musl_.*|(CMakeLists|cnoke|trampolines)\..*|.*\.(cc|def|hh|inc|md|d\.ts))$/
 
 /**
- * Builds the package for this host's processor, and writes it into `folder`. Returns its path.
+ * Builds the package for this host's architecture, and writes it into `folder`. Returns its path.
  *
  * @throws {Error} a tool is missing or has failed; the message contains its output
  */
@@ -36,21 +34,24 @@ export async function buildDeb(folder: string): Promise<string> {
   // dpkg-buildpackage writes the package beside its source.
   const parent = temporaryFolder('deb')
   const source = join(parent, 'quorate')
+
   await buildProgram(source)
-  writeFileSync(join(source, 'debian/changelog'), await changelog())
+  writeFileSync(join(source, 'debian/changelog'), await formatChangelog())
   writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
   copyFileSync(join(root, 'services/privileged/src/node-list.pl'), join(source, 'build/quorate/nodelist.pl'))
   await writeManPages(join(source, 'build/man'))
   copyPages(join(source, 'build/doc'))
+
   await run('dpkg-buildpackage', ['--build=binary', '--no-sign'], source)
-  const name = readdirSync(parent).find((each) => each.endsWith('.deb')) as string
+
+  const name = readdirSync(parent).find((file) => file.endsWith('.deb')) as string
   mkdirSync(folder, { recursive: true })
   copyFileSync(join(parent, name), join(folder, name))
   return join(folder, name)
 }
 
 /**
- * Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the program in
+ * Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the bundled CLI in
  * build/quorate.
  */
 export async function buildProgram(source: string): Promise<void> {
@@ -68,14 +69,15 @@ export async function installNode(source: string): Promise<void> {
 }
 
 /**
- * Writes the program, with all dependencies, into a few files in `folder`. The program then starts in half
- * the time, because Node.js does not have to find and read a thousand modules. koffi remains a package, so
- * that its native code needs no temporary file.
+ * Bundles the CLI and its dependencies into a few files in `folder`, which halves its startup time because
+ * Node.js no longer has to load a thousand modules. koffi stays a package, so that its native code needs no
+ * temporary file.
  */
 async function bundle(folder: string): Promise<void> {
   await run(tool('vite'), ['build', 'packages/page'])
+
   await build({
-    root: program,
+    root: cliFolder,
     logLevel: 'warn',
     plugins: [{ name: 'built-in modules', renderChunk: replaceBuiltinImports }],
     ssr: { noExternal: true, resolve: { mainFields: ['main'], conditions: ['@quorate/source', 'node'] } },
@@ -89,14 +91,16 @@ async function bundle(folder: string): Promise<void> {
       rolldownOptions: { external: ['tsx/esm/api'], output: { chunkFileNames: '[name].js' } },
     },
   })
-  // This build sees the page only as text, and so does not know its libraries.
+
+  // The bundler sees the web page only as a string, and so misses the licences of its libraries.
   copyFileSync(join(root, 'packages/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
-  copyFileSync(join(program, 'package.json'), join(folder, 'package.json'))
+  copyFileSync(join(cliFolder, 'package.json'), join(folder, 'package.json'))
+
   const koffi = realpathSync(join(root, 'packages/corosync-ffi/node_modules/koffi'))
   cpSync(dirname(koffi), join(folder, 'node_modules'), {
     recursive: true,
     dereference: true,
-    filter: (path) => !unneeded.test(path),
+    filter: (path) => !unneededKoffiFiles.test(path),
   })
 }
 
@@ -104,13 +108,14 @@ async function bundle(folder: string): Promise<void> {
  * Replaces `import` by `process.getBuiltinModule`. An `import` reads all exports of a built-in module, and so
  * loads the parts that Node.js would load only on demand. That is a sixth of the time of a short command.
  */
-const replaceBuiltinImports = (code: string): string =>
-  code.replaceAll(/^import (?:([\w$]+),? )?(\{[^}]*\} )?from ("node:[\w/]+");$/gm, (_, whole, names, id) =>
-    [whole, names?.replaceAll(' as ', ': ')]
-      .filter(Boolean)
-      .map((target) => `const ${target} = process.getBuiltinModule(${id});`)
-      .join(' '),
-  )
+function replaceBuiltinImports(code: string): string {
+  const builtinImport = /^import (?:([\w$]+),? )?(\{[^}]*\} )?from ("node:[\w/]+");$/gm
+
+  return code.replaceAll(builtinImport, (_, defaultName, namedImports, specifier) => {
+    const bindings = [defaultName, namedImports?.replaceAll(' as ', ': ')].filter(Boolean)
+    return bindings.map((binding) => `const ${binding} = process.getBuiltinModule(${specifier});`).join(' ')
+  })
+}
 
 /**
  * Copies the documentation with its paths, because messages name pages by path, and the pages link to each
@@ -125,14 +130,16 @@ function copyPages(folder: string): void {
 
 async function writeManPages(folder: string): Promise<void> {
   mkdirSync(folder)
-  const committed = new Date((await run('git', ['log', '-1', '--format=%cI'])).trim())
-  for (const [name, page] of await createManPages(committed)) writeFileSync(join(folder, name), page)
+
+  const commitDate = new Date((await run('git', ['log', '-1', '--format=%cI'])).trim())
+  for (const [name, page] of await createManPages(commitDate)) writeFileSync(join(folder, name), page)
 }
 
 /** Returns the changelog from which Debian's tools take the package's version and the time of its files. */
-async function changelog(): Promise<string> {
-  const { version } = JSON.parse(readFileSync(join(program, 'package.json'), 'utf8'))
+async function formatChangelog(): Promise<string> {
+  const { version } = JSON.parse(readFileSync(join(cliFolder, 'package.json'), 'utf8'))
   const [, maintainer] = /^Maintainer: (.*)$/m.exec(readFileSync(join(root, 'debian/control'), 'utf8')) ?? []
-  const committed = await run('git', ['log', '-1', '--format=%cD'])
-  return `quorate (${version}) stable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- ${maintainer}  ${committed}`
+  const commitDate = await run('git', ['log', '-1', '--format=%cD'])
+
+  return `quorate (${version}) stable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- ${maintainer}  ${commitDate}`
 }

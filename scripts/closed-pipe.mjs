@@ -1,16 +1,15 @@
-// Loaded before each npm script. Ends the program quietly when the reader of its output, such as `head`, has
-// exited.
+// Loaded before each npm script. Makes the script exit quietly when the reader of its output, such as `head`,
+// goes away.
 
-/**
- * True in tests and in the programs that they start. These programs must handle a closed pipe without this
- * module.
- */
+/** A shell reports SIGPIPE with this code. Exiting with 0 would claim that the script finished. */
+const sigpipeExitCode = 141
+
+/** True in tests and their child processes, which must handle a closed pipe without our help. */
 const isTest = process.env.QUORATE_TEST_RUN !== undefined
 
-function end(error) {
+function exitOnClosedPipe(error) {
   if (error.code !== 'EPIPE') throw error
-  // A shell reports SIGPIPE with this code. 0 would mean that the program has finished.
-  process.exit(141)
+  process.exit(sigpipeExitCode)
 }
 
-if (!isTest) process.stdout.on('error', end)
+if (!isTest) process.stdout.on('error', exitOnClosedPipe)

@@ -12,8 +12,12 @@ import { runTests } from './test/run.ts'
 
 const reporters = ['text', 'lcov', 'html'].flatMap((name) => ['--reporter', name])
 const sources = [
-  ...['--all', '--src', 'packages', '--src', 'services'],
-  ...['--include', 'packages/*/src/**', '--include', 'services/*/src/**', '--exclude', '**/*.test.ts'],
+  '--all',
+  '--src=packages',
+  '--src=services',
+  '--include=packages/*/src/**',
+  '--include=services/*/src/**',
+  '--exclude=**/*.test.ts',
 ]
 
 const cli = createCli(
@@ -24,10 +28,12 @@ const cli = createCli(
   .action(async (patterns) => {
     const files = selectTests({ patterns })
     if (files.length === 0) throw new UsageError(noTests(patterns))
+
     await unpackCorosync()
     const recorded = temporaryFolder('coverage')
     process.env['NODE_V8_COVERAGE'] = recorded
     const { failed } = await runTests(files)
+
     const folders = ['--temp-directory', recorded, '--reports-dir', join(root, 'coverage')]
     console.log(await run(tool('c8'), ['report', ...reporters, ...sources, ...folders]))
     if (failed > 0) process.exitCode = 1

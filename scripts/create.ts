@@ -1,5 +1,6 @@
-// `npm run create`: a new project with a service. It gets the packages as tarballs. Links into the clone
-// would break at each `git pull`, would be missing in CI, and would not share the project's zod.
+// `npm run create`: creates a project with a service. The project gets our packages as tarballs, because
+// links into this clone would break at each `git pull`, would be missing in CI, and would not share the
+// project's zod.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -41,18 +42,21 @@ const tsconfig = {
   include: ['src'],
 }
 
-async function fill(folder: string, name: string): Promise<void> {
+async function writeProject(folder: string, name: string): Promise<void> {
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)
   }
+
   for (const path of readdirSync(template, { recursive: true, encoding: 'utf8' })) {
     if (statSync(join(template, path)).isFile()) {
       write(path, readFileSync(join(template, path), 'utf8').replaceAll('my-service', name))
     }
   }
+
   write('package.json', `${JSON.stringify(createManifest(name), null, 2)}\n`)
   write('tsconfig.json', `${JSON.stringify(tsconfig, null, 2)}\n`)
+
   await installUnpublished(folder)
 }
 
@@ -61,11 +65,12 @@ const cli = createCli(
   'Creates a project with a service, a test, and the scripts dev, test and build. It does not need this clone afterwards.',
 )
   .argument('<folder>', 'a new or empty folder, whose name becomes the name of the service')
-  .action(async (given) => {
+  .action(async (argument) => {
     // npm runs scripts at the root of the clone.
-    const folder = resolve(process.env['INIT_CWD'] ?? '', given)
+    const folder = resolve(process.env['INIT_CWD'] ?? '', argument)
     const name = basename(folder)
-    // On the hosts, it also names a user and a unit.
+
+    // The name must also be valid for a Unix user and a systemd unit.
     if (!/^[a-z][a-z0-9-]{0,30}$/.test(name) || name === 'quorate') {
       throw new UsageError(
         `The folder's name must have up to 31 lower-case letters, digits and dashes, start with a letter, and not be 'quorate' (got '${name}').`,
@@ -74,12 +79,14 @@ const cli = createCli(
     if (existsSync(folder) && readdirSync(folder).length > 0) {
       throw new UsageError(`${folder} is not empty. Name a new folder.`)
     }
+
     mkdirSync(folder, { recursive: true })
-    await fill(folder, name).catch((error) => {
+    await writeProject(folder, name).catch((error) => {
       // The next attempt needs an empty folder.
       for (const file of readdirSync(folder)) rmSync(join(folder, file), { recursive: true })
       throw error
     })
+
     console.log(`Created ${folder}. Edit its src/service.ts, and run there:
 
   npm run dev    # three nodes and a playground

@@ -1,4 +1,4 @@
-// `npm run docs`: the documentation as a site.
+// `npm run docs`: regenerates the reference pages, and builds the documentation site.
 
 import { writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
@@ -16,6 +16,7 @@ const cli = createCli(
   .action(async ({ serve, reference }) => {
     for (const [path, text] of await generateReference()) writeFileSync(join(root, path), text)
     if (reference) return
+
     await buildSite((step) => console.error(`${step} ...`))
     if (serve) (await serveSite(html)).printUrls()
     else console.log(`The site is in ${relative(root, html)}. To read it, run: npm run docs -- --serve`)

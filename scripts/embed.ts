@@ -12,19 +12,19 @@ const cli = createCli(
   `Installs ${packages.join(', ')} and their dependencies with npm, but no server. The project does not need this clone afterwards.`,
 )
   .argument('<folder>', 'a project. Its folder vendor gets the tarballs')
-  .action(async (given) => {
+  .action(async (argument) => {
     // npm runs scripts at the root of the clone.
-    const folder = resolve(process.env['INIT_CWD'] ?? '', given)
+    const folder = resolve(process.env['INIT_CWD'] ?? '', argument)
+
     // Otherwise, npm would install into a project further up.
     if (!existsSync(join(folder, 'package.json'))) {
       throw new UsageError(
         `${folder} has no package.json. Run this there: npm init --yes && npm pkg set type=module`,
       )
     }
-    await installUnpublished(
-      folder,
-      packages.map((name) => `packages/${name}`),
-    )
+
+    const packageFolders = packages.map((name) => `packages/${name}`)
+    await installUnpublished(folder, packageFolders)
     console.log(`Installed ${packages.join(', ')} in ${folder}. Commit its folder vendor, too.`)
   })
 

@@ -1,17 +1,17 @@
 // Installs Debian's packages on the host. Only the long tests, the benchmarks and the build of our package
 // may do that. All other commands use test/support/unpack-corosync.ts.
 //
-// Debian starts a service when it is installed, but a test run must not turn the host into a cluster node. So
-// apt-get runs with SYSTEMD_OFFLINE=1, which makes systemctl ignore "start", and with RUNLEVEL=1, which makes
-// invoke-rc.d start nothing under sysvinit. Unlike policy-rc.d or a mask, these variables leave nothing
-// behind, and two runs cannot disturb each other.
+// Debian starts a service when it is installed, but a test run must not turn the host into a cluster node. We
+// therefore run apt-get with SYSTEMD_OFFLINE=1, which makes systemctl ignore "start", and with RUNLEVEL=1,
+// which does the same for invoke-rc.d under sysvinit. Unlike policy-rc.d or a mask, these variables leave
+// nothing behind, and two runs cannot disturb each other.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promtoolPath } from '@quorate/test-support/alerts'
 
-const wanted = [
+const clusterPackages = [
   'corosync',
   'libcpg4',
   'libcmap4',
@@ -22,22 +22,26 @@ const wanted = [
 ] as const
 
 /** Returns the packages of `names` that are not installed. */
-export function missingPackages(names: readonly string[] = wanted): string[] {
+export function missingPackages(names: readonly string[] = clusterPackages): string[] {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: dpkg-query fills it in
   const format = '--showformat=${Package} ${db:Status-Status}\n'
+
   // dpkg-query exits with 1 if it does not know a package, but still lists the others.
   const { stdout } = spawnSync('dpkg-query', ['--show', format, ...names], { encoding: 'utf8' })
   const installed = new Set((stdout ?? '').split('\n').map((line) => line.replace(/ installed$/, '')))
   return names.filter((name) => !installed.has(name))
 }
 
+const canInstall = (): boolean => existsSync('/usr/bin/apt-get') && process.getuid?.() === 0
+
 /** Only root may create or read this file, because everybody who can read a file can lock it. */
 const aptLock = '/run/quorate-apt.lock'
 
 /** Runs apt-get. Waits for other Quorate runs (flock) and for other users of apt (its lock timeout). */
-function aptGet(...arguments_: string[]): boolean {
-  const command = ['apt-get', '-o', 'DPkg::Lock::Timeout=300', '-y', '-q', ...arguments_]
+function aptGet(...args: string[]): boolean {
+  const command = ['apt-get', '-o', 'DPkg::Lock::Timeout=300', '-y', '-q', ...args]
   appendFileSync(aptLock, '', { mode: 0o600 })
+
   const { status } = spawnSync('flock', [aptLock, ...command], {
     stdio: ['ignore', 2, 2], // stdout is for the JSON of `npm run bench -- NAME --json`.
     env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive', SYSTEMD_OFFLINE: '1', RUNLEVEL: '1' },
@@ -46,7 +50,7 @@ function aptGet(...arguments_: string[]): boolean {
 }
 
 /** Service that a package installs, by package name. */
-const serviceOf: Readonly<Record<string, string>> = {
+const serviceByPackage: Readonly<Record<string, string>> = {
   corosync: 'corosync',
   'etcd-server': 'etcd',
   'nginx-light': 'nginx',
@@ -60,13 +64,15 @@ const serviceOf: Readonly<Record<string, string>> = {
  */
 export function install(names: readonly string[]): void {
   if (process.getuid?.() !== 0) throw new Error(`Install these Debian packages first: ${names.join(', ')}`)
+
   console.error(`This command changes the host: it installs ${names.join(', ')} with apt-get.`)
-  const services = names.flatMap((name) => serviceOf[name] ?? []).join(' ')
+  const services = names.flatMap((name) => serviceByPackage[name] ?? []).join(' ')
   if (services !== '' && existsSync('/run/systemd/system')) {
     console.error(
       `Debian then starts ${services} at each boot. To prevent that: systemctl disable ${services}`,
     )
   }
+
   aptGet('update') // If this fails, the old package lists may suffice.
   if (!aptGet('install', '--no-install-recommends', ...names)) {
     throw new Error(`apt-get could not install ${names.join(', ')}. Install them by hand, then try again.`)
@@ -80,8 +86,9 @@ export function install(names: readonly string[]): void {
  * @param others further packages
  */
 export function installCorosync(...others: readonly string[]): void {
-  if (!existsSync('/usr/bin/apt-get') || process.getuid?.() !== 0) return
-  const missing = missingPackages([...wanted, ...others])
+  if (!canInstall()) return
+
+  const missing = missingPackages([...clusterPackages, ...others])
   if (missing.length > 0) install(missing)
 }
 
@@ -103,15 +110,17 @@ export function installBuildTools(): void {
 }
 
 /**
- * Takes promtool out of Debian's package `prometheus`, as root on Debian. Elsewhere it does nothing.
+ * Extracts promtool from Debian's package `prometheus`, as root on Debian. Elsewhere it does nothing.
  * Installing the package would also enable its daemon.
  *
  * @throws {Error} the package cannot be downloaded
  */
 export function installPromtool(): void {
-  if (existsSync(promtoolPath) || !existsSync('/usr/bin/apt-get') || process.getuid?.() !== 0) return
+  if (existsSync(promtoolPath) || !canInstall()) return
+
   console.error(`This command changes the host: it installs ${promtoolPath}.`)
   aptGet('update') // If this fails, the old package lists may suffice.
+
   mkdirSync(dirname(promtoolPath), { recursive: true })
   const cwd = mkdtempSync(`${promtoolPath}-`)
   try {

@@ -1,4 +1,4 @@
-// Installs the dependencies, for a host that runs programs from a clone.
+// Installs the dependencies, for a host that runs Quorate from a clone.
 
 import { bootstrap } from './bootstrap.mjs'
 

@@ -34,8 +34,14 @@ interface NemesisOptions {
   readonly storage: boolean
   readonly changesVoters: boolean
   readonly hasBalancer: boolean
+
   /** One of the workload's seeded faults. */
   readonly fault: string | undefined
+}
+
+interface OutputOptions {
+  readonly keep?: boolean | undefined
+  readonly json?: boolean | undefined
 }
 
 const notes = `
@@ -79,8 +85,10 @@ const cli = createCli(
   .addHelpText('after', notes)
   .action(async ({ service, minutes, nodes, storage = false, judge, listFaults, keep, json, ...options }) => {
     if (listFaults) return console.log(workloads[service].seededFaults.join('\n'))
+
     if (json) console.log = console.error // Only the JSON object goes to stdout.
-    if (judge !== undefined) return judgeAgain(judge, json === true)
+    if (judge !== undefined) return recheckHistory(judge, { json })
+
     const changesVoters = options.changeVoters === true
     if (service !== 'registers' && changesVoters) {
       throw new UsageError('--change-voters works only with registers.')
@@ -88,42 +96,36 @@ const cli = createCli(
     if (service !== 'registers' && storage) {
       throw new UsageError(`Leave --storage out: the service ${service} always has disks.`)
     }
+
     const hasBalancer = options.balancer === true
     if (service === 'registers' && hasBalancer) {
       throw new UsageError('--balancer needs a --service with clients, such as locks.')
     }
+
     const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
-    const fault =
-      options.fault === undefined
-        ? undefined
-        : faultParser<string>(workloads[service].seededFaults)(options.fault)
-    await requireCluster(hasBalancer)
-    const run = {
-      service,
-      durationMs: minutes * 60_000,
-      seed,
-      nodes,
-      storage,
-      changesVoters,
-      hasBalancer,
-      fault,
-    }
-    await runAndReport(run, keep === true, json === true)
+    const parseFault = faultParser<string>(workloads[service].seededFaults)
+    const fault = options.fault === undefined ? undefined : parseFault(options.fault)
+    const durationMs = minutes * 60_000
+    const run = { service, durationMs, seed, nodes, storage, changesVoters, hasBalancer, fault }
+
+    await checkPrerequisites(run)
+    exitOnSignals()
+    await runAndReport(run, { keep, json })
   })
 
-async function requireCluster(hasBalancer: boolean): Promise<void> {
+async function checkPrerequisites({ hasBalancer }: NemesisOptions): Promise<void> {
   await unpackCorosync()
   if (hasBalancer && spawnSync('nginx', ['-v']).error) {
     throw new Error('--balancer needs nginx. On Debian: apt-get install nginx-light')
   }
+
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
-  // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's
-  // processes.
-  for (const [signal, code] of [
-    ['SIGINT', 130],
-    ['SIGTERM', 143],
-  ] as const) {
+}
+
+/** The handlers need not stop the cluster, because the kernel kills its processes when this process exits. */
+function exitOnSignals(): void {
+  for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 })) {
     process.on(signal, () => {
       console.error(`${signal}: stopping the cluster.`)
       process.exit(code)
@@ -131,12 +133,10 @@ async function requireCluster(hasBalancer: boolean): Promise<void> {
   }
 }
 
-async function runAndReport(options: NemesisOptions, keep: boolean, json: boolean): Promise<void> {
+async function runAndReport(options: NemesisOptions, { keep, json }: OutputOptions): Promise<void> {
   const { service, seed, nodes, storage, changesVoters, hasBalancer, durationMs, fault } = options
-  const what = service === 'registers' ? `registers ${storage ? 'with' : 'without'} storage` : service
-  console.log(
-    `Seed ${seed}, ${nodes} nodes, ${what}${hasBalancer ? ' behind a balancer' : ''}, ${durationMs / 60_000} min.`,
-  )
+  console.log(describeRun(options))
+
   const kind: WorkloadKind = workloads[service]
   const setting = {
     seed,
@@ -146,7 +146,8 @@ async function runAndReport(options: NemesisOptions, keep: boolean, json: boolea
     changesVoters,
     seededFault: fault,
   }
-  const ran = await runNemesis({
+
+  const report = await runNemesis({
     cluster: withInitSettings({ ...kind.cluster, nodes }),
     durationMs,
     log: console.log,
@@ -155,37 +156,43 @@ async function runAndReport(options: NemesisOptions, keep: boolean, json: boolea
       return kind.create({ ...setting, cluster, journal, balancer })
     },
   })
-  if (json) process.stdout.write(`${JSON.stringify(ran.result)}\n`)
-  console.log(`\n${ran.summary}`)
-  const passed = ran.result.verdict === 'ok'
-  if (keep || kind.keepsEvidence || !passed) console.log(`\n${explainEvidence(keepEvidence(ran))}`)
+
+  if (json) process.stdout.write(`${JSON.stringify(report.result)}\n`)
+  console.log(`\n${report.summary}`)
+
+  const passed = report.result.verdict === 'ok'
+  if (keep || kind.keepsEvidence || !passed) console.log(`\n${explainEvidence(keepEvidence(report))}`)
   if (passed) return
+
   process.exitCode = 1
-  console.log(`To repeat the same faults: ${commandOf(options)}`)
+  console.log(`To repeat the same faults: ${formatCommand(options)}`)
+}
+
+function describeRun({ service, seed, nodes, storage, hasBalancer, durationMs }: NemesisOptions): string {
+  let workload: string = service
+  if (service === 'registers') workload += storage ? ' with storage' : ' without storage'
+  if (hasBalancer) workload += ' behind a balancer'
+
+  return `Seed ${seed}, ${nodes} nodes, ${workload}, ${durationMs / 60_000} min.`
 }
 
 /** Returns the command that repeats a run. */
-function commandOf({
-  service,
-  durationMs,
-  seed,
-  nodes,
-  storage,
-  changesVoters,
-  hasBalancer,
-  fault,
-}: NemesisOptions): string {
+function formatCommand(options: NemesisOptions): string {
+  const { service, durationMs, seed, nodes, storage, changesVoters, hasBalancer, fault } = options
+
   const words = [`npm run nemesis -- --minutes ${durationMs / 60_000} --seed ${seed} --nodes ${nodes}`]
   if (service !== 'registers') words.push(`--service ${service}`)
   if (storage) words.push(changesVoters ? '--change-voters' : '--storage')
   if (hasBalancer) words.push('--balancer')
   if (fault !== undefined) words.push(`--fault ${fault}`)
+
   return words.join(' ')
 }
 
-function judgeAgain(folder: string, json: boolean): void {
+function recheckHistory(folder: string, { json }: OutputOptions): void {
   const violations = judgeEvidence(folder)
   const verdict = violations.length > 0 ? 'violation' : 'ok'
+
   if (json) process.stdout.write(`${JSON.stringify({ verdict, violations })}\n`)
   console.log([...violations, `Verdict         ${verdict}`].join('\n'))
   if (verdict !== 'ok') process.exitCode = 1

@@ -1,4 +1,4 @@
-// `npm run pack`: the packages as tarballs, for hosts without a clone.
+// `npm run pack`: writes the packages as tarballs, for hosts without a clone.
 
 import { resolve } from 'node:path'
 import { createCli, main } from '@quorate/server/internal/command-line'

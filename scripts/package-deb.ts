@@ -1,4 +1,4 @@
-// `npm run package:deb`: the program `quorate` as a Debian package, for hosts without a clone.
+// `npm run package:deb`: builds `quorate` as a Debian package, for hosts without a clone.
 
 import { resolve } from 'node:path'
 import { createCli, main } from '@quorate/server/internal/command-line'

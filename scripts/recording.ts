@@ -10,59 +10,83 @@ import { chromium, type Page } from 'playwright-core'
 
 const file = 'docs/images/playground.gif'
 const frameMs = 200
+const viewport = { width: 1000, height: 800 }
+
+/** Time for which the animation shows each stage. */
+const stageMs = 4_000
 
 async function play(page: Page): Promise<void> {
   const node = page.getByRole('region', { name: 'Node 3' })
   const click = (name: string) => node.getByRole('button', { name }).click()
-  await page.waitForTimeout(4_000)
+
+  await page.waitForTimeout(stageMs)
+
   await click('Wipe')
-  await page.waitForTimeout(4_000)
+  await page.waitForTimeout(stageMs)
+
   await click('Restart')
   await node.getByText('✓ equal').waitFor()
-  await page.waitForTimeout(4_000)
+  await page.waitForTimeout(stageMs)
 }
 
 /** Returns ImageMagick's arguments for the frames, each with the time for which it was current. */
 async function record(address: string, folder: string): Promise<string[]> {
   const executablePath = execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim()
   await using browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
-  const page = await browser.newPage({ viewport: { width: 1000, height: 800 } })
+  const page = await browser.newPage({ viewport })
   await page.goto(address)
   await page.getByText('acquire printer').first().waitFor()
+
   const frames: string[] = []
   let isPlaying = true
   const played = play(page).finally(() => {
     isPlaying = false
   })
-  const clip = (await page.locator('.columns').boundingBox()) as { y: number; height: number }
+
+  const columns = (await page.locator('.columns').boundingBox()) as { y: number; height: number }
+  const margin = { top: 40, bottom: 10 }
+  const clip = {
+    x: 0,
+    y: columns.y - margin.top,
+    width: viewport.width,
+    height: margin.top + columns.height + margin.bottom,
+  }
+
   while (isPlaying) {
     const path = join(folder, `${frames.length}.png`)
     const startMs = performance.now()
-    const area = { x: 0, y: clip.y - 40, width: 1000, height: clip.height + 50 }
-    await Promise.all([page.screenshot({ path, clip: area }), page.waitForTimeout(frameMs)])
-    frames.push('-delay', `${Math.round((performance.now() - startMs) / 10)}`, path)
+    await Promise.all([page.screenshot({ path, clip }), page.waitForTimeout(frameMs)])
+
+    const centiseconds = Math.round((performance.now() - startMs) / 10)
+    frames.push('-delay', `${centiseconds}`, path)
   }
+
   await played
   return frames
 }
 
-await main(
-  createCli('npm run recording --', `Records ${file}. Needs chromium and imagemagick.`).action(async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'quorate-recording-'))
-    const playground = spawn('npm', ['start', '--', '--port', '0'], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    try {
-      for await (const line of createInterface(playground.stdout)) {
-        const [, address] = /Open (\S+)/.exec(line) ?? []
-        if (address === undefined) continue
-        execFileSync('convert', [...(await record(address, folder)), '+dither', '-layers', 'Optimize', file])
-        return console.log(`Recorded ${file}`)
-      }
-      throw new Error('npm start has failed')
-    } finally {
-      playground.kill()
-      await rm(folder, { recursive: true })
+async function recordPlayground(): Promise<void> {
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-recording-'))
+  const playground = spawn('npm', ['start', '--', '--port', '0'], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+
+  try {
+    for await (const line of createInterface(playground.stdout)) {
+      const [, address] = /Open (\S+)/.exec(line) ?? []
+      if (address === undefined) continue
+
+      const frames = await record(address, folder)
+      execFileSync('convert', [...frames, '+dither', '-layers', 'Optimize', file])
+      return console.log(`Recorded ${file}`)
     }
-  }),
-)
+    throw new Error('npm start has failed')
+  } finally {
+    playground.kill()
+    await rm(folder, { recursive: true })
+  }
+}
+
+const cli = createCli('npm run recording --', `Records ${file}. Needs chromium and imagemagick.`)
+
+await main(cli.action(recordPlayground))

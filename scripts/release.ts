@@ -1,4 +1,4 @@
-// `npm run release`: all files of a release, in one folder.
+// `npm run release`: builds all files of a release into one folder.
 
 import { createHash } from 'node:crypto'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -14,16 +14,24 @@ async function release(folder: string): Promise<void> {
     throw new UsageError(`${folder} is not empty. Remove it, or name another folder.`)
   }
   installBuildTools()
-  // The copy has no files of earlier builds.
-  for (const tarball of (await packCopy()).tarballs) copyFileSync(tarball, join(folder, basename(tarball)))
+
+  // Pack a copy of the workspace, which has no stale files from earlier builds.
+  const { tarballs } = await packCopy()
+  for (const tarball of tarballs) copyFileSync(tarball, join(folder, basename(tarball)))
+
   await buildDeb(folder)
-  const sha256 = (name: string): string =>
-    createHash('sha256')
-      .update(readFileSync(join(folder, name)))
-      .digest('hex')
-  const lines = readdirSync(folder).map((name) => `${sha256(name)}  ${name}\n`)
-  writeFileSync(join(folder, 'SHA256SUMS'), lines.join(''))
+  writeChecksums(folder)
   console.log(folder)
+}
+
+/** Writes SHA256SUMS in the format of sha256sum(1). */
+function writeChecksums(folder: string): void {
+  const lines = readdirSync(folder).map((name) => {
+    const contents = readFileSync(join(folder, name))
+    return `${createHash('sha256').update(contents).digest('hex')}  ${name}\n`
+  })
+
+  writeFileSync(join(folder, 'SHA256SUMS'), lines.join(''))
 }
 
 const cli = createCli(

@@ -1,13 +1,14 @@
-// Plays seeds of services/quorate/simulation. It takes the options of `quorate-simulate`, and
-// `--seeded-fault NAME`.
+// `npm run simulate:services`: runs services/quorate/simulation. It takes the options of `quorate-simulate`,
+// plus `--seeded-fault NAME`.
 
 import { simulateFile } from '@quorate/testkit/internal/simulation'
 import { bundleWithFault } from './simulate/faulty-bundle.ts'
 
 const args = process.argv.slice(2)
-const place = args.indexOf('--seeded-fault')
-const [, fault] = place === -1 ? [] : args.splice(place, 2)
-process.exitCode = await simulateFile([
-  await bundleWithFault('services/quorate/simulation/simulation.ts', fault),
-  ...args,
-])
+const optionIndex = args.indexOf('--seeded-fault')
+const hasFault = optionIndex !== -1
+const fault = hasFault ? args[optionIndex + 1] : undefined
+const remainingArgs = hasFault ? args.toSpliced(optionIndex, 2) : args
+
+const bundle = await bundleWithFault('services/quorate/simulation/simulation.ts', fault)
+process.exitCode = await simulateFile([bundle, ...remainingArgs])

@@ -1,4 +1,4 @@
-// `npm run simulate`: plays the protocol in simulated clusters with faults. Design:
+// `npm run simulate`: runs the protocol in simulated clusters with faults. Design:
 // docs/internals/simulation.md.
 
 import { availableParallelism } from 'node:os'
@@ -37,10 +37,15 @@ const settings = [
   ] as const),
   new Option('--steps <n>', 'steps of the faulty phase').argParser(wholeNumber()),
 ] as const
+
 const parseSeededFault = faultParser(seededFaultNames)
+const parseYesNo = (value?: 'yes' | 'no'): boolean | undefined =>
+  value === undefined ? undefined : value === 'yes'
 const settingNames = settings.map((option) => option.attributeName())
 
+// Commander infers the types of the options only if they are added one by one.
 const [nodes, standbys, changes, learners, disks, policy, operator, strangers, upgrade, steps] = settings
+
 const cli = createCli('npm run simulate --', 'Plays the protocol in simulated clusters with faults.')
   .option('--seeds <n>', 'number of runs', wholeNumber({ min: 1 }), 1000)
   .option('--from <s>', 'the first seed', wholeNumber(), 1)
@@ -86,6 +91,7 @@ const cli = createCli('npm run simulate --', 'Plays the protocol in simulated cl
     if (seededFaults !== undefined) {
       return playSeededFaults({ faults: seededFaults === true ? [] : seededFaults, jobs, json })
     }
+
     if (trace && seed === undefined) {
       throw new UsageError('--trace shows one run. Name its seed: --seed X --trace.')
     }
@@ -94,18 +100,20 @@ const cli = createCli('npm run simulate --', 'Plays the protocol in simulated cl
         'The policy votequorum needs disks. Leave --no-disks out, or use --policy majority.',
       )
     }
+
     const choice = {
       nodes: options.nodes === undefined ? undefined : Number(options.nodes),
       standbys: options.standbys,
-      changes: options.changes === undefined ? undefined : options.changes === 'yes',
+      changes: parseYesNo(options.changes),
       learners: options.learners,
       steps: options.steps,
       policy: options.policy,
       operator: options.operator,
-      upgrade: options.upgrade === undefined ? undefined : options.upgrade === 'yes',
+      upgrade: parseYesNo(options.upgrade),
       strangers: options.strangers,
       ...(!options.disks && { disks: false }),
     }
+
     if (seed !== undefined) return replay({ seed, choice, fault, trace, json })
     return playSeeds({
       seeds: options.seeds,
@@ -113,24 +121,25 @@ const cli = createCli('npm run simulate --', 'Plays the protocol in simulated cl
       jobs,
       choice,
       fault,
-      replayOptions: replayOptions(),
+      replayOptions: formatReplayOptions(),
       json,
     })
   })
 
 /** Returns the options that a command needs, besides `--seed`, to play one of the runs again. */
-function replayOptions(): string {
-  const repeated = cli.options.filter(
-    (option) =>
-      [...settingNames, 'fault'].includes(option.attributeName()) &&
-      cli.getOptionValueSource(option.attributeName() as never) === 'cli',
-  )
-  return repeated
-    .map((option) => {
-      const value = cli.getOptionValue(option.attributeName())
-      return ` ${option.long}${typeof value === 'boolean' ? '' : ` ${value}`}`
-    })
-    .join('')
+function formatReplayOptions(): string {
+  let args = ''
+
+  for (const option of cli.options) {
+    const name = option.attributeName()
+    const affectsRun = settingNames.includes(name) || name === 'fault'
+    if (!affectsRun || cli.getOptionValueSource(name as never) !== 'cli') continue
+
+    const value = cli.getOptionValue(name)
+    args += typeof value === 'boolean' ? ` ${option.long}` : ` ${option.long} ${value}`
+  }
+
+  return args
 }
 
 const [first, ...others] = process.argv.slice(2)

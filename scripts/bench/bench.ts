@@ -1,47 +1,56 @@
-// Defines what a bench is, where benches are found, and the goals that their figures should reach.
+// The interface of a benchmark, and the functions that load benchmarks and compare their results with goals.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root } from '@quorate/test-support/workspace'
 
-/** One measured figure. */
+/** One measurement, which is a row in the table of results. */
 export interface Row {
-  /** Unique within the bench. Goals refer to it. */
+  /** Unique within the benchmark, because goals refer to it. */
   readonly name: string
+
   readonly value: number
+
   /** Lowest and highest of several measurements, if `value` is their median. */
   readonly range?: readonly [number, number]
-  /** These measurements, in their order. */
+
+  /** The individual measurements behind a median, in the order in which they were taken. */
   readonly trials?: readonly number[]
+
   /** For example `'MB/s'`, `'ms'` or `'×'`. */
   readonly unit: string
+
   readonly better: 'higher' | 'lower'
 }
 
 /**
- * How long a bench measures. `quick` gives rougher figures than `thorough`. `smoke` takes each step once, as
- * briefly as possible, and its figures mean nothing. Where it can, it keeps the sizes that could exceed a
- * limit of a service.
+ * How long a benchmark runs. `quick` gives rougher results than `thorough`. `smoke` runs each step once and
+ * as briefly as possible, so its results are meaningless, but it keeps any sizes that could exceed a
+ * service's limits.
  */
 type EffortName = 'thorough' | 'quick' | 'smoke'
 
-/** The settings of a bench for each effort. */
+/** A benchmark's settings for each level of effort. */
 export type Efforts<Settings> = Readonly<Record<EffortName, Settings>>
 
 export interface BenchContext {
   readonly effort: EffortName
-  /** How long the user wants to measure, or `undefined` for the bench's own choice. */
+
+  /** How long the user wants to measure, or `undefined` for the benchmark's default. */
   readonly minutes: number | undefined
+
   /** Returns false if `--only` leaves out this item of `Bench.parts`. */
   selects(part: string): boolean
-  /** Shows the user a line about the progress. */
+
+  /** Prints a progress message. */
   progress(line: string): void
 }
 
 export interface BenchResult {
   readonly rows: readonly Row[]
-  /** Software versions and other conditions on which the figures depend. */
+
+  /** Software versions and other conditions on which the results depend. */
   readonly versions: Readonly<Record<string, string>>
 }
 
@@ -49,21 +58,26 @@ export interface BenchResult {
 export interface Bench {
   /** One line for `--list`. */
   readonly description: string
+
   /**
-   * True if the bench needs real Corosync daemons. If root runs it on Debian, missing packages are installed
-   * first.
+   * True if the benchmark needs real Corosync daemons. If root runs it on Debian, missing packages are
+   * installed first.
    */
   readonly needsCluster?: boolean
+
   /** Whether `--minutes` determines how long it measures. */
   readonly takesMinutes?: boolean
+
   /** Names from which `--only` can choose. */
   readonly parts?: readonly string[]
+
   run(context: BenchContext): Promise<BenchResult>
+
   /** Writes the results into docs/guides/performance.md and README.md, for `--report`. */
   report?(rows: readonly JudgedRow[], versions: BenchResult['versions']): Promise<void>
 }
 
-/** Returns the names of all benches: the files directly in `bench/`. */
+/** Returns the names of all benchmarks, which are the files directly in `bench/`. */
 export function benchNames(): string[] {
   return readdirSync(join(root, 'bench'), { withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && !entry.name.endsWith('.test.ts'))
@@ -73,8 +87,10 @@ export function benchNames(): string[] {
 
 /** @throws {Error} `bench/NAME.ts` exports no `bench` */
 export async function loadBench(name: string): Promise<Bench> {
-  const loaded = (await import(pathToFileURL(join(root, 'bench', `${name}.ts`)).href)) as { bench?: Bench }
+  const url = pathToFileURL(join(root, 'bench', `${name}.ts`))
+  const loaded = (await import(url.href)) as { bench?: Bench }
   if (loaded.bench === undefined) throw new Error(`bench/${name}.ts must export \`bench: Bench\`.`)
+
   return loaded.bench
 }
 
@@ -85,7 +101,7 @@ export interface JudgedRow extends Row {
   readonly goal?: number
 }
 
-/** Reads the goals of a bench from bench/goals.json. */
+/** Reads a benchmark's goals from bench/goals.json. */
 export function readGoals(bench: string): Goals {
   const text = readFileSync(join(root, 'bench/goals.json'), 'utf8')
   return (JSON.parse(text) as Record<string, Goals>)[bench] ?? {}
@@ -98,9 +114,13 @@ export function withGoals(rows: readonly Row[], goals: Goals): JudgedRow[] {
   })
 }
 
-/** NaN reaches no goal. */
+/** Returns whether a result meets its goal, which NaN never does. */
 export function reaches({ value, better }: Row, goal: number): boolean {
   return better === 'higher' ? value >= goal : value <= goal
+}
+
+export function formatGoal({ better }: Row, goal: number): string {
+  return `${better === 'higher' ? '≥' : '≤'} ${goal}`
 }
 
 /**
@@ -108,20 +128,22 @@ export function reaches({ value, better }: Row, goal: number): boolean {
  * row.
  */
 export function missedGoals(rows: readonly Row[], goals: Goals): string[] {
+  const problems: string[] = []
+
+  for (const row of rows) {
+    const goal = goals[row.name]
+    if (goal !== undefined && !reaches(row, goal)) {
+      problems.push(`${row.name} is ${row.value} ${row.unit}; the goal is ${formatGoal(row, goal)}.`)
+    }
+  }
+
   const names = rows.map(({ name }) => name)
-  const missed = withGoals(rows, goals).flatMap(({ goal, ...row }) => {
-    if (goal === undefined || reaches(row, goal)) return []
-    return [
-      `${row.name} is ${row.value} ${row.unit}; the goal is ${row.better === 'higher' ? '≥' : '≤'} ${goal}.`,
-    ]
-  })
-  return [
-    ...missed,
-    ...Object.keys(goals)
-      .filter((name) => !names.includes(name))
-      .map((name) => `${name} has a goal but was not measured.`),
-    ...names
-      .filter((name, index) => names.indexOf(name) !== index)
-      .map((name) => `${name} was measured twice.`),
-  ]
+  for (const name of Object.keys(goals)) {
+    if (!names.includes(name)) problems.push(`${name} has a goal but was not measured.`)
+  }
+  for (const [index, name] of names.entries()) {
+    if (names.indexOf(name) !== index) problems.push(`${name} was measured twice.`)
+  }
+
+  return problems
 }

@@ -1,51 +1,58 @@
-// Formats the result of a bench: its figures as a table, and its `versions` as one line.
+// Formats a benchmark's results as a table, and the versions that it ran with as one line.
 
 import { readFileSync } from 'node:fs'
 import { cpus, release } from 'node:os'
 import { join } from 'node:path'
 import { root } from '@quorate/test-support/workspace'
-import { type JudgedRow, reaches } from './bench.ts'
+import { formatGoal, type JudgedRow, reaches } from './bench.ts'
 
 const headings = ['', 'value', 'unit', 'from … to', 'goal', '']
+const valueColumn = 1
 const rangeColumn = 3
+
+const significantDigits = 4
+const decimalsMax = 6
 
 /** Formats a number with about four significant digits, and without an exponent. */
 export function formatValue(value: number): string {
-  const digits = Math.max(0, 3 - Math.floor(Math.log10(Math.abs(value) || 1)))
-  return value.toFixed(Math.min(digits, 6))
+  const integerDigits = 1 + Math.floor(Math.log10(Math.abs(value) || 1))
+  const decimals = Math.max(0, significantDigits - integerDigits)
+  return value.toFixed(Math.min(decimals, decimalsMax))
 }
 
-function cells(row: JudgedRow): string[] {
+function formatCells(row: JudgedRow): string[] {
   const range = row.range?.map(formatValue).join(' … ') ?? ''
-  const start = [row.name, formatValue(row.value), row.unit, range]
-  if (row.goal === undefined) return [...start, '', '']
-  const goal = `${row.better === 'higher' ? '≥' : '≤'} ${row.goal}`
-  return [...start, goal, reaches(row, row.goal) ? 'ok' : 'MISSED']
+  const measurement = [row.name, formatValue(row.value), row.unit, range]
+  if (row.goal === undefined) return [...measurement, '', '']
+
+  const goal = formatGoal(row, row.goal)
+  return [...measurement, goal, reaches(row, row.goal) ? 'ok' : 'MISSED']
 }
 
-/**
- * Returns an aligned table with the goals and whether they are reached. Leaves out an empty column of ranges.
- */
+/** Returns an aligned table of results and goals. The range column is omitted if it would be empty. */
 export function formatTable(rows: readonly JudgedRow[]): string {
-  const all = [headings, ...rows.map(cells)]
+  const all = [headings, ...rows.map(formatCells)]
   const lines = rows.some(({ range }) => range) ? all : all.map((line) => line.toSpliced(rangeColumn, 1))
+
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)))
   const pad = (text: string, column: number): string => {
     const width = widths[column] ?? 0
-    return column === 1 ? text.padStart(width) : text.padEnd(width)
+    return column === valueColumn ? text.padStart(width) : text.padEnd(width)
   }
+
   return lines.map((line) => line.map(pad).join('  ').trimEnd()).join('\n')
 }
 
-/** Returns the versions of Quorate, Node.js and the kernel, and the processor, by name. */
+/** Returns the versions of Quorate, Node.js and the kernel, and the CPU model. */
 export function hostVersions(): Record<string, string> {
-  const processors = cpus()
+  const cores = cpus()
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
+
   return {
     quorate: version,
     node: process.version,
     kernel: release(),
-    cpu: `${processors.length} × ${processors[0]?.model.trim() ?? 'unknown'}`,
+    cpu: `${cores.length} × ${cores[0]?.model.trim() ?? 'unknown'}`,
   }
 }
 

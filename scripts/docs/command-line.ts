@@ -1,20 +1,27 @@
-// The reference of the command line: the help of each command of `quorate`.
+// Generates the command-line reference from the `--help` of every `quorate` command.
 
 import type { AnyCommand, Io } from '@quorate/server/internal/command-line'
 import { createQuorate } from '../../services/quorate/src/program.ts'
 
-/** The options that most commands share. The page has them once. */
+/**
+ * Matches the connection options in a command's help. Most commands share them, so the page lists them once.
+ */
 const connection = /\nConnection:\n(?: .*\n)+/
 
 export async function describeCommandLine(): Promise<string> {
   const [root, ...commands] = await listCommands()
   const shared = commands.map(({ help }) => connection.exec(help)?.[0]).find(Boolean) ?? ''
+
   const sections = commands.map(({ name, help }) => {
-    const own = help.replace(connection, (options) =>
-      squeeze(options) === squeeze(shared) ? '\nAlso accepts the connection options.\n' : options,
+    const shortHelp = help.replace(connection, (options) =>
+      collapseSpaces(options) === collapseSpaces(shared)
+        ? '\nAlso accepts the connection options.\n'
+        : options,
     )
-    return `${name.split(' ').length === 2 ? '##' : '###'} ${name}\n\n${fence(own)}`
+    const isTopLevel = name.split(' ').length === 2
+    return `${isTopLevel ? '##' : '###'} ${name}\n\n${fence(shortHelp)}`
   })
+
   return `# Command line
 
 This page has the \`--help\` of each command of [\`quorate\`](../../services/quorate/README.md).
@@ -35,6 +42,7 @@ ${sections.join('\n\n')}`
 export interface Documented {
   /** Such as `quorate kv put`. */
   readonly name: string
+
   readonly command: AnyCommand
   readonly help: string
 }
@@ -43,15 +51,18 @@ let documented: Promise<Documented[]> | undefined
 
 /** Returns `quorate` and all commands below it, except for hidden ones. */
 export function listCommands(): Promise<Documented[]> {
-  // Each call of `createQuorate` adds the examples to the one command `serve` again.
-  documented ??= createTree().then((root) => listBelow(root, 'quorate'))
+  // The tree is cached, because each `createQuorate` would add the examples to the shared `serve` command
+  // again.
+  documented ??= createTree().then((root) => flattenTree(root, 'quorate'))
   return documented
 }
 
 async function createTree(): Promise<AnyCommand> {
   const { env } = process
+
   // The default of --url must not depend on whether this host runs a node.
   process.env = { ...env, QUORATE_OPERATOR: '/run/quorate/operator' }
+
   try {
     // No command runs, so none needs input or output.
     return await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io)
@@ -60,10 +71,10 @@ async function createTree(): Promise<AnyCommand> {
   }
 }
 
-function listBelow(command: AnyCommand, name: string): Documented[] {
+function flattenTree(command: AnyCommand, name: string): Documented[] {
   const visible = command.createHelp().visibleCommands(command) as AnyCommand[]
-  const below = visible.flatMap((each) => listBelow(each, `${name} ${each.name()}`))
-  return [{ name, command, help: readHelp(command) }, ...below]
+  const descendants = visible.flatMap((child) => flattenTree(child, `${name} ${child.name()}`))
+  return [{ name, command, help: readHelp(command) }, ...descendants]
 }
 
 function readHelp(command: AnyCommand): string {
@@ -71,11 +82,12 @@ function readHelp(command: AnyCommand): string {
   const writeOut = (text: string): void => {
     help += text
   }
+
   command.configureOutput({ writeOut, getOutHelpWidth: () => 100 }).outputHelp()
   return help
 }
 
-/** Removes the layout of a string, which depends on the other options of its command. */
-const squeeze = (text: string): string => text.replaceAll(/\s+/g, ' ')
+/** Removes the alignment, which depends on the lengths of a command's other options. */
+const collapseSpaces = (text: string): string => text.replaceAll(/\s+/g, ' ')
 
 const fence = (text: string): string => `\`\`\`text\n${text.trim()}\n\`\`\``

@@ -1,11 +1,13 @@
-// The reference of the error codes. It reads the sources, because types and comments do not exist at run
-// time.
+// Generates the reference of error codes. It searches the source text, because the types and comments that
+// define the codes do not exist at run time.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 import { clientMeanings, outageMeanings, responseMeanings } from './error-meanings.ts'
 import { formatTable } from './markdown.ts'
+
+const defaultRejectionStatus = '409'
 
 export function describeErrors(): string {
   return `# Error codes
@@ -63,45 +65,47 @@ function formatResponses(): string {
   const found = [...(readSources('packages/server') + readSources('services')).matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')
+
   const codes = found.map(([, , code = '']) => code)
-  const rows = explain(codes, responseMeanings).map(([code, text]) => [
+  const rows = checkAndSortMeanings(codes, responseMeanings).map(([code, text]) => [
     `\`${code}\``,
     listStatuses(code),
     text,
   ])
+
   return formatTable(['code', 'status', 'meaning'], rows)
 }
 
 /** Returns the members of a union type in core. It ends at the first line that is not indented. */
 function readUnion(name: string): string {
-  return findPart(readSources('packages/core/src'), new RegExp(`type ${name} =(.*?)\\n\\S`, 's'))
+  return extract(readSources('packages/core/src'), new RegExp(`type ${name} =(.*?)\\n\\S`, 's'))
 }
 
 function formatOutages(): string {
   const sources =
     readUnion('Obstacle') +
     readFileSync(join(root, 'packages/server/src/admin/status/operator-messages.ts'), 'utf8')
+
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
-  return formatMeanings(explain(codes, outageMeanings))
+  return formatMeanings(checkAndSortMeanings(codes, outageMeanings))
 }
 
 function formatRejections(service: string): string {
   const text = readSources(`services/${service}/src`)
-  const statuses = findPart(text, /statuses(?::|.*? =) \{(.*?)\}/s)
-  const rows = readComments(findPart(text, /const rejections = \[(.*?)\] as const/s)).map(
-    ([code, meaning]) => [
-      `\`${code}\``,
-      new RegExp(`[ ']${code}'?: (\\d+)`).exec(statuses)?.[1] ?? '409',
-      meaning,
-    ],
-  )
+  const statuses = extract(text, /statuses(?::|.*? =) \{(.*?)\}/s)
+  const rejections = readComments(extract(text, /const rejections = \[(.*?)\] as const/s))
+
+  const rows = rejections.map(([code, meaning]) => {
+    const status = new RegExp(`[ ']${code}'?: (\\d+)`).exec(statuses)?.[1] ?? defaultRejectionStatus
+    return [`\`${code}\``, status, meaning]
+  })
   return formatTable(['code', 'status', 'meaning'], rows)
 }
 
 function formatClientErrors(): string {
   const found = readSources('packages/client/src').matchAll(/new ServiceError\(\s*'([\w-]+)'/g)
   const codes = [...found].map(([, code = '']) => code)
-  return formatMeanings(explain(codes, clientMeanings))
+  return formatMeanings(checkAndSortMeanings(codes, clientMeanings))
 }
 
 function formatReplicaErrors(): string {
@@ -123,7 +127,7 @@ const readSources = (folder: string): string =>
     .map((path) => readFileSync(join(root, path), 'utf8'))
     .join('\n')
 
-function findPart(text: string, pattern: RegExp): string {
+function extract(text: string, pattern: RegExp): string {
   const part = pattern.exec(text)?.[1]
   if (part === undefined) throw new Error(`No source matches ${pattern}. Adapt scripts/docs/errors.ts.`)
   return part
@@ -138,8 +142,12 @@ function readComments(list: string): Meaning[] {
 }
 
 /** Returns the meanings, after checking that they cover exactly these codes. */
-function explain(codes: readonly string[], meanings: Readonly<Record<string, string>>): Meaning[] {
+function checkAndSortMeanings(
+  codes: readonly string[],
+  meanings: Readonly<Record<string, string>>,
+): Meaning[] {
   const file = 'scripts/docs/error-meanings.ts'
+
   for (const code of codes) {
     if (!(code in meanings)) throw new Error(`Add the error code '${code}' to ${file}.`)
   }
@@ -148,5 +156,6 @@ function explain(codes: readonly string[], meanings: Readonly<Record<string, str
       throw new Error(`Nothing uses the error code '${code}'. Remove it from ${file}.`)
     }
   }
+
   return Object.entries(meanings).sort(([a], [b]) => (a < b ? -1 : 1))
 }

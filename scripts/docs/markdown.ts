@@ -1,4 +1,4 @@
-// Finds, reads and writes Markdown as the repository has it.
+// Extracts the code examples from our Markdown pages, and formats Markdown tables.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,15 +10,19 @@ import { pathsBelow, root } from '@quorate/test-support/workspace'
  */
 export function readCodeBlocks(): Record<string, string> {
   const modules: Record<string, string> = {}
+
   for (const path of pathsBelow('.', '.md')) {
     const blocks = [...readFileSync(join(root, path), 'utf8').matchAll(/^```ts\n(.*?)^```/gms)]
-    for (const [i, [, code = '']] of blocks.entries()) {
-      // Others can import an example whose first line names its file, as in `// service.ts`.
-      const name = /^\/\/ ([\w-]+\.ts)\b/.exec(code)?.[1] ?? `${path.replaceAll('/', '.')}.${i + 1}.ts`
+    for (const [index, [, code = '']] of blocks.entries()) {
+      // An example whose first line names a file, as in `// service.ts`, can be imported by other examples.
+      const declaredName = /^\/\/ ([\w-]+\.ts)\b/.exec(code)?.[1]
+      const name = declaredName ?? `${path.replaceAll('/', '.')}.${index + 1}.ts`
       if (name in modules) throw new Error(`Two examples have the name ${name}. Rename the one in ${path}`)
+
       modules[name] = `${code}\nexport {}\n`
     }
   }
+
   return modules
 }
 

@@ -1,4 +1,4 @@
-// The references of the settings and the metrics, as a running node of `quorate serve` reports them.
+// Generates the reference pages for settings and metrics, from what a running `quorate serve` node reports.
 
 import type { Setting } from '@quorate/client'
 import { connect } from '@quorate/client'
@@ -12,18 +12,20 @@ const scopes = {
 export async function describeSettings(url: string): Promise<string> {
   await using client = connect(url)
   const settings = await client.admin.query.settings({}, { stale: true })
-  const sections = [false, true].flatMap((isAdvanced) =>
-    Object.entries(scopes).flatMap(([scope, heading]) => [
-      `## ${isAdvanced ? 'Advanced settings' : 'Settings'} ${heading}`,
-      ...formatGroups(
-        ['setting', 'default', 'meaning'],
-        settings
-          .filter((setting) => setting.scope === scope && setting.isAdvanced === isAdvanced)
-          .map((each) => [`\`${each.name}\``, formatDefault(each), each.description]),
-        (name) => /\w+(\.tags)?/.exec(name)?.[0] ?? '',
-      ),
-    ]),
-  )
+
+  const sections: string[] = []
+  for (const isAdvanced of [false, true]) {
+    for (const [scope, heading] of Object.entries(scopes)) {
+      const selected = settings.filter(
+        (setting) => setting.scope === scope && setting.isAdvanced === isAdvanced,
+      )
+      sections.push(
+        `## ${isAdvanced ? 'Advanced settings' : 'Settings'} ${heading}`,
+        ...formatSettings(selected),
+      )
+    }
+  }
+
   return `# Settings
 
 \`quorate config set NAME VALUE\` changes a setting while the service runs. In Corosync's map, its key is \`quorate.NAME\`.
@@ -34,36 +36,43 @@ Durations and sizes also accept units, such as \`10m\` and \`2GiB\`. Few operato
 ${sections.join('\n\n')}`
 }
 
+function formatSettings(settings: readonly Setting[]): string[] {
+  const rows = settings.map((setting) => [`\`${setting.name}\``, formatDefault(setting), setting.description])
+  const findSection = (name: string): string => /\w+(\.tags)?/.exec(name)?.[0] ?? ''
+  return formatGroups(['setting', 'default', 'meaning'], rows, findSection)
+}
+
 function formatDefault({ name, default: value }: Setting): string {
   if (name === 'limits.stateBytesMax') return '[by the heap](../core/memory.md#sizing)'
   if (typeof value !== 'number') return value === null ? '' : `\`${value}\``
+
   const mebibytes = value / 2 ** 20
   return mebibytes >= 1 && Number.isInteger(mebibytes * 2) ? `${value} (${mebibytes}Mi)` : `${value}`
 }
 
 /**
- * @param labelNames returns the labels of a metric of /metrics. Its text shows them only once it has values
+ * @param labelNames returns a metric's labels, which /metrics shows only once the metric has values
  */
 export async function describeMetrics(
   url: string,
   labelNames: (name: string) => readonly string[],
 ): Promise<string> {
   const head = ['metric', 'type', 'meaning']
+
   const readRows = async (path: string): Promise<string[][]> => {
     const text = await (await fetch(url + path)).text()
-    return [...text.matchAll(/^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)/gm)].map(
-      ([, name = '', help, type = '']) => {
-        const labels = labelNames(name).map((label) => `\`${label}\``)
-        return [
-          `\`${name}\``,
-          type,
-          labels.length === 0 ? `${help}` : `${help}. Labels: ${labels.join(', ')}`,
-        ]
-      },
-    )
+    const metrics = [...text.matchAll(/^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)/gm)]
+
+    return metrics.map(([, name = '', help = '', type = '']) => {
+      const labels = labelNames(name).map((label) => `\`${label}\``)
+      const meaning = labels.length === 0 ? help : `${help}. Labels: ${labels.join(', ')}`
+      return [`\`${name}\``, type, meaning]
+    })
   }
+
   const findService = (name: string): string =>
     /^`quorate_(locks|store|jobs)_/.exec(name)?.[1] ?? 'all services'
+
   return `# Metrics
 
 Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../operations/deploy.md#alerts) has the rules for
@@ -83,12 +92,15 @@ choose the jobs, give the token prefixes with \`--jobs\`.
 ${formatTable(head, await readRows('/metrics/jobs'))}`
 }
 
-/** Returns a heading and a table for each group of rows. @param findGroup receives the first cell of a row */
+/**
+ * Groups the rows by applying `findGroup` to their first cells, and returns a heading and a table for each.
+ */
 function formatGroups(head: string[], rows: string[][], findGroup: (cell: string) => string): string[] {
   const groups = new Map<string, string[][]>()
   for (const row of rows) {
     const group = findGroup(row[0] ?? '')
     groups.set(group, [...(groups.get(group) ?? []), row])
   }
+
   return [...groups].map(([group, members]) => `### ${group}\n\n${formatTable(head, members)}`)
 }

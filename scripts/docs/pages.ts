@@ -6,8 +6,7 @@ import { dirname, extname, join, relative } from 'node:path'
 import { pathsBelow, root } from '@quorate/test-support/workspace'
 
 /**
- * Matches a block or a span of code, which has no links, or otherwise the target of a link into the
- * repository.
+ * Captures the target of a link into the repository. It also matches code, so that links in code are skipped.
  */
 const codeOrLink = /^ *```.*?^ *```|`[^`\n]*`|\]\((?!\w+:|#)([^)#\s]+)/gms
 
@@ -21,35 +20,41 @@ export function writePages(folder: string): void {
   }
 
   /**
-   * Returns the path of a link's target in the site. A missing target stays missing, and the build reports
-   * it.
+   * Adds a link's target to the site, and returns its path there. The build reports targets that are missing.
    */
   const publish = (path: string): string => {
     if (!existsSync(join(root, path))) return `${path}.md`
+
     if (statSync(join(root, path)).isDirectory()) {
       if (!existsSync(join(root, path, 'README.md'))) write(join(path, 'index.md'), formatFolder(path))
       return join(path, 'index.md')
     }
-    if (path.endsWith('.md')) return findPage(path)
+
+    if (path.endsWith('.md')) return toPagePath(path)
+
     if (/\.(gif|png|svg)$/.test(path)) {
       cpSync(join(root, path), join(folder, path))
       return path
     }
-    // VitePress skips folders that start with a dot, and takes an address with a dot for that of a download.
+
+    // VitePress skips folders that start with a dot, and treats any other URL with a dot as a download.
     const page = `${path.replaceAll('.', '-')}.md`
     write(page, formatSource(path))
     return page
   }
 
   for (const path of pathsBelow('.', '.md')) {
-    const text = readFileSync(join(root, path), 'utf8').replace(codeOrLink, (match, target?: string) =>
-      target === undefined ? match : `](./${relative(dirname(path), publish(join(dirname(path), target)))}`,
-    )
-    write(findPage(path), text)
+    const text = readFileSync(join(root, path), 'utf8').replace(codeOrLink, (match, target?: string) => {
+      if (target === undefined) return match
+
+      const page = publish(join(dirname(path), target))
+      return `](./${relative(dirname(path), page)}`
+    })
+    write(toPagePath(path), text)
   }
 }
 
-const findPage = (path: string): string => path.replace(/README\.md$/, 'index.md')
+const toPagePath = (path: string): string => path.replace(/README\.md$/, 'index.md')
 
 const formatSource = (path: string): string =>
   formatCode(path, languages[extname(path)] ?? 'text', readFileSync(join(root, path), 'utf8').trimEnd())

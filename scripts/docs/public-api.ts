@@ -8,9 +8,9 @@ import type { Node } from 'typescript/unstable/ast'
 import {
   API,
   type Checker,
-  type Symbol as Name,
   SignatureKind,
   SymbolFlags,
+  type Symbol as TsSymbol,
   type Type,
 } from 'typescript/unstable/sync'
 import { wrapType } from './wrap-type.ts'
@@ -34,24 +34,25 @@ export function listEntryPoints(): (readonly [name: string, file: string])[] {
 interface PublicExport {
   readonly entryPoint: string
   readonly name: string
-  readonly symbol: Name
+  readonly symbol: TsSymbol
 }
 
-/** Starts the compiler, and keeps it running while `inspect` does. */
+/** Starts the compiler, calls `inspect`, and stops the compiler again. */
 export function inspectPublicApi<T>(inspect: (checker: Checker, exports: readonly PublicExport[]) => T): T {
   const api = new API({ cwd: root })
   try {
     const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.json')] }).getProjects()
     const { checker, program } = project as NonNullable<typeof project>
-    const exports = listEntryPoints().flatMap(([entryPoint, file]) =>
-      checker
-        .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file) as Node) as Name)
-        .map((each) => ({
-          entryPoint,
-          name: each.name,
-          symbol: each.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(each) : each,
-        })),
-    )
+
+    const exports = listEntryPoints().flatMap(([entryPoint, file]) => {
+      const module = checker.getSymbolAtLocation(program.getSourceFile(file) as Node) as TsSymbol
+      return checker.getExportsOfModule(module).map((symbol) => ({
+        entryPoint,
+        name: symbol.name,
+        symbol: symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol,
+      }))
+    })
+
     return inspect(checker, exports)
   } finally {
     api.close()
@@ -77,23 +78,30 @@ export function describePublicApi(): string {
       return [`${entryPoint} ${name}`, ...members.flatMap((member) => wrapType(member, '  '))].join('\n')
     }),
   )
+
   return `Generated from the code. To update it, run: npm run docs -- --reference\n\n${paragraphs.sort().join('\n')}\n`
 }
 
-function describeExport(checker: Checker, symbol: Name): string[] {
+function describeExport(checker: Checker, symbol: TsSymbol): string[] {
   const print = (type: Type | undefined, format = 0): string =>
     checker.typeToString(type as Type, undefined, formats.noTruncation | formats.aliasesOfAnyScope | format)
-  // The name of a member such as `[Symbol.dispose]` ends with a number that changes.
-  const printMember = (member: Name): string =>
-    `${member.name.replace(/^.*@(\w+)@\d+$/, '[$1]')}${member.flags & SymbolFlags.Optional ? '?' : ''}: ${print(checker.getTypeOfSymbol(member))}`
-  const isInternal = (member: Name): boolean =>
+
+  const printMember = (member: TsSymbol): string => {
+    // The compiler's name for a member such as `[Symbol.dispose]` ends with an unstable number.
+    const name = member.name.replace(/^.*@(\w+)@\d+$/, '[$1]')
+    const optional = member.flags & SymbolFlags.Optional ? '?' : ''
+    return `${name}${optional}: ${print(checker.getTypeOfSymbol(member))}`
+  }
+
+  const isInternal = (member: TsSymbol): boolean =>
     member.getJsDocTags(checker).some(({ name }) => name === 'internal')
+
   const printMembers = (type: Type): string[] =>
     checker
       .getPropertiesOfType(type)
       .filter(
-        ({ name, declarations: [at] }) =>
-          !name.includes('#') && name !== 'prototype' && !at?.path.includes('node_modules'),
+        ({ name, declarations: [declaration] }) =>
+          !name.includes('#') && name !== 'prototype' && !declaration?.path.includes('node_modules'),
       )
       .filter((member) => !isInternal(member))
       .map(printMember)
@@ -106,11 +114,15 @@ function describeExport(checker: Checker, symbol: Name): string[] {
       lines.push(`value: new (${signature.getParameters().map(printMember).join(', ')})`)
     }
     lines.push(...printMembers(type).map((member) => `static ${member}`))
-  } else if (symbol.flags & SymbolFlags.Value) lines.push(`value: ${print(checker.getTypeOfSymbol(symbol))}`)
+  } else if (symbol.flags & SymbolFlags.Value) {
+    lines.push(`value: ${print(checker.getTypeOfSymbol(symbol))}`)
+  }
+
   if (symbol.flags & SymbolFlags.TypeAlias) {
     lines.push(`type: ${print(checker.getDeclaredTypeOfSymbol(symbol), formats.inTypeAlias)}`)
   } else if (symbol.flags & SymbolFlags.Type) {
     lines.push(...printMembers(checker.getDeclaredTypeOfSymbol(symbol) as Type).map((member) => `.${member}`))
   }
+
   return lines
 }

@@ -1,4 +1,4 @@
-// The reference pages and the client's types, which follow from the code. They are committed, so that they
+// Generates the reference pages and the client's types from the code. The results are committed, so that they
 // can be read in the repository.
 
 import { MemoryMap } from '@quorate/cmap-config'
@@ -23,6 +23,7 @@ async function openListedNode() {
     insecure: true,
     log: null,
   })
+
   await node.replica.ready()
   return { ...node, url: await node.listen(0), [Symbol.asyncDispose]: node.close }
 }
@@ -33,16 +34,20 @@ export async function generateReference(): Promise<Map<string, string>> {
   const metrics = node.collectMetrics()
   const labelNames = (name: string): string[] =>
     Reflect.get(metrics.getSingleMetric(name) ?? {}, 'labelNames') ?? []
+
   const pages = {
     'command-line': await describeCommandLine(),
     settings: await describeSettings(node.url),
     metrics: await describeMetrics(node.url, labelNames),
     errors: describeErrors(),
   }
+
   const notice = '<!-- Generated from the code. To update it, run: npm run docs -- --reference -->'
   const files = new Map(
     Object.entries(pages).map(([name, text]) => [`docs/reference/${name}.md`, `${notice}\n\n${text}\n`]),
   )
   files.set('docs/reference/public-api.txt', describePublicApi())
-  return files.set(clientTypesPath, await generateClientTypes(node.url))
+  files.set(clientTypesPath, await generateClientTypes(node.url))
+
+  return files
 }

@@ -21,13 +21,17 @@ export async function buildSite(report: (step: string) => void): Promise<void> {
     report('Installing VitePress, TypeDoc and Mermaid')
     await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--no-audit'], site)
   }
+
   rmSync(join(site, 'dist'), { recursive: true, force: true })
   writePages(join(site, 'dist/pages'))
+
   report('Writing the API reference')
   await run(tool('tsc'), ['-b', 'tsconfig.build.json'])
   await run(siteTool('typedoc'), [], site)
+
   report('Building the site')
   await run(siteTool('vitepress'), ['build'], site)
+
   const broken = findBrokenLinks(html)
   if (broken.length > 0) throw new Error(broken.join('\n'))
 }
@@ -42,12 +46,21 @@ export function findBrokenLinks(folder: string): string[] {
     path.endsWith('.html'),
   )
   const pages = new Map(paths.map((path) => [`/${path}`, readFileSync(join(folder, path), 'utf8')]))
-  return [...pages].flatMap(([path, text]) =>
-    [...text.matchAll(/<a [^>]*?href="(?!\w+:)([^"]+)"/g)].flatMap(([, link = '']) => {
-      const { pathname, hash } = new URL(link, `file://${path}`)
-      const target = pages.get(decodeURIComponent(pathname).replace(/\/$/, '/index.html'))
-      const isFound = target?.includes(hash === '' ? '' : ` id="${decodeURIComponent(hash.slice(1))}"`)
-      return isFound ? [] : [`${path.slice(1)} links to ${link}, which does not exist.`]
-    }),
-  )
+
+  const exists = ({ pathname, hash }: URL): boolean => {
+    const page = pages.get(decodeURIComponent(pathname).replace(/\/$/, '/index.html'))
+    if (page === undefined) return false
+    return hash === '' || page.includes(` id="${decodeURIComponent(hash.slice(1))}"`)
+  }
+
+  const broken: string[] = []
+  for (const [path, page] of pages) {
+    for (const [, link = ''] of page.matchAll(/<a [^>]*?href="(?!\w+:)([^"]+)"/g)) {
+      if (!exists(new URL(link, `file://${path}`))) {
+        broken.push(`${path.slice(1)} links to ${link}, which does not exist.`)
+      }
+    }
+  }
+
+  return broken
 }

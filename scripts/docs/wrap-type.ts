@@ -9,17 +9,22 @@ const separators = [/^; /, /^, /, /^ (?=\| )/, /^ (?=& )/, /^ (?=[?:] )/]
 /** Returns the lines of `type`. Each starts with `indent`. */
 export function wrapType(type: string, indent: string): string[] {
   if (indent.length + type.length <= widthMax) return [indent + type]
+
   const { outside, brackets } = scan(type)
 
   for (const separator of separators) {
-    const cuts = outside.filter((at) => separator.test(type.slice(at, at + 3))).map((at) => at + 1)
-    const parts = [0, ...cuts].map((from, place) => type.slice(from, cuts[place]).trim())
+    const cuts = outside
+      .filter((position) => separator.test(type.slice(position, position + 3)))
+      .map((position) => position + 1)
+    const parts = [0, ...cuts].map((from, index) => type.slice(from, cuts[index]).trim())
     if (parts.length > 1) return parts.flatMap((part) => wrapType(part, indent))
   }
 
+  // There is no separator at the top level, so break the type open at its longest pair of brackets.
   const [longest] = brackets.toSorted((a, b) => b.close - b.open - (a.close - a.open))
   const inside = longest && type.slice(longest.open + 1, longest.close).trim()
   if (!inside) return [indent + type]
+
   return [
     ...wrapType(type.slice(0, longest.open + 1), indent),
     ...wrapType(inside, `${indent}  `),
@@ -35,12 +40,17 @@ function scan(type: string): { outside: number[]; brackets: { open: number; clos
   const outside: number[] = []
   const brackets: { open: number; close: number }[] = []
   const opened: number[] = []
+
   for (const { 0: token, index } of type.matchAll(/"(?:[^"\\]|\\.)*"|`[^`]*`|=>|[^\w]/g)) {
-    if (/^[({[<]$/.test(token)) opened.push(index)
-    else if (/^[)}\]>]$/.test(token)) {
+    if (/^[({[<]$/.test(token)) {
+      opened.push(index)
+    } else if (/^[)}\]>]$/.test(token)) {
       const open = opened.pop()
       if (open !== undefined && opened.length === 0) brackets.push({ open, close: index })
-    } else if (opened.length === 0) outside.push(index)
+    } else if (opened.length === 0) {
+      outside.push(index)
+    }
   }
+
   return { outside, brackets }
 }

@@ -1,4 +1,4 @@
-// The files that a run keeps, so that you can find out later what happened.
+// Saves the *evidence* of a nemesis run, that is, its history and logs, so that you can investigate it later.
 
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -17,7 +17,7 @@ export function keepEvidence({ result, evidence }: RunReport): string {
 }
 
 /**
- * Judges the history in a folder by its final state, as the run did, and returns the violations.
+ * Checks the history in a folder against its final state, as the run did, and returns the violations.
  *
  * @throws {Error} the folder is not from a run with `--service registers`, or no replica returned the final
  * state
@@ -28,12 +28,13 @@ export function judgeEvidence(folder: string): string[] {
       `${folder} has no ${finalStateFile}. It exists only for --service registers, and only if a replica returned its state.`,
     )
   }
+
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
-  const operations = read(historyFile).split('\n').filter(Boolean)
-  return judge(
-    operations.map((line) => JSON.parse(line) as Recorded),
-    JSON.parse(read(finalStateFile)) as FinalState,
-  )
+  const lines = read(historyFile).split('\n').filter(Boolean)
+  const operations = lines.map((line) => JSON.parse(line) as Recorded)
+  const finalState = JSON.parse(read(finalStateFile)) as FinalState
+
+  return judge(operations, finalState)
 }
 
 export function explainEvidence(folder: string): string {

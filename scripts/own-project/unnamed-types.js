@@ -19,7 +19,9 @@ const listExports = (module) => checker.getExportsOfModule(module).map(resolve)
 const findSource = (symbol) => symbol?.declarations?.[0]?.getSourceFile()
 const locate = (symbol) => findSource(symbol)?.fileName.replace(/.*node_modules\//, '')
 const isForeign = (symbol) => locate(symbol)?.startsWith('@quorate/') === false
+
 const exported = new Set(listExports(program.getSourceFile(file).symbol).flatMap(listExports))
+
 const isImportable = ({ fileName }) =>
   ts.resolveModuleName(
     fileName.replace(/.*node_modules\/(@quorate\/[^/]+)\/dist(.*)\.d\.ts/, '$1/internal$2'),
@@ -27,14 +29,16 @@ const isImportable = ({ fileName }) =>
     options,
     ts.sys,
   ).resolvedModule
+
 const modules = program
   .getSourceFiles()
-  .filter((each) => each.symbol && !isForeign(each.symbol) && isImportable(each))
+  .filter((source) => source.symbol && !isForeign(source.symbol) && isImportable(source))
 const named = new Set([...exported, ...modules.flatMap(({ symbol }) => listExports(symbol))])
+
 /**
  * The user has these packages. Pino and Fastify appear only in the user's own logger and hand-written routes.
  */
-const usersOwn = /^(typescript|@types\/node|zod|pino|fastify[^/]*)\//
+const userPackages = /^(typescript|@types\/node|zod|pino|fastify[^/]*)\//
 
 /**
  * Returns the name that a declaration needs. The compiler writes out an alias that its module does not
@@ -51,48 +55,58 @@ const isHidden = ({ name, valueDeclaration: declaration }) =>
   (declaration && ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier)
 
 /**
- * Yields the next types as `[way, type, isGiven]`. The user writes a given value, and so infers nothing from
- * it.
+ * Yields the types that `type` leads to, as `[path, type, isInput]`. An input is a value that the user
+ * writes, and so infers nothing from. Each step into a parameter turns an output into an input, and vice
+ * versa.
  */
-function* follow(way, type, isGiven) {
+function* follow(path, type, isInput) {
   const isReference = type.objectFlags & ts.ObjectFlags.Reference
-  for (const each of isReference ? checker.getTypeArguments(type) : (type.aliasTypeArguments ?? [])) {
-    yield [`${way}<>`, each, isGiven]
+  for (const argument of isReference ? checker.getTypeArguments(type) : (type.aliasTypeArguments ?? [])) {
+    yield [`${path}<>`, argument, isInput]
   }
+
   if (isForeign(findName(type))) return
-  if (type.isUnionOrIntersection()) return yield* type.types.map((each) => [way, each, isGiven])
-  for (const each of type.getProperties()) {
-    if (!isForeign(each) && !isHidden(each)) {
-      yield [`${way}.${each.name}`, checker.getTypeOfSymbol(each), isGiven]
+  if (type.isUnionOrIntersection()) return yield* type.types.map((member) => [path, member, isInput])
+
+  for (const property of type.getProperties()) {
+    if (!isForeign(property) && !isHidden(property)) {
+      yield [`${path}.${property.name}`, checker.getTypeOfSymbol(property), isInput]
     }
   }
-  for (const each of checker.getIndexInfosOfType(type)) yield [`${way}[]`, each.type, isGiven]
+  for (const indexInfo of checker.getIndexInfosOfType(type)) yield [`${path}[]`, indexInfo.type, isInput]
+
   for (const signature of type.getCallSignatures()) {
-    yield [`${way}()`, signature.getReturnType(), isGiven]
-    for (const each of signature.parameters) {
-      yield [`${way}(${each.name})`, checker.getTypeOfSymbol(each), !isGiven]
+    yield [`${path}()`, signature.getReturnType(), isInput]
+    for (const parameter of signature.parameters) {
+      yield [`${path}(${parameter.name})`, checker.getTypeOfSymbol(parameter), !isInput]
     }
   }
 }
 
 const values = [...exported].filter(({ flags }) => flags & ts.SymbolFlags.Value)
 if (values.length === 0) throw new Error(`${file} exports no modules`)
-const queue = values.map((each) => [each.name, checker.getTypeOfSymbol(each), false])
+const queue = values.map((value) => [value.name, checker.getTypeOfSymbol(value), false])
+
 /** Generic types have endless instances, so only the first few of each declaration count. */
 const instancesMax = 3
-const instances = [new Map(), new Map()]
-for (const [way, nullable, isGiven] of queue) {
+const instances = { input: new Map(), output: new Map() }
+
+for (const [path, nullable, isInput] of queue) {
   const type = nullable.isUnion() && !nullable.aliasSymbol ? checker.getNonNullableType(nullable) : nullable
   if (!(type.flags & ts.TypeFlags.StructuredType)) continue
+
   const symbol = type.aliasSymbol ?? type.symbol
   const key = symbol && !isForeign(symbol) ? (symbol.declarations?.[0] ?? symbol) : type
-  const seen = instances[Number(isGiven)].get(key) ?? []
+  const instancesByKey = isInput ? instances.input : instances.output
+  const seen = instancesByKey.get(key) ?? []
   if (seen.includes(type) || seen.length === instancesMax) continue
-  instances[Number(isGiven)].set(key, [...seen, type])
-  const name = isGiven ? undefined : findName(type)
+  instancesByKey.set(key, [...seen, type])
+
+  const name = isInput ? undefined : findName(type)
   // A member of a namespace is named through it.
-  if (name && !named.has(name) && !named.has(name.parent) && !usersOwn.test(locate(name))) {
-    console.log(`${name.name} of ${locate(name)} has no name in ${way}`)
+  if (name && !named.has(name) && !named.has(name.parent) && !userPackages.test(locate(name))) {
+    console.log(`${name.name} of ${locate(name)} has no name in ${path}`)
   }
-  queue.push(...follow(way, type, isGiven))
+
+  queue.push(...follow(path, type, isInput))
 }

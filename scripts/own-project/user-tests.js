@@ -1,6 +1,6 @@
 // Tests as a user of Quorate writes them. They run unchanged under vitest and under jest.
 //
-// Jest, and vitest with the pool `vmForks`, run tests in a realm of their own. Values from Node's functions,
+// Jest, and vitest with the pool `vmForks`, run tests in a separate realm. Values from Node's functions,
 // such as `structuredClone`, then have other prototypes than the values of the test and of Quorate.
 
 import { mkdtempSync } from 'node:fs'
@@ -40,9 +40,11 @@ test('values from Node.js can be inputs, results and parts of the state', async 
   const storage = await openStorage({ path: join(process.cwd(), folder, 'storage') })
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const replica = await openReplica({ machine, group: 'shelf', transport, voters: [1], storage })
+
   expect(await replica.submit.keep(structuredClone(sample()))).toStrictEqual(sample())
   expect(replica.state.kept).toStrictEqual(sample())
   expect(replica.state.rows.get('row')).toStrictEqual(sample())
+
   const backup = await openBackup((await backUp(replica, `${folder}.backup`)).file)
   await Promise.all([backup.close(), replica.close()])
 })
@@ -54,8 +56,10 @@ test('a machine runs on a stage', () => {
 test('a client talks to three nodes with all services', async () => {
   const group = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 } })
   const client = new StoreClient({ urls: [group.url(1)], responseTimeoutMs: 60_000 })
+
   await client.put('app/size', '10')
   expect((await client.get('app/size')).value).toBe('10')
+
   await client.close()
   await group.close()
 })

@@ -1,4 +1,5 @@
-// Compiles a simulation of the services into one file, with or without a seeded fault.
+// Bundles a simulation of the services into one file, optionally with a *seeded fault*: a deliberate bug,
+// applied as a text replacement, that the simulation must detect.
 
 import { readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
@@ -26,16 +27,18 @@ export async function bundleWithFault(entry: string, fault?: string): Promise<st
       `There is no seeded fault '${fault}'. Choose one of: ${Object.keys(allFaults).join(', ')}`,
     )
   }
+
   return bundleWithChanges(entry, fault ?? 'original', changes)
 }
 
-/** Like `bundleWithFault`, for a fault that is not in `allFaults`. @param name of the temporary file */
+/** Like `bundleWithFault`, for a fault that is not in `allFaults`. The temporary file is called `name`. */
 export async function bundleWithChanges(
   entry: string,
   name: string,
   changes: readonly SourceEdit[],
 ): Promise<string> {
   const outfile = join(folder, `${name}.mjs`)
+
   const plugin: Plugin = {
     name: 'seeded-fault',
     setup({ onLoad, onResolve, resolve }) {
@@ -44,14 +47,19 @@ export async function bundleWithChanges(
         path: pathToFileURL(join(resolveDir, path)).href,
         external: true,
       }))
+
       // Dependencies stay where they are installed.
       onResolve({ filter: /^[@a-z]/ }, async ({ path, kind, resolveDir, pluginData }) => {
+        // Our own call to `resolve` comes back to this hook, so we mark it to avoid endless recursion.
         if (pluginData === 'resolving') return undefined
+
         const found = await resolve(path, { kind, resolveDir, pluginData: 'resolving' })
         return found.path.includes('/node_modules/')
           ? { path: pathToFileURL(found.path).href, external: true }
           : found
       })
+
+      // Code that locates files through `import.meta.url` must still see the URL of its source file.
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const text = applyChanges(relative(root, path), changes)
         return {
@@ -61,6 +69,7 @@ export async function bundleWithChanges(
       })
     },
   }
+
   await build({
     entryPoints: [join(root, entry)],
     outfile,
@@ -72,6 +81,7 @@ export async function bundleWithChanges(
     logLevel: 'error',
     plugins: [plugin],
   })
+
   return outfile
 }
 
@@ -82,6 +92,7 @@ export async function bundleWithChanges(
  */
 export function applyChanges(file: string, changes: readonly SourceEdit[]): string {
   let source = readFileSync(join(root, file), 'utf8')
+
   for (const { text, becomes = '' } of changes.filter((change) => change.file === file)) {
     const parts = source.split(text)
     if (parts.length !== 2) {
@@ -91,5 +102,6 @@ export function applyChanges(file: string, changes: readonly SourceEdit[]): stri
     }
     source = parts.join(becomes)
   }
+
   return source
 }

@@ -14,12 +14,14 @@ import { type FaultResult, type Job, worker } from './worker-jobs.ts'
 
 /** Seeds to try for a fault that no test notices. So far, at most 819 were needed. */
 const seedsMax = 5000
+
 /** Seeds to try for a fault that a test notices. */
-const seedsBesideTest = 100
+const seedsWithTestMax = 100
 
 interface SeededFaultsOptions {
   /** Faults to play. An empty list plays all. */
   readonly faults: readonly string[]
+
   readonly jobs: number
   readonly json: boolean
 }
@@ -28,26 +30,28 @@ interface SeededFaultsOptions {
  * Prints which seed, or which test, notices each fault. A fault that nothing notices sets the exit code 1.
  */
 export async function playSeededFaults({ faults, jobs, json }: SeededFaultsOptions): Promise<void> {
-  const results = await play(
-    seededFaultNames.filter((fault) => faults.length === 0 || faults.includes(fault)),
-    jobs,
-    (shown) => {
-      if (!json) console.log(lineOf(shown))
-    },
-  )
+  const selected = seededFaultNames.filter((fault) => faults.length === 0 || faults.includes(fault))
+  const results = await play(selected, jobs, (detection) => {
+    if (!json) console.log(formatLine(detection))
+  })
+
   const missed = results.filter(({ shownBy }) => shownBy === null)
   if (json) console.log(JSON.stringify({ faults: results, missed: missed.map(({ fault }) => fault) }))
   else console.log(`\n${results.length - missed.length} of ${results.length} faults were noticed`)
+
   process.exitCode = missed.length > 0 ? 1 : 0
 }
 
 /** The seed or the test that notices a fault. */
-interface Shown {
+interface Detection {
   readonly fault: string
+
   /** The last seed that was played. */
   readonly seed: number
+
   /** Description of the violation, or `null`. */
   readonly violation: string | null
+
   /**
    * `'seed'` if a seed notices the fault. Otherwise the path of a test that notices it, or `null` if there is
    * none.
@@ -58,32 +62,35 @@ interface Shown {
 async function play(
   faults: readonly SeededFault[],
   jobs: number,
-  report: (shown: Shown) => void,
-): Promise<readonly Shown[]> {
-  const results: Shown[] = []
-  const add = ({ fault, seed, violation }: Omit<FaultResult, 'type'>): void => {
-    const shownBy = violation === null ? testOf(fault) : 'seed'
-    const shown = { fault, seed, violation: violation?.text ?? null, shownBy }
-    results.push(shown)
-    report(shown)
+  report: (detection: Detection) => void,
+): Promise<readonly Detection[]> {
+  const results: Detection[] = []
+  const record = ({ fault, seed, violation }: Omit<FaultResult, 'type'>): void => {
+    const shownBy = violation === null ? findTest(fault) : 'seed'
+    const detection = { fault, seed, violation: violation?.text ?? null, shownBy }
+    results.push(detection)
+    report(detection)
   }
-  // The simulated replicas perform no effects, and have the original machine. Only tests notice faults in
-  // these.
-  const simulated = faults.filter(isSimulated)
-  const others = faults.filter((fault) => !isSimulated(fault))
-  await runJobs<Job, FaultResult>(worker, simulated.map(jobOf), jobs, add)
-  for (const fault of others) add({ fault, seed: 0, violation: null })
+
+  await runJobs<Job, FaultResult>(worker, faults.filter(isSimulated).map(createJob), jobs, record)
+  for (const fault of faults) {
+    if (!isSimulated(fault)) record({ fault, seed: 0, violation: null })
+  }
+
   return results
 }
 
+/**
+ * Simulated replicas run no effects and use the unmodified machine, so only tests can notice faults there.
+ */
 const isSimulated = (fault: SeededFault): boolean =>
   !(fault in faultsInEffects || fault in faultsInMachine || fault in faultsInLoop)
 
-const jobOf = (fault: SeededFault): Job => ({
+const createJob = (fault: SeededFault): Job => ({
   type: 'fault',
   fault,
-  choice: choiceFor(fault),
-  seedsMax: testOf(fault) === null ? seedsMax : seedsBesideTest,
+  choice: chooseSetting(fault),
+  seedsMax: findTest(fault) === null ? seedsMax : seedsWithTestMax,
 })
 
 const core = 'packages/core/src'
@@ -94,12 +101,12 @@ const tests = readdirSync(join(root, core), { recursive: true, encoding: 'utf8' 
   .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 
 /** Returns the test file that runs a scenario with the fault; `null` if there is none. */
-const testOf = (fault: SeededFault): string | null =>
+const findTest = (fault: SeededFault): string | null =>
   tests.find(({ text }) => text.includes(`'${fault}'`))?.path ?? null
 
 /** The faults that only the simulator can notice. */
 export const faultsWithoutTest: readonly SeededFault[] = seededFaultNames.filter(
-  (fault) => testOf(fault) === null,
+  (fault) => findTest(fault) === null,
 )
 
 /** Some faults show only with certain settings. Each pattern matches the names of such faults. */
@@ -113,14 +120,14 @@ const settings: readonly (readonly [RegExp, SettingChoice])[] = [
 /**
  * Small groups are fast, and show the same faults. Settings that a fault does not need would only hide it.
  */
-function choiceFor(fault: string): SettingChoice {
+function chooseSetting(fault: string): SettingChoice {
   const plain: SettingChoice = { policy: 'majority', operator: 'asked', upgrade: false, strangers: 0 }
   const special = settings.find(([pattern]) => pattern.test(fault))?.[1]
   const voters = fault in faultsInVoters ? { changes: true } : { nodes: 3, standbys: 0, changes: false }
   return { steps: 1500, ...voters, ...plain, ...special }
 }
 
-function lineOf({ fault, seed, violation, shownBy }: Shown): string {
+function formatLine({ fault, seed, violation, shownBy }: Detection): string {
   const name = fault.padEnd(28)
   if (violation !== null) return `${name} ${String(seed).padStart(6)}  ${violation}`
   return `${name} > ${String(seed).padStart(4)}  ${shownBy ?? 'NOT NOTICED'}`

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import type { SettingChoice } from '@quorate/testkit/internal/simulation'
 import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
 
-/** The program of a worker process. */
+/** The entry point of a worker process. */
 export const worker: string = fileURLToPath(new URL('worker.ts', import.meta.url))
 
 /** Plays consecutive seeds. */
@@ -27,9 +27,12 @@ export interface SeedsResult {
   readonly type: 'seeds'
   readonly runs: number
   readonly steps: number
+
   /** Seeds of runs that ended because only an operator could continue the group. */
   readonly waiting: readonly number[]
+
   readonly violations: readonly Violation[]
+
   /** How often each kind of event occurred, in the replicas and in the simulated world around them. */
   readonly events: Readonly<Record<string, number>>
 }
@@ -39,6 +42,7 @@ export interface FaultJob {
   readonly type: 'fault'
   readonly fault: SeededFault
   readonly choice: SettingChoice
+
   /** The last seed to play. The first one is 1. */
   readonly seedsMax: number
 }
@@ -46,8 +50,10 @@ export interface FaultJob {
 export interface FaultResult {
   readonly type: 'fault'
   readonly fault: SeededFault
+
   /** The last seed that was played. */
   readonly seed: number
+
   readonly violation: Violation | null
 }
 

@@ -1,4 +1,4 @@
-// Runs test files that share a process (worker.mjs), and tells their outputs apart.
+// Runs a *batch* of test files in one worker process (worker.mjs), and splits the worker's output by file.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -6,22 +6,30 @@ import { fileURLToPath } from 'node:url'
 import { root } from '@quorate/test-support/workspace'
 
 const worker = fileURLToPath(new URL('worker.mjs', import.meta.url))
+
 /** The worker prints this between two files. */
 const separator = '<next-file/>'
+
 /** `strict-uvu.js` prints this when a test or hook starts or ends. */
 const progressMark = '<running>'
+
 /** Time for a test file to stop what it has started, between SIGTERM and SIGKILL. */
 const killGraceMs = 10_000
 
 export interface FileResult {
   readonly path: string
+
   /** Files that ran before this one in the same process. */
   readonly predecessors: readonly string[]
+
   /** Its stdout and stderr. */
   readonly output: string
+
   readonly durationMs: number
-  /** The exit code or the signal with which its process ended; 0 if the process went on to the next file. */
+
+  /** The worker's exit code or fatal signal, or 0 if it went on to the next file. */
   readonly end: number | NodeJS.Signals
+
   readonly hasTimedOut: boolean
 }
 
@@ -30,13 +38,15 @@ export interface BatchOptions {
    * Timeout of each test or hook. It also limits the time before a file's first test, and after its last one.
    */
   readonly timeoutMs: number
+
   /** Once it has fired, no further process starts. */
   readonly signal: AbortSignal
+
   readonly env: NodeJS.ProcessEnv
   onResult(result: FileResult): void
 }
 
-/** Runs `files` in their order. If one ends its process, the remaining ones get a new process. */
+/** Runs `files` in order. If a file makes the worker exit, the remaining files get a new worker. */
 export async function runBatch(files: readonly string[], options: BatchOptions): Promise<void> {
   let finished = 0
   while (finished < files.length && !options.signal.aborted) {
@@ -56,21 +66,24 @@ async function runWorker(
     env,
     stdio: ['pipe', 'pipe', 'inherit'],
   })
+
   let finished = 0
-  let unattributed = ''
+  let currentOutput = ''
   let startedMs = performance.now()
   let hasTimedOut = false
 
-  function stop(signal: NodeJS.Signals): void {
+  function killAfterTimeout(signal: NodeJS.Signals): void {
     hasTimedOut = true
-    unattributed += `\nThis file has reached its timeout and gets ${signal}.\n`
+    currentOutput += `\nThis file has reached its timeout and gets ${signal}.\n`
     child.kill(signal)
+
     // A process that the file has left behind may keep the pipe open.
     if (signal === 'SIGKILL') child.stdout.destroy()
   }
+
   const timers = [
-    setTimeout(stop, timeoutMs, 'SIGTERM'),
-    setTimeout(stop, timeoutMs + killGraceMs, 'SIGKILL'),
+    setTimeout(killAfterTimeout, timeoutMs, 'SIGTERM'),
+    setTimeout(killAfterTimeout, timeoutMs + killGraceMs, 'SIGKILL'),
   ]
 
   function restartTimers(): void {
@@ -81,20 +94,23 @@ async function runWorker(
     const path = files[finished] as string
     const durationMs = performance.now() - startedMs
     onResult({ path, predecessors: files.slice(0, finished), output, durationMs, end, hasTimedOut })
+
     finished += 1
     startedMs = performance.now()
     hasTimedOut = false
     restartTimers()
   }
 
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    if (!hasTimedOut && text.includes(progressMark)) restartTimers()
-    const outputs = (unattributed + text).split(separator)
-    unattributed = outputs.pop() as string
+  child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    if (!hasTimedOut && chunk.includes(progressMark)) restartTimers()
+
+    const outputs = (currentOutput + chunk).split(separator)
+    currentOutput = outputs.pop() as string
     for (const output of outputs) finishFile(output, 0)
   })
+
   const [code, signal] = await once(child, 'close')
-  finishFile(unattributed, signal ?? code)
+  finishFile(currentOutput, signal ?? code)
   for (const timer of timers) clearTimeout(timer)
   return finished
 }

@@ -8,13 +8,16 @@ import type { Tier } from './files.ts'
 type Verdict = 'passed' | 'failed'
 
 /**
- * Returns the commit of a repository; `null` if it has uncommitted changes, or if `folder` is no repository.
+ * Returns the commit of a repository; `null` if it has uncommitted changes, or if `folder` is not a
+ * repository.
  */
 function findCommit(folder: string): string | null {
   const git = (...args: string[]) => spawnSync('git', args, { cwd: folder, encoding: 'utf8' })
   const head = git('rev-parse', 'HEAD')
   const changes = git('--no-optional-locks', 'status', '--porcelain')
-  return head.status === 0 && changes.status === 0 && changes.stdout === '' ? head.stdout.trim() : null
+
+  const isClean = head.status === 0 && changes.status === 0 && changes.stdout === ''
+  return isClean ? head.stdout.trim() : null
 }
 
 /**
@@ -24,10 +27,12 @@ function findCommit(folder: string): string | null {
 export class Checkpoint {
   /** Where the results are stored. Each line has a verdict and the path of a test file. */
   readonly path: string
+
   /**
    * The test files that passed or failed in earlier runs. A file that failed and then passed is in both sets.
    */
   readonly earlier: Readonly<Record<Verdict, Set<string>>> = { passed: new Set(), failed: new Set() }
+
   readonly #folder: string
   readonly #commit: string
 
@@ -42,6 +47,7 @@ export class Checkpoint {
     this.#commit = commit
     this.path = join(folder, `node_modules/.cache/test-${tier}`, `${commit}-${process.version}`)
     mkdirSync(dirname(this.path), { recursive: true })
+
     const text = existsSync(this.path) ? readFileSync(this.path, 'utf8') : ''
     for (const [, verdict, file = ''] of text.matchAll(/^(passed|failed) (.+)$/gm)) {
       this.earlier[verdict as Verdict].add(file)

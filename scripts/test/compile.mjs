@@ -18,9 +18,11 @@ import { packageFolders, root } from '../bootstrap.mjs'
 import { bundleFolder, compiledFolder } from './hooks.mjs'
 
 const target = 'node20'
+
 /** An esbuild chunk that no run has written for a day comes from earlier sources, and is deleted. */
-const dayMs = 86_400_000
-const notSearched = new Set(['node_modules', 'dist', 'coverage', '.git'])
+const chunkAgeMsMax = 86_400_000
+
+const skippedFolders = new Set(['node_modules', 'dist', 'coverage', '.git'])
 
 /** Updates the compiled files, from which `hooks.mjs` loads. Takes two seconds on a fresh clone. */
 export async function compileWorkspace() {
@@ -32,7 +34,7 @@ export async function compileWorkspace() {
 function sourcesBelow(folder) {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name)
-    if (entry.isDirectory()) return notSearched.has(entry.name) ? [] : sourcesBelow(path)
+    if (entry.isDirectory()) return skippedFolders.has(entry.name) ? [] : sourcesBelow(path)
     return path.endsWith('.ts') && !path.endsWith('.d.ts') ? [path] : []
   })
 }
@@ -41,7 +43,10 @@ async function compile(path) {
   const source = join(root, path)
   const compiled = join(compiledFolder, path)
   const { mtime } = statSync(source)
+
+  // A compiled file gets its source's modification time, so equal times mean that it is up to date.
   if (statSync(compiled, { throwIfNoEntry: false })?.mtime.getTime() === mtime.getTime()) return
+
   const text = readFileSync(source, 'utf8')
   const options = {
     loader: 'ts',
@@ -51,9 +56,12 @@ async function compile(path) {
     sourcemap: 'inline',
     sourcesContent: false,
   }
+
+  // A syntax error should fail only the tests that load this file.
   const { code } = await transform(text, { ...options, logLevel: 'silent' }).catch(({ message }) => ({
     code: `throw new SyntaxError(${JSON.stringify(message)})`,
   }))
+
   replaceFile(compiled, code)
   utimesSync(compiled, mtime, mtime)
 }
@@ -76,14 +84,19 @@ async function bundlePackages() {
     conditions: ['@quorate/source'],
     sourcemap: 'inline',
     sourcesContent: false,
-    plugins: [keepPlaces],
+    plugins: [keepLocations],
   }).catch(() => process.exit(1)) // esbuild has printed the error.
+
   for (const { path, contents } of outputFiles) replaceFile(path, contents)
+  removeStaleChunks()
+}
+
+function removeStaleChunks() {
   for (const name of readdirSync(bundleFolder)) {
     const path = join(bundleFolder, name)
     // Another test run may rename or delete a file after it was listed.
     const file = statSync(path, { throwIfNoEntry: false })
-    if (name.startsWith('chunk-') && file?.mtimeMs < Date.now() - dayMs) rmSync(path, { force: true })
+    if (name.startsWith('chunk-') && file?.mtimeMs < Date.now() - chunkAgeMsMax) rmSync(path, { force: true })
   }
 }
 
@@ -105,21 +118,25 @@ function packageExports() {
  * An esbuild plugin: leaves dependencies where they are installed, and lets `import.meta.url` name the source
  * file.
  */
-const keepPlaces = {
-  name: 'keep-places',
+const keepLocations = {
+  name: 'keep-locations',
   setup({ onLoad, onResolve, resolve }) {
-    // Tests build the web page later. And only real bundles contain native code, which may not be installed.
+    // The web page may not be built yet, and native code for other platforms may not be installed.
     onResolve({ filter: /^\.\.\/dist\// }, ({ path, resolveDir }) => ({
       path: pathToFileURL(join(resolveDir, path)).href,
       external: true,
     }))
     onResolve({ filter: /\.node$/ }, () => ({ external: true }))
+
     onResolve({ filter: /^[^./]/ }, async ({ path, kind, resolveDir, pluginData }) => {
+      // Our own call to `resolve` comes back to this hook, so we mark it to avoid endless recursion.
       if (pluginData === 'resolving') return undefined
+
       const found = await resolve(path, { kind, resolveDir, pluginData: 'resolving' })
       if (!found.path.includes('/node_modules/')) return found
       return { path: pathToFileURL(found.path).href, external: true }
     })
+
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const text = readFileSync(path, 'utf8')
       const url = JSON.stringify(pathToFileURL(path).href)

@@ -11,12 +11,12 @@ import { root } from '@quorate/test-support/workspace'
 
 /** Folders in the order in which their tests start. `test` is first, because its files take longest. */
 const folders = ['test', 'scripts', 'examples', 'services', 'packages', 'bench']
-const notSearched = new Set(['node_modules', 'dist', 'fixtures', 'template'])
+const skippedFolders = new Set(['node_modules', 'dist', 'fixtures', 'template'])
 
 function testsBelow(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name)
-    if (entry.isDirectory()) return notSearched.has(entry.name) ? [] : testsBelow(path)
+    if (entry.isDirectory()) return skippedFolders.has(entry.name) ? [] : testsBelow(path)
     return entry.name.endsWith('.test.ts') ? [relative(root, path).replaceAll(sep, '/')] : []
   })
 }
@@ -88,8 +88,9 @@ const filesPerBatchMax = 24
 export function formBatches(files: readonly string[]): string[][] {
   const batches: string[][] = []
   const lastByFolder = new Map<string, string[]>()
+
   for (const file of files) {
-    const key = needsOwnProcess(file) ? file : file.split('/', file.startsWith('packages/') ? 2 : 1).join('/')
+    const key = chooseBatchKey(file)
     let batch = lastByFolder.get(key)
     if (batch === undefined || batch.length === filesPerBatchMax) {
       batch = []
@@ -98,11 +99,19 @@ export function formBatches(files: readonly string[]): string[][] {
     }
     batch.push(file)
   }
-  // Small batches come last, so that all cores finish at about the same time. The few files of storage take
-  // long.
+
+  // Small batches go last, so that all cores finish at about the same time. Storage has few files, but they
+  // are slow.
   const weigh = (batch: string[]): number =>
     batch[0]?.startsWith('packages/storage/') ? filesPerBatchMax : batch.length
   return batches.sort((a, b) => weigh(b) - weigh(a))
+}
+
+function chooseBatchKey(file: string): string {
+  if (needsOwnProcess(file)) return file
+
+  const depth = file.startsWith('packages/') ? 2 : 1
+  return file.split('/', depth).join('/')
 }
 
 /**
@@ -114,22 +123,27 @@ function needsOwnProcess(file: string): boolean {
   return [...readTestCode(file).values()].some((text) => /^\/\/ Needs its own process: /m.test(text))
 }
 
+/** Captures a relative import, or else the name of a module in test/support. */
+const testImport = /(?:from|import) '(?:(\.[^']*)|@quorate\/test-support\/(.*))'$/gm
+
 /**
  * Returns the source of a test file, and of the test code that it imports directly or indirectly, by path.
  */
 function readTestCode(file: string): Map<string, string> {
   const sources = new Map<string, string>()
   const paths = new Set([join(root, file)])
+
+  // The loop also visits the paths that it adds to the set.
   for (const path of paths) {
     const text = readFileSync(path, 'utf8')
     sources.set(path, text)
-    for (const [, name, shared] of text.matchAll(
-      /(?:from|import) '(?:(\.[^']*)|@quorate\/test-support\/(.*))'$/gm,
-    )) {
+
+    for (const [, name, shared] of text.matchAll(testImport)) {
       const imported = name ? join(dirname(path), name) : join(root, `test/support/${shared}.ts`)
       const isTestCode = imported.startsWith(join(root, 'test', sep)) || imported.endsWith('.test-support.ts')
       if (isTestCode && existsSync(imported)) paths.add(imported)
     }
   }
+
   return sources
 }

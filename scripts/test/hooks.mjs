@@ -12,21 +12,29 @@ const strictUvu = new URL('strict-uvu.js', import.meta.url).href
 
 /** Contains the JavaScript of each source file, under the same path. */
 export const compiledFolder = fileURLToPath(compiled)
+
 /** Contains the bundles, for example that of `@quorate/core/contracts` in `@quorate/core/contracts.js`. */
 export const bundleFolder = fileURLToPath(bundles)
 
 /** Arguments of Node.js for each process of a test run. */
 export const testArguments = [
-  ...['--import', new URL('register.mjs', import.meta.url).href],
-  ...['--conditions=@quorate/source', '--enable-source-maps'],
+  '--import',
+  new URL('register.mjs', import.meta.url).href,
+  '--conditions=@quorate/source',
+  '--enable-source-maps',
 ]
 
-/** True in a process that the runner has started, and false in the processes that a test starts. */
-export const isTestFile = process.env['QUORATE_TEST_RUN']?.split('/').at(-1).startsWith(`${process.ppid}-`)
+/** The mark of the innermost test run, which starts with its runner's pid (processes.ts). */
+const runMark = process.env['QUORATE_TEST_RUN']?.split('/').at(-1)
+
+/** True in a process that the runner started, and false in a process that a test started. */
+export const isTestFile = runMark?.startsWith(`${process.ppid}-`)
 
 export async function resolve(specifier, context, next) {
   if (specifier === 'uvu') return { url: strictUvu, shortCircuit: true }
+
   const resolved = await next(specifier, context) // Fails if the package has no such export.
+
   // Coverage is recorded for source files, so it needs them unbundled.
   const isBundled =
     /^(@quorate\/(?!test-support\/)|quorate$)/.test(specifier) && !process.env['NODE_V8_COVERAGE']
@@ -36,6 +44,7 @@ export async function resolve(specifier, context, next) {
 export async function load(url, context, next) {
   const { href, pathname } = new URL(url)
   if (!href.startsWith(root.href) || !pathname.endsWith('.ts')) return next(url, context)
+
   const source = await readFile(new URL(pathname.slice(root.pathname.length), compiled))
   return { format: 'module', source, shortCircuit: true }
 }

@@ -16,7 +16,7 @@ if (process.env['QUORATE_TEST_SAMPLE'] === '1' && process.versions.node.startsWi
 process.execArgv = testArguments
 
 // When the runner dies, the stdin of its test processes closes. Each then sends itself SIGTERM. A test can
-// handle this signal to stop the programs that it has started.
+// handle this signal to stop the processes that it started.
 if (isTestFile) {
   process.stdin.on('close', () => process.kill(process.pid, 'SIGTERM'))
   process.stdin.resume()

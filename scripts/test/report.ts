@@ -1,8 +1,5 @@
-// Prints the results of a test run: a line for each file as it ends, the output of failed files, and the
-// counts.
-//
-// The end of its process says whether a file has failed. The number of its tests comes from the summary that
-// uvu prints.
+// Prints the results of a test run: a line for each finished file, the output of failed files, and the
+// totals. A file's exit code decides whether it passed, and uvu's summary tells us how many tests it had.
 
 import { stripVTControlCharacters } from 'node:util'
 import type { FileResult } from './batch.ts'
@@ -19,11 +16,13 @@ interface TestFile extends Pick<FileResult, 'path' | 'output' | 'durationMs'> {
 }
 
 const uvuSummary = /^ {2}Total: +(\d+)\n {2}Passed: +(\d+)\n {2}Skipped: +(\d+)$/m
+
 /**
  * `strict-uvu.js` prints this with the name of each test or hook that starts, and without a name when it has
  * finished.
  */
 const announcement = /<running>(.*?)<\/running>/gs
+
 const progressMs = 30_000
 const slowestCount = 8
 
@@ -40,26 +39,22 @@ export class Report {
 
   /** Decides whether a file has passed, and prints that. Returns the file's counts. */
   add(result: FileResult): Counts {
-    const { path, predecessors, durationMs, end, hasTimedOut } = result
-    const running = [...result.output.matchAll(announcement)].at(-1)?.[1]
+    const { path, durationMs } = result
     const output = result.output.replace(announcement, '')
     const summary = uvuSummary.exec(stripVTControlCharacters(output)) ?? []
     const [total = 0, passed = 0, skipped = 0] = summary.slice(1).map(Number)
-    let problem = total + skipped === 0 ? 'ran no tests' : null
-    if (hasTimedOut) problem = describeHang(running)
-    else if (end !== 0) problem = `ended with ${end}${running ? ` in ${running}` : ''}`
+
+    const problem = findProblem(result, total + skipped)
     const failed = problem === null ? 0 : Math.max(total - passed, 1)
     const counts = { passed, failed, skipped }
     this.#files.push({ path, output, durationMs, counts })
-    console.log(`${problem === null ? 'ok  ' : 'FAIL'} ${seconds(durationMs)}  ${path}`)
-    if (problem === null) return counts
-    this.fail(`${path}: ${problem}`)
-    console.log(`\n${path}: ${problem}\n${output.trimEnd().replace(/^/gm, '  | ')}\n`)
-    if (predecessors.length > 0) {
-      console.log(
-        `If it passes alone, try it after the files that shared its process: npm test -- ${predecessors.join(' ')} ${path}\n`,
-      )
+
+    console.log(`${problem === null ? 'ok  ' : 'FAIL'} ${formatSeconds(durationMs)}  ${path}`)
+    if (problem !== null) {
+      this.fail(`${path}: ${problem}`)
+      printFailure({ ...result, output }, problem)
     }
+
     return counts
   }
 
@@ -73,20 +68,43 @@ export class Report {
    */
   summarize(omitted?: string): Counts {
     clearInterval(this.#progress)
+
     const files = this.#files
     const slowest = files.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestCount)
-    const reasons = files.flatMap(({ output }) => output.match(/^.* (?:is|are) skipped\. .*$/gm) ?? [])
+    const skipReasons = files.flatMap(({ output }) => output.match(/^.* (?:is|are) skipped\. .*$/gm) ?? [])
+
     const sum = (key: keyof Counts): number => files.reduce((total, { counts }) => total + counts[key], 0)
     const passed = sum('passed')
     const failed = Math.max(sum('failed'), this.#failures.length)
     const skipped = sum('skipped')
+
     console.log()
-    for (const { durationMs, path } of slowest) console.log(`slow ${seconds(durationMs)}  ${path}`)
-    for (const reason of new Set(reasons)) console.log(reason)
+    for (const { durationMs, path } of slowest) console.log(`slow ${formatSeconds(durationMs)}  ${path}`)
+    for (const reason of new Set(skipReasons)) console.log(reason)
     if (omitted !== undefined) console.log(omitted)
     for (const problem of this.#failures) console.log(`FAIL ${problem}`)
     console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
+
     return { passed, failed, skipped }
+  }
+}
+
+/** Returns why a file failed, or `null` if it passed. */
+function findProblem({ output, end, hasTimedOut }: FileResult, testCount: number): string | null {
+  const running = [...output.matchAll(announcement)].at(-1)?.[1]
+
+  if (hasTimedOut) return describeHang(running)
+  if (end !== 0) return running ? `ended with ${end} in ${running}` : `ended with ${end}`
+  return testCount === 0 ? 'ran no tests' : null
+}
+
+function printFailure({ path, output, predecessors }: FileResult, problem: string): void {
+  const quotedOutput = output.trimEnd().replace(/^/gm, '  | ')
+  console.log(`\n${path}: ${problem}\n${quotedOutput}\n`)
+
+  if (predecessors.length > 0) {
+    const command = `npm test -- ${predecessors.join(' ')} ${path}`
+    console.log(`If it passes alone, try it after the files that shared its process: ${command}\n`)
   }
 }
 
@@ -97,4 +115,4 @@ function describeHang(running: string | undefined): string {
     : `hangs in ${running}`
 }
 
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`.padStart(8)
+const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`.padStart(8)

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../test/support/wait-until.ts'
-import { markedProcesses, untilEnded } from './processes.ts'
+import { markedProcesses, waitForExit } from './processes.ts'
 import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
 test('a file that hangs is stopped and its test is named, even if it keeps the CPU busy', async () => {
@@ -40,7 +40,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     run.stdout?.resume()
     const [code] = await once(run, 'exit')
     if (signal !== 'SIGKILL') is(code, 1)
-    equal(await untilEnded(mark, limitMs), [])
+    equal(await waitForExit(mark, limitMs), [])
   })
 }
 

@@ -1,6 +1,6 @@
 // Replaces `uvu` in all tests. uvu itself reports success if a suite is never run, if a hook throws, or if a
 // test throws an error that uvu cannot print. Here, each of these makes the test file fail. After a failure,
-// the process ends with its last test, even if the failed test has left something open.
+// the process exits after its last test, even if the failed test has left something open.
 //
 // `hooks.mjs` resolves `uvu` to this file in a test run. `paths` in tsconfig.json does so for a file that
 // runs directly.
@@ -9,14 +9,15 @@ import * as uvu from '../../node_modules/uvu/dist/index.mjs'
 import { isTestFile } from './hooks.mjs'
 
 const problems = []
+
 /** Names of the suites that still need a call of `run()`. */
-const waiting = new Map()
+const unrunSuites = new Map()
 
 /** uvu can print an error only if its field `details` is a string or missing. */
 const isPrintable = (error) => error instanceof Error && typeof (error.details ?? '') === 'string'
 
-/** Ends the process after the last suite, once uvu has printed its summary. */
-function endAfterTests() {
+/** Exits after the last suite, once uvu has printed its summary. */
+function exitAfterTests() {
   globalThis.UVU_QUEUE[0].push(async () => {
     setImmediate(() => process.exit())
     return ['', 0, 0, 0] // No errors, and no tests.
@@ -24,11 +25,13 @@ function endAfterTests() {
 }
 
 /**
- * Tells `report.ts` what runs. It must know beforehand, because a test in an endless loop can print nothing.
+ * Tells `report.ts` which test is about to run, because a test in an endless loop cannot report anything
+ * later.
  */
-async function announce(what, work) {
+async function announce(description, work) {
   if (!isTestFile) return work()
-  process.stdout.write(`<running>${what}</running>`)
+
+  process.stdout.write(`<running>${description}</running>`)
   try {
     await work()
   } finally {
@@ -36,47 +39,49 @@ async function announce(what, work) {
   }
 }
 
-function strict(suite, name) {
+function makeStrict(suite, name) {
   const declare = (add) => (title, handler) => {
-    waiting.set(suite, name)
+    unrunSuites.set(suite, name)
     add(title, async (context) => {
       try {
         await announce(`the test "${title}"`, () => handler(context))
       } catch (error) {
-        endAfterTests()
+        exitAfterTests()
         throw isPrintable(error) ? error : new Error(`${error?.stack ?? error}`)
       }
     })
   }
+
   const hook = (add, kind) => (handler) => {
-    waiting.set(suite, name)
+    unrunSuites.set(suite, name)
     add(async (context) => {
       try {
         await announce(`the hook ${name}.${kind}`, () => handler(context))
       } catch (error) {
-        endAfterTests()
+        exitAfterTests()
         problems.push(`${name}.${kind} failed: ${error?.stack ?? error}`)
         throw error
       }
     })
   }
+
   return Object.assign(declare(suite), {
     only: declare(suite.only),
     skip: suite.skip,
     before: Object.assign(hook(suite.before, 'before'), { each: hook(suite.before.each, 'before.each') }),
     after: Object.assign(hook(suite.after, 'after'), { each: hook(suite.after.each, 'after.each') }),
     run() {
-      waiting.delete(suite)
+      unrunSuites.delete(suite)
       suite.run()
     },
   })
 }
 
-export const suite = (name, context) => strict(uvu.suite(name, context), name || 'suite')
-export const test = strict(uvu.test, 'test')
+export const suite = (name, context) => makeStrict(uvu.suite(name, context), name || 'suite')
+export const test = makeStrict(uvu.test, 'test')
 
 /** Returns whether all tests so far have run and passed. uvu sets the exit code after the last one. */
-export const hasPassed = () => process.exitCode === 0 && problems.length === 0 && waiting.size === 0
+export const hasPassed = () => process.exitCode === 0 && problems.length === 0 && unrunSuites.size === 0
 
 /** Forgets the suites that have run, so that the process can run another file. */
 export function reset() {
@@ -84,8 +89,9 @@ export function reset() {
 }
 
 process.on('exit', () => {
-  for (const name of waiting.values()) problems.push(`${name}: call run() after the last test or hook.`)
+  for (const name of unrunSuites.values()) problems.push(`${name}: call run() after the last test or hook.`)
   if (problems.length === 0) return
+
   console.log(problems.join('\n'))
   process.exitCode = 1
 })

@@ -1,7 +1,7 @@
-// Runs the test files in its arguments, one after the other. They share the loaded and optimized code, which
-// for most files takes more time than their tests.
+// Runs the test files in its arguments one after the other. Sharing a process saves loading and optimizing
+// the code again, which for most files takes longer than their tests.
 //
-// A file is finished when the event loop is empty, just as if it had the process to itself. So a file that
+// A file is finished when the event loop is empty, just as if it had the process to itself, so a file that
 // leaves a handle open hangs, and cannot disturb the next. After a failure the process exits, and batch.ts
 // starts another one for the remaining files.
 
@@ -16,16 +16,24 @@ function runNextFile() {
   const path = resolve(files.shift())
   process.argv = [process.execPath, path]
   process.exitCode = undefined
-  // If the file throws, the unhandled rejection ends the process.
+
+  // If the file throws, the unhandled rejection terminates the process.
   void import(pathToFileURL(path).href)
+}
+
+function restoreEnvironment() {
+  for (const name of Object.keys(process.env)) {
+    if (!(name in environment)) delete process.env[name]
+  }
+  Object.assign(process.env, environment)
 }
 
 process.on('beforeExit', () => {
   if (files.length === 0 || !hasPassed()) return
+
   process.stdout.write('<next-file/>')
   reset()
-  for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name]
-  Object.assign(process.env, environment)
+  restoreEnvironment()
   setImmediate(runNextFile)
 })
 

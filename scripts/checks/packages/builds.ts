@@ -1,5 +1,5 @@
-// Builds a service with real packages that need their own files, and follows each advice. Needs the npm
-// registry.
+// Builds a service that uses real packages with native addons or data files, and follows each hint in the
+// resulting error. Needs the npm registry.
 
 import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { outcomeOf, run } from '@quorate/test-support/tools'
 import { root } from '@quorate/test-support/workspace'
 import { equal, match } from 'uvu/assert'
 
-/** A use of each package, which is imported as `it`. */
+/** An expression that uses each package, which is imported as `it`. */
 const uses = {
   bcrypt: "it.hashSync('a', 4)",
   '@node-rs/argon2': "it.hashSync('a')",
@@ -26,6 +26,7 @@ export async function checkBuilds(installed: string): Promise<void> {
   cpSync(join(root, 'scripts/create/template/src'), project, { recursive: true })
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   await run('npm', ['install', '--prefer-offline', '--no-audit', ...versions.split(' ')], project)
+
   const file = join(temporaryFolder('host'), 'service.mjs')
   const build = (names: readonly (keyof typeof uses)[], ...flags: string[]) => {
     const lines = names.map((name) => `{ const { default: it } = await import('${name}'); ${uses[name]} }\n`)
@@ -37,12 +38,16 @@ export async function checkBuilds(installed: string): Promise<void> {
     )
   }
 
-  const needy = ['bcrypt', '@node-rs/argon2', 'sharp', 'pdfkit', 'pino'] as const
-  const { end, errors } = await build([...needy, 'bcryptjs', 'pg'])
+  const needingFiles = ['bcrypt', '@node-rs/argon2', 'sharp', 'pdfkit', 'pino'] as const
+  const { end, errors } = await build([...needingFiles, 'bcryptjs', 'pg'])
   equal([end, existsSync(file)], [1, false], errors)
-  match(errors, `--without-files ${needy.join(' ')}\n`, errors)
-  match(await run('sh', ['-c', `${/node --import .*/.exec(errors)} --help`], project), 'Usage:')
+  match(errors, `--without-files ${needingFiles.join(' ')}\n`, errors)
 
+  // The first hint is to run the service without bundling it.
+  const hintedCommand = /node --import .*/.exec(errors)
+  match(await run('sh', ['-c', `${hintedCommand} --help`], project), 'Usage:')
+
+  // The other hints are to use a pure JavaScript package, or to do without a package's files.
   const built = await build(['bcryptjs', 'pg', 'pino'], '--without-files', 'pino')
   equal(built.end, 0, built.errors)
   match(await run(process.execPath, [file, '--help'], '/'), 'Usage:')

@@ -15,7 +15,7 @@ import { hangLimitMs, waitUntil } from '../../../test/support/wait-until.ts'
 
 const nextPackages = ['next@15.5.31', 'react@19', 'react-dom@19']
 
-const call = `
+const callSource = `
 import { StoreClient } from '@quorate/client'
 
 export async function call(url) {
@@ -26,24 +26,37 @@ export async function call(url) {
   return value
 }`
 
+/**
+ * Creates a project that has the client installed, and a module `call.js` that uses it. Returns its folder.
+ */
 export async function createProject(
   tarballs: readonly string[],
-  others: readonly string[] = [],
+  extraPackages: readonly string[] = [],
 ): Promise<string> {
   const project = temporaryFolder('bundle')
   const needed = tarballs.filter((path) => /quorate-(client|lease|util)-[^/]*$/.test(path))
+
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
-  writeFileSync(join(project, 'call.js'), call)
-  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...needed, ...others], project)
+  writeFileSync(join(project, 'call.js'), callSource)
+  await run(
+    'npm',
+    ['install', '--prefer-offline', '--no-audit', '--no-fund', ...needed, ...extraPackages],
+    project,
+  )
+
   return project
 }
 
 /** @param callNode runs the bundled `call`, and returns its result */
 async function checkCalls(callNode: (url: string) => Promise<string>): Promise<void> {
   await using group = await DevGroup.open(storeService, { log: null, limits: { deadlineMs: hangLimitMs } })
-  // Only a WebSocket reaches the node.
+
+  // Drop all plain HTTP requests, so that the client cannot hide a broken WebSocket by falling back.
   const { server } = group.node(1).app
-  server.prependListener('request', ({ headers, socket }) => headers.upgrade ?? socket.destroy())
+  server.prependListener('request', ({ headers, socket }) => {
+    if (headers.upgrade === undefined) socket.destroy()
+  })
+
   is(await callNode(group.url(1)), 'hello')
 }
 
@@ -52,6 +65,7 @@ export async function checkEsbuild(tarballs: readonly string[]): Promise<void> {
   const project = await createProject(tarballs)
   const contents = "import { call } from './call.js'; process.stdout.write(await call(process.argv[2]))"
   const outfile = join(temporaryFolder('bundled'), 'main.mjs')
+
   await build({
     stdin: { contents, resolveDir: project },
     bundle: true,
@@ -59,6 +73,7 @@ export async function checkEsbuild(tarballs: readonly string[]): Promise<void> {
     platform: 'node',
     outfile,
   })
+
   await checkCalls((url) => run(process.execPath, [outfile, url]))
 }
 
@@ -71,15 +86,20 @@ export async function checkNext(tarballs: readonly string[]): Promise<void> {
     `import { call } from '../call.js'
     export const POST = async (request) => new Response(await call(await request.text()))`,
   )
+
   const next = ['NEXT_TELEMETRY_DISABLED=1', 'node_modules/.bin/next']
   await run('env', [...next, 'build'], project)
+
   const server = spawn('env', [...next, 'start', '--hostname', '127.0.0.1', '--port', '0'], {
     cwd: project,
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const exit = once(server, 'exit')
   let output = ''
-  server.stdout.on('data', (text) => (output += text))
+  server.stdout.on('data', (chunk) => {
+    output += chunk
+  })
+
   try {
     const [address] = await waitUntil(
       () => /http:\/\/127\.0\.0\.1:\d+(?=.*Ready)/s.exec(output),

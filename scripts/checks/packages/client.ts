@@ -12,7 +12,7 @@ import { packedManifest } from './installed.ts'
 
 const dependenciesMax = 5
 
-const program = `
+const source = `
 export * from '@quorate/client'
 import { type KeyValue, StoreClient } from '@quorate/client'
 export const read = (key: string): Promise<KeyValue | null> => new StoreClient({ urls: [location.origin] }).get(key)
@@ -22,18 +22,21 @@ export const read = (key: string): Promise<KeyValue | null> => new StoreClient({
 export async function checkClient(tarballs: readonly string[], workspace: string): Promise<void> {
   const project = temporaryFolder('client-user')
   const names = await Promise.all(tarballs.map(async (tarball) => (await packedManifest(tarball)).name))
-  const needed = [...findNeeded(join(workspace, 'packages/client'))]
+  const needed = [...collectDependencies(join(workspace, 'packages/client'))]
   const files = await Promise.all(
     needed.map(([name, folder]) => tarballs[names.indexOf(name)] ?? pack(folder)),
   )
+
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   // With an empty cache and no registry, npm fails if it needs anything else.
   await run('npm', ['install', '--offline', '--cache', temporaryFolder('npm-cache'), ...files], project)
   checkInstalled(project)
-  writeFileSync(join(project, 'main.ts'), program)
-  // A project for browsers has no types of Node.js.
+
+  writeFileSync(join(project, 'main.ts'), source)
+  // A browser project does not have Node's types.
   const options = ['--noEmit', '--strict', '--module', 'preserve', '--lib', 'es2023,dom', '--types', '']
   await run(tool('tsc'), [...options, 'main.ts'], project)
+
   for (const bundle of [await bundleWithEsbuild(project), await bundleWithVite(project)]) {
     match(bundle, 'fetch(')
     not.match(bundle, /(from|import|require)\s*\(?["']node:|browser-external/)
@@ -41,13 +44,16 @@ export async function checkClient(tarballs: readonly string[], workspace: string
 }
 
 /** Returns the folders of a package and of all that it depends on, by name. */
-function findNeeded(folder: string, found = new Map<string, string>()): Map<string, string> {
+function collectDependencies(folder: string, found = new Map<string, string>()): Map<string, string> {
   const { name, dependencies = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   if (found.has(name)) return found
   found.set(name, folder)
+
   // pnpm puts the dependencies of an installed package beside it.
   const modules = /^.*\/node_modules(?=\/)/.exec(folder)?.[0] ?? join(folder, 'node_modules')
-  for (const each of Object.keys(dependencies)) findNeeded(realpathSync(join(modules, each)), found)
+  for (const dependency of Object.keys(dependencies))
+    collectDependencies(realpathSync(join(modules, dependency)), found)
+
   return found
 }
 
@@ -63,16 +69,14 @@ function checkInstalled(project: string): void {
   const names = installed.map(([path]) => path.replace('node_modules/', ''))
   console.log(`The client installs ${names.length} packages: ${names.join(', ')}`)
   ok(names.length <= 1 + dependenciesMax, `The client may have at most ${dependenciesMax} dependencies`)
+
   const isNative = (entry: object): boolean => ['hasInstallScript', 'cpu', 'os'].some((key) => key in entry)
+  const nativePackages = installed.filter(([, entry]) => isNative(entry))
+  equal(nativePackages, [])
+
   const files = readdirSync(join(project, 'node_modules'), { recursive: true, encoding: 'utf8' })
-  equal(
-    installed.filter(([, entry]) => isNative(entry)),
-    [],
-  )
-  equal(
-    files.filter((path) => /\.(node|so|wasm|gyp)$/.test(path)),
-    [],
-  )
+  const nativeFiles = files.filter((path) => /\.(node|so|wasm|gyp)$/.test(path))
+  equal(nativeFiles, [])
 }
 
 async function bundleWithEsbuild(project: string): Promise<string> {

@@ -1,5 +1,6 @@
-// Writes the declarations of a user's packages, which can import only their direct dependencies, as under
-// pnpm. The compiler fails if an inferred type has no name in these. Needs the npm registry.
+// Checks that users can emit declaration files for code that uses Quorate. Under pnpm, a package can import
+// only its direct dependencies, and the compiler fails if it infers a type that none of them exports. Needs
+// the npm registry.
 
 import { copyFileSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -10,19 +11,18 @@ import { ok } from 'uvu/assert'
 import { readCodeBlocks } from '../../docs/markdown.ts'
 import { isPublic } from '../../docs/public-api.ts'
 
-/** Code by its path. */
+/** Source code, keyed by path. */
 type Sources = Readonly<Record<string, string>>
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-/**
- * Returns the template and the examples, also those of the documentation. They export all that they declare.
- */
+/** Returns the template and all examples, including those in the documentation, with everything exported. */
 function readExamples(): Sources {
   const files = ['scripts/create/template', 'examples']
     .flatMap((folder) => pathsBelow(folder, '.ts'))
     .filter((path) => !/\.test\.|\/page\//.test(path))
   const all = { ...Object.fromEntries(files.map((path) => [path, read(path)])), ...readCodeBlocks() }
+
   const exportAll = (code: string): string =>
     code.replace(/^(await )?using /gm, 'const ').replace(/^(const|function|async function) /gm, 'export $&')
   return Object.fromEntries(Object.entries(all).map(([path, code]) => [path, exportAll(code)]))
@@ -33,18 +33,21 @@ const listPackages = (code: string): string[] => code.match(/(?<= from ')(@[\w-]
 /** Creates a package that depends only on what `sources` import. */
 function createPackage(sources: Sources, installed: string): string {
   const folder = temporaryFolder('declarations')
-  const locate = (path: string): string => {
+  const preparePath = (path: string): string => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     return join(folder, path)
   }
+
   const names = [...new Set(['@types/node', ...Object.values(sources).flatMap(listPackages)])]
   for (const name of names) {
     const path = `node_modules/${name}`
-    symlinkSync(realpathSync(join(name.includes('quorate') ? installed : root, path)), locate(path))
+    symlinkSync(realpathSync(join(name.includes('quorate') ? installed : root, path)), preparePath(path))
   }
-  for (const [path, code] of Object.entries(sources)) writeFileSync(locate(path), code)
+
+  for (const [path, code] of Object.entries(sources)) writeFileSync(preparePath(path), code)
   const dependencies = Object.fromEntries(names.map((name) => [name, '*']))
-  writeFileSync(locate('package.json'), JSON.stringify({ type: 'module', dependencies }))
+  writeFileSync(preparePath('package.json'), JSON.stringify({ type: 'module', dependencies }))
+
   const compilerOptions = {
     composite: true,
     emitDeclarationOnly: true,
@@ -52,14 +55,15 @@ function createPackage(sources: Sources, installed: string): string {
     outDir: 'dist',
   }
   writeFileSync(
-    locate('tsconfig.json'),
+    preparePath('tsconfig.json'),
     JSON.stringify({ extends: join(root, 'tsconfig.base.json'), compilerOptions }),
   )
+
   return folder
 }
 
 /** Infers a type of each kind that the main entry points lack: internal ones, and those of dependencies. */
-const parts = `
+const inferredTypes = `
 import { declareEvents } from '@quorate/core'
 import { type Call, DevGroup } from '@quorate/server'
 import { machine, service } from './service.ts'
@@ -72,7 +76,8 @@ export const identify = (call: Call<typeof machine>) => call.identity
 export async function checkDeclarations(installed: string, importNames: readonly string[]): Promise<void> {
   const tools = temporaryFolder('typescript')
   await run('npm', ['install', '--prefer-offline', '--no-audit', '--prefix', tools, 'typescript@5.8.3'])
-  const template = { 'service.ts': read('scripts/create/template/src/service.ts'), 'parts.ts': parts }
+
+  const template = { 'service.ts': read('scripts/create/template/src/service.ts'), 'parts.ts': inferredTypes }
   for (const compiler of [tool('tsc'), join(tools, 'node_modules/.bin/tsc')]) {
     await run(compiler, [], createPackage(template, installed))
   }
@@ -82,7 +87,7 @@ export async function checkDeclarations(installed: string, importNames: readonly
   copyFileSync(join(root, 'scripts/own-project/unnamed-types.js'), sweep)
   const modules = importNames
     .filter(isPublic)
-    .map((name, place) => `export * as module${place} from '${name}'\n`)
+    .map((name, index) => `export * as module${index} from '${name}'\n`)
   const folder = createPackage({ 'all.ts': modules.join('') }, installed)
   const unnamed = await run(process.execPath, [sweep, join(folder, 'all.ts')], folder)
   ok(unnamed === '', unnamed)

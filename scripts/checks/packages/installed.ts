@@ -1,4 +1,4 @@
-// Installs tarballs as a user would: unpacked below `node_modules`, with their programs in `.bin`. Other
+// Installs tarballs as a user would: unpacked below `node_modules`, with their executables in `.bin`. Other
 // dependencies are linked from the workspace, so no registry is needed.
 
 import { existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs'
@@ -15,13 +15,15 @@ export async function packedManifest(tarball: string): Promise<Manifest> {
 /** Installs `tarballs` into `folder`, with the dependencies of `workspace`. */
 export async function install(tarballs: readonly string[], folder: string, workspace: string): Promise<void> {
   const modules = join(folder, 'node_modules')
+
   for (const tarball of tarballs) {
     const manifest = await packedManifest(tarball)
     const target = join(modules, manifest.name)
     mkdirSync(target, { recursive: true })
     await run('tar', ['-xzf', tarball, '-C', target, '--strip-components=1'])
+
     linkDependencies(manifest, target, workspace)
-    linkPrograms(manifest, target, join(modules, '.bin'))
+    linkExecutables(manifest, target, join(modules, '.bin'))
   }
 }
 
@@ -29,7 +31,8 @@ function linkDependencies(manifest: Manifest, target: string, workspace: string)
   const { name, dependencies = {}, peerDependencies = {}, optionalDependencies = {} } = manifest
   const folder = packageFolders.find((path) => basename(path) === basename(name)) ?? ''
   const pathOf = (dependency: string): string => join(workspace, folder, 'node_modules', dependency)
-  const optional = Object.keys(optionalDependencies).filter((each) => existsSync(pathOf(each)))
+
+  const optional = Object.keys(optionalDependencies).filter((dependency) => existsSync(pathOf(dependency)))
   for (const dependency of [...Object.keys({ ...dependencies, ...peerDependencies }), ...optional]) {
     if (!dependency.startsWith('@quorate/')) {
       link(realpathSync(pathOf(dependency)), join(target, 'node_modules', dependency))
@@ -37,11 +40,11 @@ function linkDependencies(manifest: Manifest, target: string, workspace: string)
   }
 }
 
-function linkPrograms({ bin = {} }: Manifest, target: string, bins: string): void {
+function linkExecutables({ bin = {} }: Manifest, target: string, bins: string): void {
   for (const [name, path] of Object.entries(bin)) link(relative(bins, join(target, path)), join(bins, name))
 }
 
-function link(to: string, path: string): void {
+function link(target: string, path: string): void {
   mkdirSync(dirname(path), { recursive: true })
-  symlinkSync(to, path)
+  symlinkSync(target, path)
 }

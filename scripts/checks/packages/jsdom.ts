@@ -13,14 +13,15 @@ import { createProject } from './bundles.ts'
 
 interface Runner {
   readonly packages: readonly string[]
+
   /** Arguments for Node.js. */
   readonly command: string
 }
 
 const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 
-const jest = (version: number, environment: string, ...more: string[]): Runner => ({
-  packages: [`jest@${version}`, `jest-environment-jsdom@${version}`, ...more],
+const jest = (version: number, environment: string, ...extraPackages: string[]): Runner => ({
+  packages: [`jest@${version}`, `jest-environment-jsdom@${version}`, ...extraPackages],
   command: `--experimental-vm-modules node_modules/.bin/jest --transform={} --env=${environment}`,
 })
 
@@ -46,21 +47,24 @@ export async function checkJsdom(
   const core = tarballs.filter((path) => /quorate-core-[^/]*$/.test(path))
   const project = await createProject(tarballs, [...core, ...packages])
   copyFileSync(join(root, 'scripts/own-project/jsdom-tests.js'), join(project, 'page.test.js'))
+
   const options = { absWorkingDir: project, bundle: true, write: false, logLevel: 'silent' } as const
   const bundles = await Promise.allSettled(
     importNames.map((name) => build({ ...options, entryPoints: [name] })),
   )
-  const entryPoints = importNames.filter((_, place) => bundles[place]?.status === 'fulfilled')
+  const entryPoints = importNames.filter((_, index) => bundles[index]?.status === 'fulfilled')
   ok(entryPoints.includes('@quorate/client/base'))
+
   await using group = await DevGroup.open(service, {
     allowedHosts: ['localhost'],
     log: null,
     limits: { deadlineMs: hangLimitMs },
   })
-  const given = JSON.stringify({ entryPoints, urls: [group.url(3), group.url(1)] })
+  const testConfig = JSON.stringify({ entryPoints, urls: [group.url(3), group.url(1)] })
   await group.crash(3)
+
   const runner = [process.execPath, ...command.split(' '), `--testTimeout=${hangLimitMs}`]
-  // An earlier build with Vite in this process leaves NODE_ENV=production, in which vitest loads no module of
-  // Node.js.
-  await run('env', ['NODE_ENV=test', `QUORATE_TEST=${given}`, ...runner], project)
+  // An earlier Vite build in this process leaves NODE_ENV=production, with which Vitest cannot load Node's
+  // modules.
+  await run('env', ['NODE_ENV=test', `QUORATE_TEST=${testConfig}`, ...runner], project)
 }

@@ -17,6 +17,7 @@ export function tarballProblems(files: readonly string[]): string[] {
   const surplus = files
     .filter((path) => !required.includes(path))
     .filter((path) => !path.startsWith('package/dist/') || /\.test[.-]/.test(path))
+
   return [...missing, ...surplus.map((path) => `${path} does not belong in the tarball.`)]
 }
 
@@ -27,8 +28,10 @@ export function manifestProblems({ exports, dependencies = {} }: Manifest): stri
     .map(
       ([subpath]) => `exports["${subpath}"] leads to sources: publishConfig.exports must name every export.`,
     )
+
   const links = Object.entries(dependencies)
     .filter(([, version]) => version.startsWith('workspace:'))
     .map(([name]) => `${name} is still a workspace link.`)
+
   return [...exposed, ...links]
 }

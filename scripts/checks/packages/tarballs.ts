@@ -13,25 +13,25 @@ import { packageFolders, root } from '@quorate/test-support/workspace'
  * @param only folders of the packages to pack, with those that they depend on. Default: all
  */
 async function packPackages(workspace: string, folder: string, only = packageFolders): Promise<void> {
-  await run(tool('tsc'), ['-b', ...only.map((each) => `${each}/tsconfig.build.json`)], workspace)
+  await run(tool('tsc'), ['-b', ...only.map((path) => `${path}/tsconfig.build.json`)], workspace)
   if (only.includes('packages/page')) await run(tool('vite'), ['build', 'packages/page'], workspace)
+
   mkdirSync(folder, { recursive: true })
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const pnpm = ['--yes', '--prefer-offline', packageManager]
+
   // pnpm's own closure would include optional peers, such as the server of the testkit.
-  const filters = [...new Set(only.flatMap(addDependencies))].flatMap((each) => ['--filter', `{./${each}}`])
+  const filters = [...new Set(only.flatMap(withDependencies))].flatMap((path) => ['--filter', `{./${path}}`])
   await run('npx', [...pnpm, '-r', ...filters, 'pack', '--pack-destination', folder], workspace)
 }
 
 const readManifest = (folder: string) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
 
-/** Returns the folders of a package, and of all those of the workspace that it needs. */
-function addDependencies(folder: string): string[] {
+/** Returns a package's folder, followed by those of its transitive dependencies in the workspace. */
+function withDependencies(folder: string): string[] {
   const { dependencies = {} } = readManifest(folder)
-  return [
-    folder,
-    ...packageFolders.filter((each) => readManifest(each).name in dependencies).flatMap(addDependencies),
-  ]
+  const direct = packageFolders.filter((path) => readManifest(path).name in dependencies)
+  return [folder, ...direct.flatMap(withDependencies)]
 }
 
 /**
@@ -42,28 +42,37 @@ function addDependencies(folder: string): string[] {
 export async function packUnpublished(folder: string, only?: readonly string[]): Promise<string[]> {
   const packed = temporaryFolder('packed')
   await packPackages(root, packed, only)
+
   mkdirSync(folder, { recursive: true })
   for (const tarball of readdirSync(packed)) {
     const contents = temporaryFolder('contents')
     await run('tar', ['-xzf', join(packed, tarball)], contents)
-    const file = join(contents, 'package/package.json')
-    const manifest = JSON.parse(readFileSync(file, 'utf8'))
-    for (const [name, version] of Object.entries(manifest.dependencies ?? {})) {
-      if (!name.startsWith('@quorate/')) continue
-      delete manifest.dependencies[name]
-      manifest.peerDependencies = { ...manifest.peerDependencies, [name]: version }
-      manifest.peerDependenciesMeta = { ...manifest.peerDependenciesMeta, [name]: { optional: true } }
-    }
-    writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
+    makeOwnDependenciesOptional(join(contents, 'package/package.json'))
     await run('tar', ['-czf', join(folder, tarball), 'package'], contents)
   }
+
   return readdirSync(packed)
+}
+
+function makeOwnDependenciesOptional(manifestPath: string): void {
+  const manifest = JSON.parse(readFileSync(manifestPath, 'utf8'))
+
+  for (const [name, version] of Object.entries(manifest.dependencies ?? {})) {
+    if (!name.startsWith('@quorate/')) continue
+
+    delete manifest.dependencies[name]
+    manifest.peerDependencies = { ...manifest.peerDependencies, [name]: version }
+    manifest.peerDependenciesMeta = { ...manifest.peerDependenciesMeta, [name]: { optional: true } }
+  }
+
+  writeFileSync(manifestPath, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
 /** Writes the tarballs into the folder `vendor` of a project, and installs them there. */
 export async function installUnpublished(project: string, only?: readonly string[]): Promise<void> {
   console.error("Building Quorate's packages ...")
   const tarballs = await packUnpublished(join(project, 'vendor'), only)
+
   console.error('Installing the dependencies of the project ...')
   const options = ['--include=dev', '--prefer-offline', '--no-audit', '--no-fund']
   for (const isForTests of [false, true]) {
@@ -86,9 +95,11 @@ export async function packCopy(): Promise<{ workspace: string; tarballs: readonl
       filter: (path) => basename(path) !== 'dist',
     })
   }
+
   const files = readdirSync(root).filter((name) => /^(package|tsconfig.*|pnpm-.*)\.(json|yaml)$/.test(name))
   for (const name of files) cpSync(join(root, name), join(workspace, name))
   symlinkSync(join(root, 'node_modules'), join(workspace, 'node_modules'))
+
   const folder = join(workspace, 'tarballs')
   await packPackages(workspace, folder)
   return { workspace, tarballs: readdirSync(folder).map((name) => join(folder, name)) }
