@@ -164,10 +164,10 @@ export interface AuditRule {
  */
 export function findAuditRule(
   role: Role | null,
-  isChange: boolean,
+  access: 'read' | 'change',
   fields?: readonly string[],
 ): AuditRule | null {
-  const isOperatorChange = isChange && role === 'operator'
+  const isOperatorChange = access === 'change' && role === 'operator'
   if (fields === undefined && !isOperatorChange) return null
 
   return { fields: fields ?? [], isPrivileged: role === 'operator' || role === 'fencer' }

@@ -124,8 +124,7 @@ export class Dispatcher {
 
     let releaseMemory: (() => void) | null = null
     try {
-      const staysOpen = false
-      releaseMemory = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), staysOpen)
+      releaseMemory = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), 'short-lived')
       return (await call.finish(handler(call))) as Awaited<Result>
     } catch (error) {
       const progress = call.markFailed()
@@ -159,11 +158,11 @@ export class Dispatcher {
     const { instance, operation, name, request, input } = checked
     const isCommand = operation.kind === 'commands'
     const command = isCommand ? new CommandCall(instance, request, checked, scheduler, window) : null
-    const staysOpen = request.holdMs > 0 || operation.kind === 'watches'
+    const duration = request.holdMs > 0 || operation.kind === 'watches' ? 'long-lived' : 'short-lived'
 
     let releaseMemory: (() => void) | null = null
     try {
-      releaseMemory = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), staysOpen)
+      releaseMemory = reserveCall(memory, request.peer, estimateInputBytes(request.bodySize), duration)
       if (operation.kind === 'watches') return await openWatch({ ...checked, operation }, this.#options)
 
       const call = command ?? new ReadCall(instance, request, name, scheduler)

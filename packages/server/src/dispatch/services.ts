@@ -66,7 +66,7 @@ export const ruleOf = ({ role, names }: AnyOperation): Rule => ({
 })
 
 export const auditRuleOf = ({ kind, role, audit }: AnyOperation): AuditRule | null =>
-  findAuditRule(role, kind === 'commands', audit)
+  findAuditRule(role, kind === 'commands' ? 'change' : 'read', audit)
 
 export function listTargets<Owner extends Mount>(service: Owner): Target<Owner>[] {
   const keys = new Set(service.versions.flatMap(({ operations }) => [...operations.keys()]))

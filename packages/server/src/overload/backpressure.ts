@@ -33,7 +33,7 @@ export interface Responder extends Pick<Holder, 'client'> {
   readonly longBytes?: number
 
   /** Charges these bytes to `CallMemory` until the response replaces them. */
-  keep(bytes: number): void
+  setResponseMemory(bytes: number): void
 }
 
 export interface RepeatableResponse<Message> {
@@ -83,7 +83,7 @@ export class Backpressure {
     const bytes = await this.#trySend(call, response)
     if (bytes === null) return
 
-    call.keep(decodedFactor * response.requestBytes)
+    call.setResponseMemory(decodedFactor * response.requestBytes)
     const rebuildAndSend = async (): Promise<void> => {
       if (!call.isOpen) return
 

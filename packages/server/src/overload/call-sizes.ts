@@ -7,6 +7,9 @@ import type { CallMemory, Holder } from './call-memory.ts'
 import { clientName, type Requester } from './fair-scheduler.ts'
 import { type JsonSize, jsonValueBytes } from './json-values.ts'
 
+/** Long polls and streams are long-lived. All other calls are short-lived. */
+type CallDuration = 'short-lived' | 'long-lived'
+
 /** The client of a call, as any adapter knows it. */
 export interface CountedPeer {
   /** The client that the `FairScheduler` charges for the call. */
@@ -50,15 +53,15 @@ export function estimateCallBytes(message: string, body: JsonSize): number {
  * Reserves memory for a call, or returns `null` if the call is too small to count. The memory is released
  * once the returned function has been called and the call has closed.
  *
- * @param staysOpen true for a long poll or a stream
  * @throws {QuorateError} `Overloaded`
  */
 export function reserveCall(
   memory: CallMemory,
   peer: CountedPeer,
   inputBytes: number,
-  staysOpen: boolean,
+  duration: CallDuration,
 ): (() => void) | null {
+  const staysOpen = duration === 'long-lived'
   if (!staysOpen && inputBytes < smallInputBytes) return null
 
   const overheadBytes = staysOpen ? peer.bytes + openCallOverheadBytes : 0

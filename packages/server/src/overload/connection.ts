@@ -123,7 +123,7 @@ export class Connection implements Holder {
   }
 
   /** Records how much memory the current response holds. See `CallMemory.set`. */
-  keep(bytes: number, response: Buffer | null = null): void {
+  setResponseMemory(bytes: number, response: Buffer | null = null): void {
     this.#unreadBytes = bytes
     this.#response = response
     this.#reportMemory()
@@ -202,7 +202,7 @@ export class Connection implements Holder {
 
   readonly #onResponseClosed = (): void => {
     this.#openRequests -= 1
-    this.keep(0)
+    this.setResponseMemory(0)
     if (this.#socket.isPaused()) this.#scheduleRead()
   }
 

@@ -58,7 +58,7 @@ test('waiting work gives way to new connections, but only for the time of a turn
   })
   let accepted = 0
   for (; !isDone && accepted < 100; accepted++) {
-    scheduler.noteConnection()
+    scheduler.recordNewConnection()
     nowMs += turnMs / 5
     await turn()
   }

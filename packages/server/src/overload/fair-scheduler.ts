@@ -144,7 +144,7 @@ export class FairScheduler {
    * a busy node to a hundred per second. While connections keep arriving, queued work therefore pauses for up
    * to `turnMs`.
    */
-  noteConnection(): void {
+  recordNewConnection(): void {
     this.#hasNewConnection = true
   }
 
@@ -191,7 +191,7 @@ export class FairScheduler {
     this.#hasNewConnection = false
     this.#acceptUntilMs ??= performance.now() + turnMs
 
-    // Skip this turn so that Node.js can accept the next connection: see `noteConnection`.
+    // Skip this turn so that Node.js can accept the next connection: see `recordNewConnection`.
     if (expectsConnections && performance.now() < this.#acceptUntilMs) {
       setImmediate(this.#nextTurn)
       return

@@ -83,7 +83,7 @@ test('strangers lose their connections first, unless they keep little', () => {
 
 test('the unread responses of strangers do not delay the long responses of an identity', async () => {
   const { memory, hold } = fillWithStrangers()
-  const call = { client: 'identity root', isOpen: true, stalledMs: 600_000, keep() {} }
+  const call = { client: 'identity root', isOpen: true, stalledMs: 600_000, setResponseMemory() {} }
   const backpressure = new Backpressure(memory)
   let sent = 0
   const send = ({ length }: string): void => {

@@ -143,10 +143,10 @@ export class Parts extends Readable {
 
     const bufferedBytes = this.#source?.readableLength ?? 0
     if (typeof this.#chunk === 'string') {
-      this.#connection.keep(bufferedBytes + this.#chunkBytes)
+      this.#connection.setResponseMemory(bufferedBytes + this.#chunkBytes)
     } else {
       // Other connections may be sending the same buffer, so it is counted separately.
-      this.#connection.keep(bufferedBytes, this.#chunk)
+      this.#connection.setResponseMemory(bufferedBytes, this.#chunk)
     }
   }
 }

@@ -1,6 +1,9 @@
-// Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also
-// offer the same methods in its own routes: see over-http.ts. Either way, a call has the checks, limits and
-// audit of an operation.
+// Defines how a service describes its RPC methods, and runs their calls independently of the transport.
+// grpc.ts serves the methods over HTTP/2, and over-http.ts lets a service offer them on its own HTTP routes.
+// Either way, a call is subject to the same access checks, limits and auditing as an ordinary operation.
+//
+// Work that runs "in the client's turn" goes through the node's `FairScheduler`, which shares CPU time among
+// clients.
 
 import type { Identity } from '@quorate/client'
 import { type Commands, type Machine, QuorateError } from '@quorate/core'
@@ -35,7 +38,7 @@ export const rpcCodes = {
   unauthenticated: 16,
 } as const
 
-/** HTTP statuses by the codes of gRPC. All others have 500. */
+/** The HTTP status for each gRPC code. Codes that are not listed map to 500. */
 const httpStatuses: { readonly [Code in keyof typeof rpcCodes]?: number } = {
   cancelled: 499,
   invalidArgument: 400,
@@ -53,6 +56,7 @@ const httpStatuses: { readonly [Code in keyof typeof rpcCodes]?: number } = {
 export class RpcError extends Error {
   override readonly name = 'RpcError'
   readonly code: number
+
   /** The HTTP status that corresponds to `code`. */
   readonly status: number
 
@@ -69,60 +73,71 @@ export type RpcMetadata = Readonly<Record<string, string | string[] | undefined>
 /** One call, as its method sees it. */
 export interface RpcCall<M extends Machine = Machine> {
   readonly identity: Identity
-  /** Submits commands for the caller, in turn with those of other clients. They have no idempotency key. */
-  readonly submit: Commands<M>
+
   /**
-   * Returns a signal for a call that waits. It fires when the client has gone, and when this node shuts down
-   * or loses its majority. From now on, the call counts as one of the client's streams.
+   * Submits commands on behalf of the caller, queued fairly with those of other clients. They have no
+   * idempotency key.
+   */
+  readonly submit: Commands<M>
+
+  /**
+   * Marks the call as long-lived. Returns a signal that fires when the client disconnects, or when this node
+   * shuts down or loses its majority. From now on, the call counts as one of the client's streams.
    *
    * @throws {RequestError} `too-many-streams`
    * @throws {QuorateError} `Overloaded`
    */
   hold(): AbortSignal
+
   /** Runs a task in the client's turn. Use it for all work after an `await`. */
   inTurn<Result>(task: () => Result): Result | Promise<Result>
+
   /**
-   * Counts further memory of the call, until the returned function is called.
+   * Reserves additional memory for the call until the returned function is called.
    *
    * @throws {QuorateError} `Overloaded`
    */
   reserve(bytes: number): () => void
-  /** As in `RouteHost`. */
+
+  /** Charges the call for holding on to the current state. See `RouteHost.keepState`. */
   keepState(): void
 }
 
 /**
- * A response, or a function that builds one that may be long. The node calls the function in the client's
- * turn. It calls it again if the client could not take the response yet, so the function must change nothing.
+ * A response, or a function that builds a potentially long one. The function runs in the client's turn, and
+ * runs again if the client was not ready for the response, so it must not have side effects.
  */
 type RpcResult<Response> = Response | (() => Response | Promise<Response>)
 
 /**
- * A short response of a stream, or a function that builds the next one, and may return `null` for none. The
- * node calls it once, in the client's turn. A generator would keep a long response in memory for as long as
- * it pauses.
+ * A short response in a stream, or a function that builds the next response and returns `null` if there is
+ * none. The function runs once, in the client's turn. Use it for long responses, which a paused generator
+ * would keep in memory.
  */
 export type StreamItem<Response = object> = Response | (() => Response | null)
 
 /**
- * A method's access rule. An operator's method needs an identity without prefixes. All others check their
- * names.
+ * A method's access rule. Methods for operators require an identity that is not restricted to name prefixes.
+ * All other methods must check the names that they access themselves.
  */
 export interface RpcRule<Request = never> {
-  /** The lowest role; `null` if the method needs no credential. It must then not use `call.identity`. */
+  /** The minimum role, or `null` for a public method, which must not use `call.identity`. */
   readonly role: Role | null
-  /** Returns the role for one request of a method that is no stream. Default: `role`. */
+
+  /** Returns the role that a particular request requires. Only for unary methods. Default: `role`. */
   roleOf?(request: Request): Role
-  /** Audits the calls that need an operator. Returns what the log may show of a request. */
+
+  /** Enables auditing for calls that require an operator. Returns the fields that may be logged. */
   audit?(request: Request): object
 }
 
 export type RpcMethod<Request = never, Response = object> = RpcRule<Request> & {
   /**
-   * Replaces the limit of the interface. Set a low one if the method is public or waits, because calls keep
-   * their requests.
+   * Overrides `RpcInterface.requestBytesMax`. Set a low limit if the method is public or long-lived, because
+   * an open call keeps its request in memory.
    */
   readonly requestBytesMax?: number
+
   decode(bytes: Uint8Array): Request
   encode(response: Response): Uint8Array
 } & (UnaryMethod<Request, Response> | StreamMethod<Request, Response>)
@@ -132,7 +147,7 @@ export interface UnaryMethod<Request = never, Response = object> {
 }
 
 export interface StreamMethod<Request = never, Response = object> {
-  /** The node takes the next item only when the client can receive it, and in the client's turn. */
+  /** The node pulls the next item only when the client can receive it, and in the client's turn. */
   stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<StreamItem<Response>>
 }
 
@@ -141,28 +156,33 @@ export const toRule = (role: Role | null): Rule => ({
   prefixes: role === 'operator' ? 'unrestricted' : 'scoped',
 })
 
-export const toAuditRule = ({ audit }: RpcRule, role: Role | null): AuditRule | null =>
-  findAuditRule(role, audit !== undefined)
+export function toAuditRule({ audit }: RpcRule, role: Role | null): AuditRule | null {
+  return audit === undefined ? null : findAuditRule(role, 'change')
+}
 
 /** The gRPC interface of a service. */
 export interface RpcInterface {
   readonly node: Pick<ServiceNode, 'qualify' | 'submitCommand'>
+
   /**
    * @param path such as `/etcdserverpb.KV/Put`
-   * @throws {RpcError} there is no such method, or this node cannot serve a call with this metadata now
+   * @throws {RpcError} if there is no such method, or this node cannot serve a call with this metadata now
    */
   find(path: string, metadata: RpcMetadata): RpcMethod
+
   /** Returns the size of the largest request that the node reads. */
   requestBytesMax(): number
-  /** Returns what the client is told of any error; `null` for a bug, which the node logs. */
+
+  /** Translates any error for the client. Returns `null` for a bug, which the node logs. */
   explain(error: unknown, metadata: RpcMetadata): RpcError | null
 }
 
 /** The client of a call, as its adapter knows it. */
 export interface RpcPeer extends CountedPeer {
   disconnect(): void
-  /** Called when the call has reserved `bytes`. */
-  noteHold?(): void
+
+  /** Called once the call has reserved `bytes`, so that the adapter does not count them twice. */
+  onReserved?(): void
 }
 
 type RpcOptions = Pick<
@@ -174,10 +194,12 @@ type RpcOptions = Pick<
 export interface RpcHost {
   /** `null` unless the service speaks gRPC. */
   served: RpcInterface | null
+
   readonly options: RpcOptions
+
   /**
-   * Size of the longest response that a method may build. Its objects, strings and bytes exist side by side
-   * for a moment.
+   * Maximum size of a response. It is only a fraction of the memory for calls, because a response briefly
+   * exists as objects, strings and bytes at the same time.
    */
   readonly responseBytesMax: number
 }
@@ -188,25 +210,28 @@ export const createRpcHost = (options: RpcOptions): RpcHost => ({
   responseBytesMax: Math.floor(options.memory.bytesMax / 4),
 })
 
-/**
- * Counts a call as a stream of an identity, until its peer closes (C6.2). Returns the signal of
- * `RpcCall.hold`.
- */
+/** Implements `RpcCall.hold`: counts the call as one of the identity's streams until it closes (C6.2). */
 function holdCall({ memory, openCalls }: RpcOptions, identity: string, peer: RpcPeer): AbortSignal {
-  if (peer.isClosed) return AbortSignal.abort(cancelled())
+  if (peer.isClosed) return AbortSignal.abort(cancelledError())
+
   const controller = new AbortController()
   const fail = (error: Error): void => controller.abort(error)
-  const remove = openCalls.add(identity, { kind: 'stream', fail, end: () => fail(shuttingDown()) })
+  const unregister = openCalls.add(identity, { kind: 'stream', fail, end: () => fail(shutdownError()) })
   peer.onClose(() => {
-    remove()
-    fail(cancelled())
+    unregister()
+    fail(cancelledError())
   })
-  reserveCall(memory, peer, 0, true)?.()
-  peer.noteHold?.()
+
+  const inputBytes = 0
+  const releaseOnClose = reserveCall(memory, peer, inputBytes, 'long-lived')
+  releaseOnClose?.()
+  peer.onReserved?.()
+
   return controller.signal
 }
 
-const submitters: ProxyHandler<AdmittedCall> = {
+/** Turns `call.submit.name(input)` into `call.submitCommand('name', input)`. */
+const submitProxyHandler: ProxyHandler<AdmittedCall> = {
   get: (call, name) => (input: unknown) => call.submitCommand(name as string, input),
 }
 
@@ -216,11 +241,16 @@ const submitters: ProxyHandler<AdmittedCall> = {
  */
 export class AdmittedCall implements RpcCall, Sender {
   readonly identity: Identity
+
   readonly #rpc: RpcHost
   readonly #request: AuditedRequest
   readonly #peer: RpcPeer
+
+  /** Set by `#authorize`: first in the constructor, and again if the request requires another role. */
   #trail!: AuditTrail
-  #signal: AbortSignal | null = null
+
+  /** `null` until the method calls `hold`. */
+  #holdSignal: AbortSignal | null = null
 
   /** @throws {RequestError} `forbidden` */
   constructor(rpc: RpcHost, method: RpcRule, request: AuditedRequest, peer: RpcPeer) {
@@ -228,18 +258,21 @@ export class AdmittedCall implements RpcCall, Sender {
     this.#rpc = rpc
     this.#request = request
     this.#peer = peer
-    this.#check(method, method.role)
+
+    this.#authorize(method, method.role)
   }
 
   get submit(): RpcCall['submit'] {
-    return new Proxy(this, submitters) as never
+    return new Proxy(this, submitProxyHandler) as never
   }
 
   submitCommand(name: string, input: unknown): Promise<unknown> {
     const { node } = this.#rpc.served as RpcInterface
-    // A call that has waited must be able to give up its place, also when its client has gone.
-    const sender =
-      this.#signal === null ? this : { identity: this.identity, isClosed: false, onClose: () => () => {} }
+
+    // A long-lived call may have to clean up after its client has disconnected, for example to leave a queue.
+    // Its commands therefore come from a sender that never closes.
+    const sender = this.#holdSignal === null ? this : createDetachedSender(this.identity)
+
     return this.#rpc.options.window.run(sender, node.qualify(name), (onApplied) =>
       node.submitCommand(name, input, { caller: callerOf(this.identity), onApplied }),
     )
@@ -254,8 +287,8 @@ export class AdmittedCall implements RpcCall, Sender {
   }
 
   hold(): AbortSignal {
-    this.#signal ??= holdCall(this.#rpc.options, this.identity.name, this.#peer)
-    return this.#signal
+    this.#holdSignal ??= holdCall(this.#rpc.options, this.identity.name, this.#peer)
+    return this.#holdSignal
   }
 
   inTurn<Result>(task: () => Result, stage: Stage = 'begin'): Result | Promise<Result> {
@@ -271,13 +304,18 @@ export class AdmittedCall implements RpcCall, Sender {
     countOldState(memory, replica, this.#peer)
   }
 
-  /** Call this in the client's turn. @param size that of the request */
-  async respond(method: RpcRule & UnaryMethod, request: never, size: JsonSize): Promise<RpcResult<object>> {
+  /** Runs a unary method. Call this in the client's turn. */
+  async respond(
+    method: RpcRule & UnaryMethod,
+    request: never,
+    requestSize: JsonSize,
+  ): Promise<RpcResult<object>> {
     const role = method.roleOf?.(request) ?? method.role
-    if (role !== method.role) this.#check(method, role)
-    let release: (() => void) | null = null
+    if (role !== method.role) this.#authorize(method, role)
+
+    let releaseOnClose: (() => void) | null = null
     try {
-      release = this.#start(method, role, request, size)
+      releaseOnClose = this.#start(method, role, request, requestSize)
       const result = await method.respond(request, this)
       this.#trail.end(200)
       return result
@@ -285,21 +323,21 @@ export class AdmittedCall implements RpcCall, Sender {
       this.fail(error)
       throw error
     } finally {
-      release?.()
+      releaseOnClose?.()
     }
   }
 
   /**
-   * Runs a stream to its end. The audit gets its status with the first response.
+   * Runs a streaming method to completion. The audit log records success with the first item.
    *
-   * @param size that of the requests that the adapter has already read
-   * @param send resolves when the client can receive the next response, or has gone. It must not keep the
-   * response
+   * @param requestSize size of the requests that the adapter has already read
+   * @param send resolves once the client can receive the next response or has disconnected. It must not
+   * retain the response
    */
   async stream(
     method: RpcRule & StreamMethod,
     requests: AsyncIterable<never>,
-    size: JsonSize,
+    requestSize: JsonSize,
     send: (response: object) => Promise<void>,
   ): Promise<void> {
     const items = method.stream(requests, this)[Symbol.asyncIterator]()
@@ -308,14 +346,19 @@ export class AdmittedCall implements RpcCall, Sender {
       this.#trail.end(200)
       return response === null ? null : send(response)
     }
+
     try {
-      this.#start(method, method.role, undefined as never, size)?.()
+      // A stream has no single request to show in the audit log.
+      const releaseOnClose = this.#start(method, method.role, undefined as never, requestSize)
+      releaseOnClose?.()
+
       while (!this.#peer.isClosed) {
         const { done, value } = await this.inTurn(() => items.next())
         if (done) return
+
         await this.inTurn(() => (this.#peer.isClosed ? null : sendItem(value)), 'encode')
       }
-      throw cancelled()
+      throw cancelledError()
     } catch (error) {
       this.fail(error)
       throw error
@@ -324,13 +367,15 @@ export class AdmittedCall implements RpcCall, Sender {
     }
   }
 
-  /** Writes the status of an error to the audit, unless the call already has one. */
+  /** Records the error in the audit log, unless the call's status has already been logged. */
   fail(error: unknown): void {
-    this.#trail.end(this.#rpc.served?.explain(error, {})?.status ?? 500)
+    const rpcError = this.#rpc.served?.explain(error, {})
+    this.#trail.end(rpcError?.status ?? 500)
   }
 
-  #check(method: RpcRule, role: Role | null): void {
+  #authorize(method: RpcRule, role: Role | null): void {
     this.#trail = this.#rpc.options.audit.follow(() => this.#request, toAuditRule(method, role))
+
     try {
       checkRule(this.identity, toRule(role))
     } catch (error) {
@@ -339,16 +384,21 @@ export class AdmittedCall implements RpcCall, Sender {
     }
   }
 
-  /** Returns the result of `reserveCall`. */
-  #start(method: RpcRule, role: Role | null, request: never, size: JsonSize): (() => void) | null {
+  /** Logs the start of the call and reserves memory for its input. See `reserveCall` for the result. */
+  #start(method: RpcRule, role: Role | null, request: never, requestSize: JsonSize): (() => void) | null {
     const rule = toAuditRule(method, role)
-    const shown = (rule && method.audit?.(request)) ?? {}
-    this.#trail.start(rule && { ...rule, fields: Object.keys(shown) }, () => shown)
-    return reserveCall(this.#rpc.options.memory, this.#peer, estimateInputBytes(size), false)
+    const loggedInput = (rule && method.audit?.(request)) ?? {}
+    this.#trail.start(rule && { ...rule, fields: Object.keys(loggedInput) }, () => loggedInput)
+
+    return reserveCall(this.#rpc.options.memory, this.#peer, estimateInputBytes(requestSize), 'short-lived')
   }
 }
 
-const cancelled = (): RpcError => new RpcError('cancelled', 'The client has cancelled the call')
+function createDetachedSender(identity: Identity): Sender {
+  return { identity, isClosed: false, onClose: () => () => {} }
+}
 
-const shuttingDown = (): QuorateError =>
+const cancelledError = (): RpcError => new RpcError('cancelled', 'The client has cancelled the call')
+
+const shutdownError = (): QuorateError =>
   new QuorateError('Closed', 'This node is shutting down', { outcome: 'unapplied' })

@@ -1,78 +1,109 @@
-// The messages of one gRPC call. Each is a flag for compression, four bytes of length, and its content. The
-// status of the call follows the last response, in the trailers.
+// An exchange reads and writes the messages of one gRPC call on an HTTP/2 stream, and reports the bytes that
+// it buffers to `CallMemory`. Each message has a prefix, which consists of a compression flag and a four-byte
+// length. The call's status follows the last response, in the trailers.
+//
+// An exchange is open until `finish` or `fail` sets the status. It then still uses memory until the client
+// has read everything and the stream closes, at which point it is disposed. Any report to `CallMemory` can
+// also dispose of it, if the node is over its limit.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { CallMemory, Holder } from '../../overload/call-memory.ts'
 import { partLength } from '../../overload/parts.ts'
 import { RpcError, type RpcPeer } from './calls.ts'
 
-const headBytes = 5
+const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' }
+
+const prefixBytes = 5
+const lengthOffset = 1
+const uncompressedFlag = 0
+
+const statusMessageLengthMax = 1_000
 
 /**
- * Memory of a call, apart from its headers and messages. A client can open a thousand with a few bytes each.
+ * Incoming chunks are merged below this size, or a request sent byte by byte would take a hundred times its
+ * size.
  */
-const callBytes = 8 * 1024
+const mergedChunkBytes = 4_096
 
 /**
- * A connection reads longer requests one after the other. Otherwise, a few dozen concurrent ones would exceed
- * the memory for calls.
+ * Memory of a call without its headers and messages. It matters because a client can open a thousand calls by
+ * sending only a few bytes for each.
  */
-const longBytes = 4 * partLength
+const callOverheadBytes = 8 * 1024
 
-/** The connection of a call. */
-interface Shared {
+/**
+ * A request above this size is an upload. A connection reads its uploads one at a time, because a few dozen
+ * concurrent ones would exceed the memory for calls.
+ */
+const uploadThresholdBytes = 4 * partLength
+
+/** The state that all exchanges on one connection share. */
+interface ExchangeConnection {
   readonly paced: Holder
-  /** The calls that receive a long request. Only the first one reads. */
+
+  /** The queue of exchanges with an upload in progress. Only the first one may read. */
   readonly uploads: Set<Exchange>
 }
 
-const never = Number.POSITIVE_INFINITY
+const notStalled = Number.POSITIVE_INFINITY
 
 export class Exchange implements Holder {
   /**
-   * Time since which the client owes the rest of a request, or has not read a response. Infinite if it owes
-   * nothing.
+   * The time since which we have waited for the client to complete a request or read a response, or
+   * `notStalled`.
    */
-  stalledSinceMs = never
+  stalledSinceMs = notStalled
+
   /** See `Responder`. The flow control of HTTP/2 shows the progress of each part. */
   readonly stalledMs = 1_000
-  isOver = false
+
+  isDisposed = false
+
   readonly #stream: ServerHttp2Stream
   readonly #connection: Holder
   readonly #uploads: Set<Exchange>
   readonly #memory: CallMemory
   readonly #cleanups: (() => void)[] = []
   #closeListeners: (() => void)[] = []
-  #ownBytes = callBytes
+  #overheadBytes = callOverheadBytes
+
+  /** Request bytes that have arrived but have not been returned by `read` yet. */
   #chunks: Buffer[] = []
+
   #chunkBytes = 0
+
   #unsentBytes = 0
-  #isInputOver = false
+  #hasInputEnded = false
+
   /** Wakes the caller of `read`. */
-  #wake: (() => void) | null = null
+  #wakeReader: (() => void) | null = null
+
   /** Wakes the caller of `write`. */
-  #written: (() => void) | null = null
+  #wakeWriter: (() => void) | null = null
+
   /** The status of the call, once it is known. */
   #trailers: OutgoingHttpHeaders | null = null
 
   constructor(
     stream: ServerHttp2Stream,
     headers: IncomingHttpHeaders,
-    { paced, uploads }: Shared,
+    { paced, uploads }: ExchangeConnection,
     memory: CallMemory,
   ) {
     this.#stream = stream
     this.#connection = paced
     this.#uploads = uploads
     this.#memory = memory
-    for (const name in headers) this.#ownBytes += name.length + `${headers[name]}`.length
+    for (const name in headers) this.#overheadBytes += name.length + `${headers[name]}`.length
+
     stream.on('data', (chunk: Buffer) => this.#receive(chunk))
     stream.on('end', () => {
-      this.#isInputOver = true
-      this.#wake?.()
+      this.#hasInputEnded = true
+      this.#wakeReader?.()
     })
-    stream.on('close', () => this.#end())
-    this.#account()
+    stream.on('close', () => this.#dispose())
+
+    this.#reportMemory()
   }
 
   get client(): string {
@@ -80,218 +111,263 @@ export class Exchange implements Holder {
   }
 
   /** Memory of the call, apart from its messages. */
-  get ownBytes(): number {
-    return this.#ownBytes
+  get overheadBytes(): number {
+    return this.#overheadBytes
   }
 
-  /** From now on, only the messages of this call count here, because it has reserved `ownBytes`. */
-  exempt(): void {
-    this.#ownBytes = 0
-    this.#account()
+  /** Call this once `overheadBytes` has been reserved elsewhere. Only the messages then count here. */
+  stopCountingOverhead(): void {
+    this.#overheadBytes = 0
+    this.#reportMemory()
   }
 
-  /** Calls the listener when `isOpen` ends: once the call has its status, even if that is unread. */
+  /**
+   * Calls the listener once the exchange is no longer open, even if the client has yet to read the status.
+   */
   onClose(listener: () => void): () => void {
     this.#closeListeners.push(listener)
     return () => {
-      this.#closeListeners = this.#closeListeners.filter((each) => each !== listener)
+      this.#closeListeners = this.#closeListeners.filter((other) => other !== listener)
     }
   }
 
-  /** Counts further bytes in the memory for calls, until the call sends its response. */
-  keep(bytes: number): void {
+  /** Charges these bytes to `CallMemory` until the response replaces them. */
+  setResponseMemory(bytes: number): void {
     this.#unsentBytes = bytes
-    this.#account()
+    this.#reportMemory()
   }
 
   /** Calls `cleanUp` when the stream has closed. */
-  onEnd(cleanUp: () => void): void {
-    if (this.isOver) cleanUp()
-    else this.#cleanups.push(cleanUp)
+  onDispose(cleanUp: () => void): void {
+    if (this.isDisposed) {
+      cleanUp()
+    } else {
+      this.#cleanups.push(cleanUp)
+    }
   }
 
   /**
    * Returns the next request; `null` if the client sends no more.
    *
-   * @throws {RpcError} the request is not valid
+   * @throws {RpcError} if the request is compressed or too large
    */
   async read(bytesMax: number): Promise<Buffer | null> {
     for (;;) {
-      const message = this.#takeMessage(bytesMax)
+      const message = this.#shiftMessage(bytesMax)
       if (message !== null) return message
-      if (this.isOver || this.#isInputOver) return null
-      const [first] = this.#uploads
-      if (first === this || !this.#uploads.has(this)) this.#stream.resume()
-      else this.#stream.pause()
+      if (this.isDisposed || this.#hasInputEnded) return null
+
+      const [activeUpload] = this.#uploads
+      const mayRead = activeUpload === this || !this.#uploads.has(this)
+      if (mayRead) {
+        this.#stream.resume()
+      } else {
+        this.#stream.pause()
+      }
+
       await new Promise<void>((resolve) => {
-        this.#wake = resolve
+        this.#wakeReader = resolve
       })
-      this.#wake = null
+      this.#wakeReader = null
     }
   }
 
-  /** Returns the request of a method that takes only one. */
-  async readOnly(bytesMax: number): Promise<Buffer> {
+  /** Reads the single request of a unary call. */
+  async readSingle(bytesMax: number): Promise<Buffer> {
     this.stalledSinceMs = performance.now()
     const message = await this.read(bytesMax)
-    this.stalledSinceMs = never
+    this.stalledSinceMs = notStalled
+
     if (message === null) throw new RpcError('cancelled', 'The call has ended without a request')
     return message
   }
 
-  /** Sends a response. Resolves when the client can receive the next one, or has gone. */
+  /** Sends a response. Resolves when the client can receive the next one, or has disconnected. */
   async write(message: Uint8Array): Promise<void> {
     const stream = this.#stream
-    // A copy of a long response would double its memory. So only its first part gets a head.
-    const first = this.#frame(message.subarray(0, partLength), message.length)
-    // Short responses from one turn of the event loop share a write, which costs more than all else that they
-    // need.
+
+    // Only the first part is copied behind the prefix, because copying a long response would double its
+    // memory.
+    const firstPart = this.#startMessage(message.subarray(0, partLength), message.length)
+
+    // The write is the main cost of a short response, so batch those from one turn of the event loop.
     if (stream.writableLength === 0 && message.length < partLength) {
       stream.cork()
       setImmediate(() => stream.uncork())
     }
-    // Only after a whole part does the node notice that the client reads.
-    for (let start = 0; this.isOpen && (start === 0 || start < message.length); start += partLength) {
-      this.#keepUnsent(stream.writableLength + headBytes + message.length)
+
+    // Write in parts, because only a completed write shows that the client is reading. An empty message still
+    // needs one part, for its prefix.
+    const partCount = Math.max(1, Math.ceil(message.length / partLength))
+    for (let index = 0; index < partCount && this.isOpen; index++) {
+      this.#setUnsentBytes(stream.writableLength + prefixBytes + message.length)
       if (!this.isOpen) return
-      const part = start === 0 ? first : message.subarray(start, start + partLength)
-      if (stream.write(part, this.#noteWritten) && stream.writableCorked > 0) continue
+
+      const start = index * partLength
+      const part = index === 0 ? firstPart : message.subarray(start, start + partLength)
+      const hasRoom = stream.write(part, this.#onWritten)
+      if (hasRoom && stream.writableCorked > 0) continue
+
       await new Promise<void>((resolve) => {
-        this.#written = resolve
+        this.#wakeWriter = resolve
       })
     }
   }
 
-  /** Ends the call with success, perhaps after a last response. */
+  /** Completes the call successfully, after sending `message` if there is one. */
   async finish(message: Uint8Array | null): Promise<void> {
-    const isShort = message !== null && message.length < partLength
-    if (message !== null && !isShort) await this.write(message)
-    this.#close({ 'grpc-status': 0 }, isShort ? this.#frame(message) : null)
+    if (message !== null && message.length < partLength) {
+      this.#close({ 'grpc-status': 0 }, this.#startMessage(message))
+      return
+    }
+
+    if (message !== null) await this.write(message)
+    this.#close({ 'grpc-status': 0 }, null)
   }
 
   fail({ code, message }: RpcError): void {
-    const escaped = message
-      .slice(0, 1_000)
-      .replace(/[^ -$&-~]+/g, (text) => Buffer.from(text).toString('hex').replace(/../g, '%$&'))
-    this.#close({ 'grpc-status': code, 'grpc-message': escaped }, null)
+    const encoded = percentEncode(message.slice(0, statusMessageLengthMax))
+    this.#close({ 'grpc-status': code, 'grpc-message': encoded }, null)
   }
 
   disconnect(): void {
-    // A stream that waits for room in its connection cannot even be reset.
+    // Drop the whole connection, because a stream that is blocked on it cannot even be reset.
     this.#connection.disconnect()
-    this.#end()
+    this.#dispose()
   }
 
   /** True while the call can send responses. */
   get isOpen(): boolean {
-    return !this.isOver && !this.#stream.destroyed && !this.#stream.closed && this.#trailers === null
+    return !this.isDisposed && !this.#stream.destroyed && !this.#stream.closed && this.#trailers === null
   }
 
-  readonly #noteWritten = (): void => {
+  readonly #onWritten = (): void => {
     if (this.#stream.writableLength > 0 && this.isOpen) return
-    if (this.isOpen) this.#keepUnsent(0)
-    this.#written?.()
+
+    if (this.isOpen) this.#setUnsentBytes(0)
+    this.#wakeWriter?.()
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#trailers !== null || this.isOver) return
-    // A request that arrives byte by byte would otherwise take a hundred times its size.
-    const isShort = (this.#chunks.at(-1)?.length ?? never) + chunk.length < 4_096
-    // Without a copy, the chunk would keep all bytes that arrived with it.
-    this.#chunks.push(Buffer.concat(isShort ? [this.#chunks.pop() as Buffer, chunk] : [chunk]))
+    if (this.#trailers !== null || this.isDisposed) return
+
+    const previous = this.#chunks.at(-1)
+    if (previous !== undefined && previous.length + chunk.length < mergedChunkBytes) {
+      this.#chunks[this.#chunks.length - 1] = Buffer.concat([previous, chunk])
+    } else {
+      // Copy the chunk, which would otherwise retain all the bytes that arrived with it.
+      this.#chunks.push(Buffer.concat([chunk]))
+    }
     this.#chunkBytes += chunk.length
-    this.#account()
-    if (this.#wake !== null) this.#wake()
-    else if (this.#chunkBytes > partLength) this.#stream.pause()
+    this.#reportMemory()
+
+    if (this.#wakeReader !== null) {
+      this.#wakeReader()
+    } else if (this.#chunkBytes > partLength) {
+      this.#stream.pause()
+    }
   }
 
-  #takeMessage(bytesMax: number): Buffer | null {
-    if (this.#chunkBytes < headBytes) return null
-    const first = this.#chunks[0] as Buffer
-    const head = first.length >= headBytes ? first : Buffer.concat(this.#chunks, headBytes)
-    if (head[0] !== 0) throw new RpcError('unimplemented', 'This node accepts no compressed requests')
-    const end = headBytes + head.readUInt32BE(1)
-    if (end - headBytes > bytesMax) {
-      throw new RpcError(
-        'resourceExhausted',
-        `grpc: received message larger than max (${end - headBytes} vs. ${bytesMax})`,
-      )
-    }
+  /** Removes the next request from the buffer and returns it, or returns `null` if it is still incomplete. */
+  #shiftMessage(bytesMax: number): Buffer | null {
+    if (this.#chunkBytes < prefixBytes) return null
+
+    const firstChunk = this.#chunks[0] as Buffer
+    const prefix = firstChunk.length >= prefixBytes ? firstChunk : Buffer.concat(this.#chunks, prefixBytes)
+    const end = prefixBytes + parseMessageLength(prefix, bytesMax)
+
     if (this.#chunkBytes < end) {
-      if (end > longBytes) this.#uploads.add(this)
-      this.#account()
+      if (end > uploadThresholdBytes) this.#uploads.add(this)
+      this.#reportMemory()
       return null
     }
-    this.#endUpload()
-    const all = this.#chunks.length === 1 ? first : Buffer.concat(this.#chunks)
-    this.#chunks = all.length === end ? [] : [all.subarray(end)]
+    this.#leaveUploadQueue()
+
+    const buffered = this.#chunks.length === 1 ? firstChunk : Buffer.concat(this.#chunks)
+    this.#chunks = buffered.length === end ? [] : [buffered.subarray(end)]
     this.#chunkBytes -= end
-    this.#account()
-    return all.subarray(headBytes, end)
+    this.#reportMemory()
+
+    return buffered.subarray(prefixBytes, end)
   }
 
-  #endUpload(): void {
-    if (!this.#uploads.delete(this)) return
+  #discardInput(): void {
+    this.#leaveUploadQueue()
+    this.#chunks = []
+    this.#chunkBytes = 0
+  }
+
+  #leaveUploadQueue(): void {
+    const wasQueued = this.#uploads.delete(this)
+    if (!wasQueued) return
+
     const [next] = this.#uploads
-    if (next !== undefined) next.#wake?.()
+    if (next !== undefined) next.#wakeReader?.()
   }
 
-  /** Returns `null` if the call is over. Otherwise sends the headers, unless that has happened. */
-  #frame(message: Uint8Array, length = message.length): Buffer | null {
-    const stream = this.#stream
+  /**
+   * Sends the response headers if necessary, and returns `firstPart` with the message's prefix. Returns
+   * `null` if the exchange is no longer open.
+   */
+  #startMessage(firstPart: Uint8Array, messageLength = firstPart.length): Buffer | null {
     if (!this.isOpen) return null
+
+    const stream = this.#stream
     if (!stream.headersSent) {
       stream.respond(responseHeaders, { waitForTrailers: true })
       stream.once('wantTrailers', () => stream.sendTrailers(this.#trailers as OutgoingHttpHeaders))
     }
-    const frame = Buffer.allocUnsafe(headBytes + message.length)
-    frame[0] = 0
-    frame.writeUInt32BE(length, 1)
-    frame.set(message, headBytes)
-    return frame
+    return addPrefix(firstPart, messageLength)
   }
 
-  #close(trailers: OutgoingHttpHeaders, last: Buffer | null): void {
-    const stream = this.#stream
+  #close(trailers: OutgoingHttpHeaders, lastMessage: Buffer | null): void {
     if (!this.isOpen) return
+
     this.#trailers = trailers
     this.#notifyClosed()
-    this.#endUpload()
-    this.#chunks = []
-    this.#chunkBytes = 0
-    // A call that has given back its reservation stays until its client has read the end.
-    this.#ownBytes ||= callBytes
-    this.#keepUnsent(stream.writableLength + (last?.length ?? 1))
-    if (this.isOver) return
-    if (stream.headersSent) stream.end(last ?? undefined)
-    else stream.respond({ ...responseHeaders, ...trailers }, { endStream: true })
+    this.#discardInput()
+
+    // Closing released any reservation, but the call uses memory until its client has read the status.
+    if (this.#overheadBytes === 0) this.#overheadBytes = callOverheadBytes
+
+    // Count at least one byte, so that a client that never reads the status is seen as stalled.
+    const stream = this.#stream
+    this.#setUnsentBytes(stream.writableLength + (lastMessage?.length ?? 1))
+    if (this.isDisposed) return
+
+    if (stream.headersSent) {
+      stream.end(lastMessage ?? undefined)
+    } else {
+      stream.respond({ ...responseHeaders, ...trailers }, { endStream: true })
+    }
+
     // The stream closes only when its input has been read.
     stream.resume()
   }
 
-  #keepUnsent(bytes: number): void {
+  #setUnsentBytes(bytes: number): void {
     this.#unsentBytes = bytes
-    this.stalledSinceMs = bytes === 0 ? never : performance.now()
-    this.#account()
+    this.stalledSinceMs = bytes === 0 ? notStalled : performance.now()
+    this.#reportMemory()
   }
 
-  #account(): void {
-    // A stream that is paused still receives a window of bytes.
+  #reportMemory(): void {
+    // Even a paused upload receives as many bytes as its flow-control window allows.
     const windowBytes = this.#uploads.has(this) ? partLength : 0
-    if (!this.isOver) {
-      this.#memory.set(this, this.#ownBytes + this.#chunkBytes + this.#unsentBytes + windowBytes)
+    if (!this.isDisposed) {
+      this.#memory.set(this, this.#overheadBytes + this.#chunkBytes + this.#unsentBytes + windowBytes)
     }
   }
 
-  #end(): void {
-    if (this.isOver) return
-    this.isOver = true
-    this.#endUpload()
-    this.#chunks = []
-    this.#chunkBytes = 0
+  #dispose(): void {
+    if (this.isDisposed) return
+
+    this.isDisposed = true
+    this.#discardInput()
     this.#memory.delete(this)
-    this.#wake?.()
-    this.#written?.()
+
+    this.#wakeReader?.()
+    this.#wakeWriter?.()
     this.#notifyClosed()
     for (const cleanUp of this.#cleanups.splice(0)) cleanUp()
   }
@@ -301,7 +377,36 @@ export class Exchange implements Holder {
   }
 }
 
-/** The client of an exchange, as its call sees it. */
+/** @throws {RpcError} if the message is compressed or longer than `bytesMax` */
+function parseMessageLength(prefix: Buffer, bytesMax: number): number {
+  if (prefix[0] !== uncompressedFlag) {
+    throw new RpcError('unimplemented', 'This node accepts no compressed requests')
+  }
+
+  const length = prefix.readUInt32BE(lengthOffset)
+  if (length > bytesMax) {
+    throw new RpcError(
+      'resourceExhausted',
+      `grpc: received message larger than max (${length} vs. ${bytesMax})`,
+    )
+  }
+  return length
+}
+
+function addPrefix(firstPart: Uint8Array, messageLength: number): Buffer {
+  const prefixed = Buffer.allocUnsafe(prefixBytes + firstPart.length)
+  prefixed[0] = uncompressedFlag
+  prefixed.writeUInt32BE(messageLength, lengthOffset)
+  prefixed.set(firstPart, prefixBytes)
+  return prefixed
+}
+
+/** Escapes `%` and everything outside printable ASCII, as the `grpc-message` trailer requires. */
+function percentEncode(message: string): string {
+  return message.replace(/[^ -$&-~]+/g, (unsafe) => Buffer.from(unsafe).toString('hex').replace(/../g, '%$&'))
+}
+
+/** Presents an exchange to `AdmittedCall` as the call's peer. */
 export class ExchangePeer implements RpcPeer {
   readonly client: Exchange
 
@@ -310,7 +415,7 @@ export class ExchangePeer implements RpcPeer {
   }
 
   get bytes(): number {
-    return this.client.ownBytes
+    return this.client.overheadBytes
   }
 
   get isClosed(): boolean {
@@ -325,9 +430,7 @@ export class ExchangePeer implements RpcPeer {
     this.client.disconnect()
   }
 
-  noteHold(): void {
-    this.client.exempt()
+  onReserved(): void {
+    this.client.stopCountingOverhead()
   }
 }
-
-const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' }

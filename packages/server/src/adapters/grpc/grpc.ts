@@ -1,8 +1,8 @@
-// gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
+// Serves gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
 //
-// The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's
-// turn, and the bytes that it keeps count in the node's memory for calls. `node:http2` needs half the CPU
-// time of a gRPC library.
+// Calls get the same protection as HTTP requests: each one is authenticated, its steps are scheduled fairly
+// among clients, and its buffers count toward the node's memory for calls. We use `node:http2` directly
+// because it needs half the CPU time of a gRPC library.
 
 import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
@@ -17,7 +17,15 @@ import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
 import type { JsonSize } from '../../overload/json-values.ts'
 import type { Log } from '../../overload/log-limits.ts'
 import { cutHttp2Frames, PacedSocket } from '../../overload/paced-socket.ts'
-import { AdmittedCall, RpcError, type RpcHost, type RpcInterface, type RpcMethod } from './calls.ts'
+import {
+  AdmittedCall,
+  RpcError,
+  type RpcHost,
+  type RpcInterface,
+  type RpcMethod,
+  type StreamMethod,
+  type UnaryMethod,
+} from './calls.ts'
 import { Exchange, ExchangePeer } from './exchange.ts'
 
 export interface GrpcOptions {
@@ -27,17 +35,26 @@ export interface GrpcOptions {
   readonly memory: CallMemory
   readonly backpressure: Backpressure
   readonly log: Log
-  /** How long a call or a connection without an identity may make no progress, in milliseconds. */
+
+  /** Timeout for a call whose client makes no progress, and for a connection that never authenticates. */
   readonly unreadMs: number
-  /** @throws the reason why this connection may not be used */
+
+  /** Throws if the connection may not be used. */
   checkConnection(socket: Socket): void
 }
 
-/** Calls at the same time on one connection: before the first call with an identity, and after it. */
-const callsMax = { unknown: 100, known: 1_000 }
+/** Maximum number of concurrent calls on a connection, before and after its first authenticated call. */
+const callsMax = { anonymous: 100, authenticated: 1_000 }
 
-/** A connection is closed after this many calls in a row without a valid credential. */
-const rejectionsMax = 100
+/** A connection is closed after this many consecutive calls without a valid credential. */
+const unauthenticatedCallsMax = 100
+
+const keepAliveDelayMs = 30_000
+
+/** For a request below this size, counting the values costs more than it could save. */
+const shortRequestBytes = 256
+
+const noSize: JsonSize = { bytes: 0, values: 0 }
 
 interface Connection {
   readonly socket: Socket
@@ -46,33 +63,37 @@ interface Connection {
   readonly openedMs: number
   readonly paced: PacedSocket
   readonly uploads: Set<Exchange>
-  isKnown: boolean
-  rejections: number
+  hasAuthenticated: boolean
+
+  /** Calls since the last successful authentication, not counting those to public methods. */
+  unauthenticatedCalls: number
 }
 
 export class GrpcServer {
   readonly #options: GrpcOptions
   readonly #server = createServer({
-    settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
-    // In megabytes. With the default of 10, one unread response makes good calls fail. The memory for calls
-    // is our limit.
+    settings: { maxConcurrentStreams: callsMax.anonymous, maxHeaderListSize: 16 * 1024 },
+    // In megabytes. With the default of 10, a single unread response makes unrelated calls fail, so we rely
+    // on `CallMemory` for the limit instead.
     maxSessionMemory: 4_096,
   })
   readonly #connections = new Set<Connection>()
   readonly #exchanges = new TransientMap<Exchange, true>()
-  readonly #timer: NodeJS.Timeout
+  readonly #stallTimer: NodeJS.Timeout
 
   constructor(options: GrpcOptions) {
     this.#options = options
-    this.#timer = setInterval(() => this.#endStalled(), options.unreadMs / 4).unref()
+    this.#stallTimer = setInterval(() => this.#disconnectStalled(), options.unreadMs / 4).unref()
   }
 
   /** Takes over a connection that speaks HTTP/2. */
   serve(socket: Socket): void {
-    // A client whose host has died would otherwise keep its watches for ever.
-    socket.setKeepAlive(true, 30_000)
+    // A client whose host has died would otherwise keep its watches forever.
+    socket.setKeepAlive(true, keepAliveDelayMs)
     socket.allowHalfOpen = false
     const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.memory, cutHttp2Frames())
+
+    // The server emits `session` synchronously in response to the `connection` event below.
     this.#server.once('session', (session) => {
       const address = socket.remoteAddress ?? 'socket'
       const connection = {
@@ -82,9 +103,10 @@ export class GrpcServer {
         session,
         address,
         openedMs: performance.now(),
-        isKnown: false,
-        rejections: 0,
+        hasAuthenticated: false,
+        unauthenticatedCalls: 0,
       }
+
       this.#connections.add(connection)
       socket.once('close', () => this.#connections.delete(connection))
       session.on('stream', (stream, headers) => this.#accept(connection, stream, copyToHeap(headers)))
@@ -92,10 +114,11 @@ export class GrpcServer {
     this.#server.emit('connection', paced)
   }
 
-  /** Tells all clients to go elsewhere. Open calls get `deadlineMs` to end. */
+  /** Sends GOAWAY to all clients, and gives open calls `deadlineMs` to finish. */
   close(deadlineMs: number): void {
-    clearInterval(this.#timer)
+    clearInterval(this.#stallTimer)
     for (const { session } of this.#connections) session.close()
+
     const destroy = (): void => {
       for (const { socket } of this.#connections) socket.destroy()
     }
@@ -103,21 +126,21 @@ export class GrpcServer {
   }
 
   #accept(connection: Connection, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    // An error closes the stream, and concerns only its client.
+    // Ignore errors, which close the stream and affect only its client.
     stream.on('error', () => {})
-    if (
-      headers[':method'] !== 'POST' ||
-      !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')
-    ) {
-      this.#noteRejection(connection)
+
+    if (!isGrpcRequest(headers)) {
+      this.#countUnauthenticatedCall(connection)
       stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
       return
     }
+
     const { rpc, scheduler, memory } = this.#options
     const served = rpc.served as RpcInterface
     const exchange = new Exchange(stream, headers, connection, memory)
     this.#exchanges.set(exchange, true)
-    exchange.onEnd(() => this.#exchanges.delete(exchange))
+    exchange.onDispose(() => this.#exchanges.delete(exchange))
+
     scheduler.run(connection.paced.client, 'begin', () => {
       this.#run(connection, exchange, headers, served).catch((error) => {
         const explained = error instanceof RpcError ? error : served.explain(error, headers)
@@ -130,8 +153,9 @@ export class GrpcServer {
   }
 
   async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
-    if (exchange.isOver) return
-    const [method, call] = await this.#admit(connection, exchange, headers, served)
+    if (exchange.isDisposed) return
+
+    const { method, call } = await this.#admit(connection, exchange, headers, served)
     try {
       await this.#serveCall(exchange, method, call, served)
     } catch (error) {
@@ -140,130 +164,179 @@ export class GrpcServer {
     }
   }
 
-  async #serveCall(exchange: Exchange, method: RpcMethod, call: AdmittedCall, served: RpcInterface) {
-    const { scheduler, backpressure } = this.#options
+  #serveCall(exchange: Exchange, method: RpcMethod, call: AdmittedCall, served: RpcInterface) {
     const bytesMax = method.requestBytesMax ?? served.requestBytesMax()
-    const decode = (bytes: Buffer): never => {
-      try {
-        return method.decode(bytes)
-      } catch (error) {
-        // The limits of a request are part of the state, which a replica that starts over lacks.
-        if (error instanceof RpcError || error instanceof QuorateError) throw error
-        throw new RpcError('internal', `The request cannot be decoded: ${(error as Error).message}`)
-      }
+    return 'respond' in method
+      ? this.#serveUnary(exchange, method, call, bytesMax)
+      : this.#serveStream(exchange, method, call, bytesMax)
+  }
+
+  async #serveUnary(
+    exchange: Exchange,
+    method: RpcMethod & UnaryMethod,
+    call: AdmittedCall,
+    bytesMax: number,
+  ) {
+    const bytes = await exchange.readSingle(bytesMax)
+    const result = await this.#runStep(exchange, 'handle', () => {
+      const request = decodeRequest(method, bytes)
+      return call.respond(method, request, measureRequest(bytes, request))
+    })
+
+    if (typeof result !== 'function') {
+      return this.#runStep(exchange, 'encode', () => exchange.finish(method.encode(result)))
     }
-    if ('respond' in method) {
-      const bytes = await exchange.readOnly(bytesMax)
-      // The client may have gone, or its credential may have been revoked, while the call waited for its
-      // turn.
-      const step = <Result>(stage: Stage, run: () => Result) =>
-        scheduler.call(exchange, stage, () => {
-          if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
-          return run()
+
+    // The method returned a function because its response may be long, which calls for backpressure.
+    return this.#options.backpressure.respond(exchange, {
+      requestBytes: bytes.length,
+      build: async (mustWait) => {
+        const response: object = await this.#runStep(exchange, 'handle', () => result())
+
+        return this.#runStep(exchange, 'encode', () => {
+          // Encoding responses only to drop them would create hundreds of megabytes of garbage.
+          const lengthMin = countBufferBytes(response)
+          return mustWait(lengthMin) ? lengthMin : method.encode(response)
         })
-      const result = await step('handle', () => {
-        const request = decode(bytes)
-        return call.respond(method, request, measureRequest(bytes, request))
-      })
-      if (typeof result !== 'function') return step('encode', () => exchange.finish(method.encode(result)))
-      return backpressure.respond(exchange, {
-        requestBytes: bytes.length,
-        async build(mustWait) {
-          const response: object = await step('handle', () => result())
-          return step('encode', () => {
-            // Responses that are encoded only to be dropped would be hundreds of megabytes of garbage.
-            const lengthMin = countBufferBytes(response)
-            return mustWait(lengthMin) ? lengthMin : method.encode(response)
-          })
-        },
-        send: (message) => void exchange.finish(message),
-      })
-    }
-    async function* requests(): AsyncIterable<never> {
-      for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax)) {
-        yield await scheduler.call(exchange, 'begin', () => decode(bytes))
-      }
-    }
-    await call.stream(method, requests(), noSize, (response) => exchange.write(method.encode(response)))
+      },
+      send: (message) => void exchange.finish(message),
+    })
+  }
+
+  /** Runs one step of a unary call in its client's turn. */
+  #runStep<Result>(exchange: Exchange, stage: Stage, step: () => Result): Result | Promise<Result> {
+    return this.#options.scheduler.call(exchange, stage, () => {
+      // While the step was queued, the client may have disconnected or lost its credential.
+      if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
+      return step()
+    })
+  }
+
+  async #serveStream(
+    exchange: Exchange,
+    method: RpcMethod & StreamMethod,
+    call: AdmittedCall,
+    bytesMax: number,
+  ) {
+    const requests = this.#readRequests(exchange, method, bytesMax)
+    await call.stream(method, requests, noSize, (response) => exchange.write(method.encode(response)))
     await exchange.finish(null)
   }
 
+  async *#readRequests(exchange: Exchange, method: RpcMethod, bytesMax: number): AsyncIterable<never> {
+    for (;;) {
+      const bytes = await exchange.read(bytesMax)
+      if (bytes === null) return
+
+      yield await this.#options.scheduler.call(exchange, 'begin', () => decodeRequest(method, bytes))
+    }
+  }
+
+  /** Looks up the method, and authenticates the call unless the method is public. */
   async #admit(
     connection: Connection,
     exchange: Exchange,
     headers: IncomingHttpHeaders,
     served: RpcInterface,
-  ): Promise<[RpcMethod, AdmittedCall]> {
+  ): Promise<{ method: RpcMethod; call: AdmittedCall }> {
     const { rpc, admission, checkConnection } = this.#options
     const { socket, session, address } = connection
     const path = headers[':path'] ?? ''
-    this.#noteRejection(connection)
+
+    this.#countUnauthenticatedCall(connection)
     checkConnection(socket)
+
     const method = served.find(path, headers)
     const request = { from: address, method: 'gRPC', url: path }
     const peer = new ExchangePeer(exchange)
     if (method.role === null) {
-      connection.rejections -= 1
-      return [method, new AdmittedCall(rpc, method, { ...request, identity: anonymous }, peer)]
+      connection.unauthenticatedCalls -= 1
+      return { method, call: new AdmittedCall(rpc, method, { ...request, identity: anonymous }, peer) }
     }
-    // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
-    const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`.split(', ')[0])
-    const { identity, watch } = await admission.admit(socket, token, true)
-    const cutOff = (error: Error): void =>
+
+    const mayChange = true
+    const { identity, watch } = await admission.admit(socket, findToken(headers), mayChange)
+    const onCredentialLost = (error: Error): void =>
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
-    if (watch !== undefined) exchange.onEnd(watch(cutOff))
-    connection.rejections = 0
+    if (watch !== undefined) exchange.onDispose(watch(onCredentialLost))
+
+    connection.unauthenticatedCalls = 0
     connection.paced.client = nameAdmitted(identity, address)
-    if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
-    connection.isKnown = true
-    return [method, new AdmittedCall(rpc, method, { ...request, identity }, peer)]
+    if (!connection.hasAuthenticated && !session.destroyed) {
+      session.settings({ maxConcurrentStreams: callsMax.authenticated })
+    }
+    connection.hasAuthenticated = true
+
+    return { method, call: new AdmittedCall(rpc, method, { ...request, identity }, peer) }
   }
 
   /**
-   * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that
-   * has had one.
+   * Counts a call, and closes the connection if too many in a row have not authenticated. Calls count even
+   * while their authentication is pending, so a connection that has authenticated before gets extra room for
+   * its concurrent calls.
    */
-  #noteRejection(connection: Connection): void {
-    connection.rejections += 1
-    if (connection.rejections > rejectionsMax + (connection.isKnown ? callsMax.known : 0)) {
+  #countUnauthenticatedCall(connection: Connection): void {
+    connection.unauthenticatedCalls += 1
+
+    const pendingCallsMax = connection.hasAuthenticated ? callsMax.authenticated : 0
+    if (connection.unauthenticatedCalls > unauthenticatedCallsMax + pendingCallsMax) {
       connection.session.close()
     }
   }
 
-  #endStalled(): void {
-    const beforeMs = performance.now() - this.#options.unreadMs
+  #disconnectStalled(): void {
+    const cutoffMs = performance.now() - this.#options.unreadMs
     for (const exchange of this.#exchanges.keys()) {
-      if (exchange.stalledSinceMs < beforeMs) exchange.disconnect()
+      if (exchange.stalledSinceMs < cutoffMs) exchange.disconnect()
     }
-    // A session that is destroyed would wait for its client to read, and so keep its socket.
-    for (const { isKnown, openedMs, socket } of this.#connections) {
-      if (!isKnown && openedMs < beforeMs) socket.destroy()
+
+    // Destroy the socket directly, because a destroyed session would still wait for its client to read.
+    for (const { hasAuthenticated, openedMs, socket } of this.#connections) {
+      if (!hasAuthenticated && openedMs < cutoffMs) socket.destroy()
     }
   }
 }
 
 /**
- * Node.js keeps the values of headers outside of the heap. The process keeps such memory once it is freed,
- * and the heap cannot use it. So a flood of long headers would leave the node larger for good.
+ * Copies header values, which Node.js stores outside the heap. Once freed, such memory is neither returned to
+ * the system nor available to the heap, so a flood of long headers would permanently enlarge the process.
  */
 const copyToHeap = (headers: IncomingHttpHeaders): IncomingHttpHeaders => JSON.parse(JSON.stringify(headers))
 
-const noSize: JsonSize = { bytes: 0, values: 0 }
+function isGrpcRequest(headers: IncomingHttpHeaders): boolean {
+  return headers[':method'] === 'POST' && /^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')
+}
 
-/** Counting the values of a shorter request costs more than it could save. */
-const shortRequestBytes = 256
+function findToken(headers: IncomingHttpHeaders): string | undefined {
+  const header = headers['token'] ?? headers.authorization ?? ''
+
+  // python-etcd3 sends its token twice, and Node.js joins the copies with a comma and a space.
+  const [firstValue] = `${header}`.split(', ')
+  return readToken(firstValue)
+}
+
+/** The result is typed `never` because only the method knows its request type. */
+function decodeRequest(method: RpcMethod, bytes: Buffer): never {
+  try {
+    return method.decode(bytes)
+  } catch (error) {
+    // Decoding reads limits from the state, which throws a `QuorateError` while the replica starts over.
+    if (error instanceof RpcError || error instanceof QuorateError) throw error
+    throw new RpcError('internal', `The request cannot be decoded: ${(error as Error).message}`)
+  }
+}
 
 const measureRequest = ({ length }: Buffer, decoded: unknown): JsonSize =>
   length < shortRequestBytes ? noSize : { bytes: length, values: countValues(decoded) }
 
 function countValues(value: unknown): number {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return 1
-  return Object.values(value).reduce((sum: number, each) => sum + countValues(each), 1)
+  return Object.values(value).reduce((sum: number, field) => sum + countValues(field), 1)
 }
 
 /** Returns the total length of the byte arrays in a message. */
 function countBufferBytes(value: unknown): number {
   if (value instanceof Uint8Array) return value.length
   if (typeof value !== 'object' || value === null) return 0
-  return Object.values(value).reduce((sum: number, each) => sum + countBufferBytes(each), 0)
+  return Object.values(value).reduce((sum: number, field) => sum + countBufferBytes(field), 0)
 }

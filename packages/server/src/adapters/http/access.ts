@@ -1,5 +1,8 @@
-// Gives each HTTP request an identity, and rejects it early if its route's rule does. For hand-written
-// routes, these hooks also check names and write the audit, as the dispatcher does for operations.
+// Hooks that authenticate HTTP requests and enforce each route's access rule. A rule names the required role,
+// and says how to treat identities that are restricted to names with certain prefixes.
+//
+// Most routes are generated from operations, for which the dispatcher checks the prefixes and writes the
+// audit log. For hand-written routes, the hooks in this file do both.
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -20,50 +23,60 @@ import type { Target } from '../../dispatch/services.ts'
 import { RequestError } from '../../errors.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
 import type { OwnNames } from './foreign-page.ts'
-import { denialOfForeignPage } from './foreign-page.ts'
+import { findForeignPageDenial } from './foreign-page.ts'
 import { isExposed } from './port.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
     /** Missing if the route needs no token. */
     identity: Identity
+
     admitted: Admitted | undefined
+
     /** The response of a watch, once it has opened. */
     eventStream: Readable | undefined
-    /** True once the call has left the hooks of HTTP: see `dispatchedAudit`. */
+
+    /** True once the dispatcher or an RPC call has taken over the auditing. See `dispatchedAudit`. */
     isDispatched: boolean
   }
+
   interface FastifyContextConfig {
     /** Role that a route needs, or `null` if it needs no token. Default: `operator`. */
     role?: Role | null
+
     /** Default: `unrestricted`. */
     prefixes?: PrefixRule | undefined
+
     /** True if the route changes nothing, whatever its method is. */
     isSafe?: boolean
+
     /** See `BuiltInOptions`. */
     survivesCredential?: boolean | undefined
+
     /** Returns the services whose users may call the route. Default: none. */
     findUserSources?: () => readonly UserSource[]
+
     /** Missing if the route is hand-written. */
     target?: Target
+
     /**
-     * Set for operations and methods of gRPC, which audit their calls. The hooks only audit the earlier
-     * rejections.
+     * Set for operations and gRPC methods, which audit their own calls. The hooks then only audit requests
+     * that are rejected before they are dispatched.
      */
     dispatchedAudit?: AuditRule | null
   }
+
   interface RouteShorthandOptions {
     /**
-     * Audits the requests of operators to this route, and names the fields of its body that the log may show,
-     * such as `user` or `request.method`. Changes that need the role `operator` are audited even without this
-     * option.
+     * Audits operators' requests to this route, and lists the body fields that may be logged, such as `user`
+     * or `request.method`. Changes that require the `operator` role are audited even without this option.
      */
     audit?: readonly string[]
   }
 }
 
 /**
- * Says who may use a route, as in `allow('client', { keys: 'key' })`.
+ * Declares who may use a route, as in `allow('client', { keys: 'key' })`.
  *
  * @param role the role that the route needs, or `null` if it needs no token
  * @param prefixes how it treats identities that have prefixes. Default: it rejects them
@@ -72,18 +85,21 @@ export const allow = (role: Role | null, prefixes?: PrefixRule): { readonly conf
   config: { role, prefixes },
 })
 
-/** Gives each request of an application its identity, or rejects it. */
+/** Adds the hooks that set `request.identity`, or reject the request. */
 export function authenticate(app: FastifyInstance, admission: Admission, names: OwnNames): void {
   app.decorateRequest('identity')
   app.decorateRequest('admitted')
   app.decorateRequest('eventStream')
-  // A client can delay its request until after a revocation: it can hold back the body, or send it behind a
-  // long poll. The hooks of a route follow those of the application, in which a request waits for its turn.
+
+  // Check the credential again just before the handler, because a client can delay a request until after a
+  // revocation by holding back its body or pipelining it behind a long poll. This has to be a route-level
+  // hook, so that it runs after the application-level hook in which the request waits for the scheduler.
   app.addHook('onRoute', (route) => {
-    route.preHandler = [route.preHandler ?? []]
-      .flat()
-      .concat(({ admitted }, _, done) => done(admitted?.checkAgain()))
+    route.preHandler = listHooks(route.preHandler).concat(({ admitted }, _, done) =>
+      done(admitted?.checkAgain()),
+    )
   })
+
   app.addHook('onRequest', (request, { raw: response }, done) => {
     const {
       role = 'operator',
@@ -93,13 +109,18 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
       findUserSources,
     } = request.routeOptions.config
     if (role === null || request.is404) return done()
+
     const { socket, headers, method } = request
+    const mayChange = method !== 'GET' && !isSafe
     admission
-      .admit(socket, readToken(headers.authorization), method !== 'GET' && !isSafe, findUserSources)
+      .admit(socket, readToken(headers.authorization), mayChange, findUserSources)
       .then((admitted) => {
-        if (!survivesCredential && !socket.destroyed) closeWithCredential(request, response, admitted)
-        const denial = admitted.isDeliberate ? null : denialOfForeignPage(request.raw, names)
+        if (!survivesCredential && !socket.destroyed) watchCredential(request, response, admitted)
+
+        // Without a deliberately sent credential, a foreign page may be acting through the user's browser.
+        const denial = admitted.isDeliberate ? null : findForeignPageDenial(request.raw, names)
         if (denial !== null) throw new RequestError(403, 'forbidden', denial)
+
         request.admitted = admitted
         request.identity = admitted.identity
         checkRule(admitted.identity, { role, prefixes })
@@ -108,20 +129,30 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
   })
 }
 
-function closeWithCredential(request: FastifyRequest, response: ServerResponse, { watch }: Admitted): void {
-  if (watch === undefined) return
-  const { socket } = request
-  const stop = watch(() => interrupt(request.eventStream, () => response.destroy()))
-  response.once('close', stop)
-  if (response.socket !== null) return
-  // A pipelined response does not close if its connection ends before its turn.
-  socket.once('close', stop)
-  response.once('socket', () => socket.off('close', stop))
+/** Normalizes a route's hook option, which may be missing, a single hook or an array. */
+function listHooks<Hook>(hooks: Hook | Hook[] | undefined): Hook[] {
+  return [hooks ?? []].flat() as Hook[]
 }
 
-/** Checks the names in the paths of hand-written routes. */
+/** Interrupts the response if its credential is revoked or expires. */
+function watchCredential(request: FastifyRequest, response: ServerResponse, { watch }: Admitted): void {
+  if (watch === undefined) return
+
+  const { socket } = request
+  const stopWatching = watch(() => interrupt(request.eventStream, () => response.destroy()))
+  response.once('close', stopWatching)
+  if (response.socket !== null) return
+
+  // A pipelined response has no socket yet, and never emits `close` if the connection drops before it gets
+  // one.
+  socket.once('close', stopWatching)
+  response.once('socket', () => socket.off('close', stopWatching))
+}
+
+/** Checks the path parameters of hand-written routes against the identity's prefixes. */
 export function enforcePrefixes(app: FastifyInstance): void {
   app.addHook('onRoute', ({ url, config }) => {
+    // Matches each `:name` and a trailing `*`.
     const parameters = [...url.matchAll(/(?<=:)\w+|\*$/g)].map(([name]) => name)
     for (const [kind, parameter] of listParameters(config?.prefixes)) {
       if (!parameters.includes(parameter)) {
@@ -131,17 +162,21 @@ export function enforcePrefixes(app: FastifyInstance): void {
       }
     }
   })
-  // Only now the parameters are what the handler receives: a name may have come in the query.
+
+  // The parameters are not final before this hook, because a name may have been sent in the query.
   app.addHook('preHandler', (request, _, done) => {
     // An identity without prefixes may use all names. Public routes have no identity.
     if ((request.identity as Identity | undefined)?.prefixes === null) return done()
+
     for (const [kind, parameter] of listParameters(request.routeOptions.config.prefixes)) {
-      new Scope(request.identity, kind).check(`${(request.params as Record<string, unknown>)[parameter]}`)
+      const name = (request.params as Record<string, unknown>)[parameter]
+      new Scope(request.identity, kind).check(`${name}`)
     }
     done()
   })
 }
 
+/** Returns each kind of name that a rule restricts, with the path parameter that holds it. */
 const listParameters = (rule: PrefixRule | undefined): [kind: string, parameter: string][] =>
   typeof rule === 'object' ? Object.entries(rule) : []
 
@@ -149,34 +184,40 @@ const listParameters = (rule: PrefixRule | undefined): [kind: string, parameter:
 export function auditRoutes(app: FastifyInstance, audit: Audit): void {
   const trails = new WeakMap<FastifyRequest, AuditTrail>()
   app.decorateRequest('isDispatched', false)
+
   app.addHook('onRoute', (route) => {
     const { role = 'operator', dispatchedAudit } = route.config ?? {}
-    const isChange = [route.method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
-    const rule = dispatchedAudit === undefined ? findAuditRule(role, isChange, route.audit) : dispatchedAudit
+    const isChange = [route.method].flat().some((method) => method !== 'GET' && method !== 'HEAD')
+    const access = isChange ? 'change' : 'read'
+    const rule = dispatchedAudit === undefined ? findAuditRule(role, access, route.audit) : dispatchedAudit
     if (rule === null) return
+
     // Requests without an identity are left out, because anybody could fill the log with them.
-    const findTrail = (request: FastifyRequest): AuditTrail | null => {
+    const ensureTrail = (request: FastifyRequest): AuditTrail | null => {
       if (request.identity === undefined || request.isDispatched) return null
+
       const trail = trails.get(request) ?? audit.follow(() => describeRequest(request), rule)
       trails.set(request, trail)
       return trail
     }
+
     if (dispatchedAudit === undefined) {
-      route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
-        // Padding can push the name of what is changed out of the logged part of the URL.
+      route.preHandler = listHooks(route.preHandler).concat((request, _, done) => {
+        // The log truncates long URLs, so a client could hide the name that it changes behind padding.
         const parsed = request.url.length > urlLengthMax ? pick(request, ['params', 'query']) : undefined
-        findTrail(request)?.start(rule, () => request.body, parsed)
+        ensureTrail(request)?.start(rule, () => request.body, parsed)
         done()
       })
     }
-    route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {
-      findTrail(request)?.end(statusCode)
+
+    route.onSend = listHooks(route.onSend).concat((request, { statusCode }, payload, done) => {
+      ensureTrail(request)?.end(statusCode)
       done(null, payload)
     })
   })
 }
 
-/** Returns what the audit shows of an HTTP request. */
+/** Describes an HTTP request for the audit log. */
 export const describeRequest = ({ identity, socket, method, url }: FastifyRequest): AuditedRequest => ({
   identity,
   from: findAddress(socket),
@@ -187,6 +228,7 @@ export const describeRequest = ({ identity, socket, method, url }: FastifyReques
 /** Once a node has TLS, rejects plain requests from other hosts. Call this before all other checks. */
 export function checkEncrypted(socket: Socket, endpoint: Endpoint): void {
   if (!isExposed(socket) || !endpoint.isSecure) return
+
   const message =
     'This node serves other hosts only over TLS. Use https:// instead of http://. If this request had a token, others may have read it'
   throw new RequestError(400, 'tls-needed', message, { headers: { connection: 'close' } })

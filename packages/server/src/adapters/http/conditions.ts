@@ -1,4 +1,4 @@
-// Conditions of requests (RFC 9110). The entity tag of a thing is its revision.
+// Conditional requests (RFC 9110). A resource's entity tag is its revision in quotes.
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Condition } from '@quorate/client'
@@ -16,7 +16,7 @@ export const condition: z.ZodType<Condition, Condition> = z
   })
 
 /**
- * Reads `If-Match: "7"`, `If-Match: *` or `If-None-Match: *`.
+ * Parses `If-Match: "7"`, `If-Match: *` or `If-None-Match: *`.
  *
  * @throws {RequestError} `bad-request`
  */
@@ -24,23 +24,31 @@ export function conditionOf({
   'if-match': match,
   'if-none-match': noneMatch,
 }: IncomingHttpHeaders): Condition {
-  if (match !== undefined && noneMatch !== undefined) fail('Use either If-Match or If-None-Match, not both')
-  if (match !== undefined) return match === '*' ? 'present' : revisionOf(match)
-  if (noneMatch === undefined) return 'any'
-  return noneMatch === '*' ? 'absent' : fail(`If-None-Match must be * (got ${noneMatch})`)
+  if (match !== undefined && noneMatch !== undefined) {
+    throw badRequest('Use either If-Match or If-None-Match, not both')
+  }
+
+  if (match === '*') return 'present'
+  if (match !== undefined) return parseRevision(match)
+
+  if (noneMatch === '*') return 'absent'
+  if (noneMatch !== undefined) throw badRequest(`If-None-Match must be * (got ${noneMatch})`)
+
+  return 'any'
 }
 
-function revisionOf(tag: string): number {
-  // A proxy that compresses responses, such as nginx, makes their tags weak. They still name the same
-  // revision.
-  const revision = /^(?:W\/)?"(\d+)"$/.exec(tag)?.[1]
-  if (Number.isSafeInteger(Number(revision))) return Number(revision)
-  return fail(`If-Match must be * or one revision in quotes, such as "7" (got ${tag})`)
+function parseRevision(tag: string): number {
+  // Accept weak tags (`W/"7"`), because proxies such as nginx weaken the tag when they compress a response.
+  const digits = /^(?:W\/)?"(\d+)"$/.exec(tag)?.[1]
+  const revision = Number(digits)
+
+  if (!Number.isSafeInteger(revision)) {
+    throw badRequest(`If-Match must be * or one revision in quotes, such as "7" (got ${tag})`)
+  }
+  return revision
 }
 
 /** Returns the entity tag of a revision. */
 export const tagOf = (revision: number): string => `"${revision}"`
 
-function fail(message: string): never {
-  throw new RequestError(400, 'bad-request', message)
-}
+const badRequest = (message: string): RequestError => new RequestError(400, 'bad-request', message)

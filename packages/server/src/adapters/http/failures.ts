@@ -1,4 +1,5 @@
-// Sends errors as HTTP responses.
+// Turns errors into JSON responses of the form `{ error: { code, message } }`, whether they come from our own
+// code, from Fastify or from Node.js's HTTP parser.
 
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
@@ -7,18 +8,22 @@ import type { Failures } from '../../dispatch/failures.ts'
 import { formatFailure } from '../../dispatch/failures.ts'
 import { RequestError } from '../../errors.ts'
 
-/** Responds to all errors of an application, and to unknown routes. */
+/** Installs the handlers for errors and unknown routes. */
 export function handleFailures(app: FastifyInstance, failures: Failures): void {
   app.setErrorHandler<FastifyError>((error, request, reply) => {
+    // A handler can throw anything, including `null`.
     const { code, statusCode = 500 } = Object(error) as FastifyError
-    // The client has hung up during a long response, so nobody reads this one.
-    const hasLeft = code === 'ERR_STREAM_PREMATURE_CLOSE' && request.raw.socket.destroyed
+
+    // A client that hangs up during a long response is not a server error, and will not read this response.
+    const hasDisconnected = code === 'ERR_STREAM_PREMATURE_CLOSE' && request.raw.socket.destroyed
     const failure =
-      statusCode < 500 || hasLeft
+      statusCode < 500 || hasDisconnected
         ? describeFrameworkError(error, request.routeOptions.bodyLimit)
         : failures.describe(error)
+
     return reply.code(failure.status).headers(failure.headers).send(formatFailure(failure))
   })
+
   app.setNotFoundHandler(({ method, url }) => {
     const hint =
       'see GET /openapi.json and /admin/openapi.json. If a name has a slash, send it in the query, as in /keys/-?name=a/b'
@@ -26,7 +31,7 @@ export function handleFailures(app: FastifyInstance, failures: Failures): void {
   })
 }
 
-/** Describes an error of fastify: a body that is not JSON, is too large, or does not match the schema. */
+/** Describes a Fastify error, such as a body that is not JSON, is too large, or does not match the schema. */
 function describeFrameworkError(
   { statusCode = 400, message }: FastifyError,
   bodyBytesMax: number,
@@ -37,19 +42,26 @@ function describeFrameworkError(
   if (statusCode === 415) {
     return new RequestError(415, 'bad-request', 'Send JSON, with the header content-type: application/json')
   }
-  // The message starts with `body/` or `querystring/` and the path of the wrong field. Without a path, omit
-  // this prefix.
+
+  // A validation message starts with `body/` or `querystring/`, followed by the invalid field's path. Drop
+  // that prefix if the path is empty.
   return new RequestError(statusCode, 'bad-request', message.replaceAll(/(body|querystring)\/ /g, ''))
 }
 
-const unparsable: { readonly [code: string]: readonly [status: number, message: string] } = {
-  ERR_HTTP_REQUEST_TIMEOUT: [408, 'The request did not arrive completely in time'],
-  HPE_HEADER_OVERFLOW: [431, 'The headers are too long'],
+function describeParserError({ code }: ConnectionError): { status: number; message: string } {
+  switch (code) {
+    case 'ERR_HTTP_REQUEST_TIMEOUT':
+      return { status: 408, message: 'The request did not arrive completely in time' }
+    case 'HPE_HEADER_OVERFLOW':
+      return { status: 431, message: 'The headers are too long' }
+    default:
+      return { status: 400, message: 'This is not a valid HTTP request' }
+  }
 }
 
 /** Responds to data that is not a complete HTTP request. Such data reaches neither hooks nor handlers. */
 export function handleUnparsable(error: ConnectionError, socket: Socket, nodeid: number): void {
-  const [status, message] = unparsable[error.code] ?? [400, 'This is not a valid HTTP request']
+  const { status, message } = describeParserError(error)
   const body = jsonLine({ error: { code: 'bad-request', message } })
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
@@ -58,15 +70,16 @@ export function handleUnparsable(error: ConnectionError, socket: Socket, nodeid:
     'connection: close',
     `quorate-node: ${nodeid}`,
   ]
+
   if (socket.writable) socket.write(`${head.join('\r\n')}\r\n\r\n${body}`)
   socket.destroy(error)
 }
 
-/** Returns JSON with a line feed at the end. Without it, a shell would print its prompt on the same line. */
+/** Returns JSON with a trailing newline, so that a shell does not print its prompt on the same line. */
 export const jsonLine = (body: object): string => `${JSON.stringify(body)}\n`
 
-/** Appends the line feed to all JSON responses of an application. */
-export function endLines(app: FastifyInstance): void {
+/** Gives every JSON response a trailing newline, as `jsonLine` does. */
+export function appendJsonNewlines(app: FastifyInstance): void {
   app.addHook('onSend', (_, reply, payload, done) => {
     const isJson = `${reply.getHeader('content-type')}`.startsWith('application/json')
     done(null, isJson && typeof payload === 'string' ? `${payload}\n` : payload)

@@ -3,14 +3,14 @@
 import { hostname } from 'node:os'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { denialOfForeignOrigin, denialOfForeignPage } from './foreign-page.ts'
+import { findForeignOriginDenial, findForeignPageDenial } from './foreign-page.ts'
 
 type Headers = Readonly<Record<string, string>>
 
 const urls = ['http://10.0.0.1:8080', 'https://node2.example:8443', 'http://127.0.0.1:8081']
 
 const isRefused = (headers: Headers, hosts: readonly string[] = [], method = 'POST'): boolean =>
-  denialOfForeignPage({ method, headers, socket: {} }, { hosts, urls: () => urls }) !== null
+  findForeignPageDenial({ method, headers, socket: {} }, { hosts, urls: () => urls }) !== null
 
 test('an unknown host name is refused, but not an address or a name of this host', () => {
   for (const host of [
@@ -79,8 +79,8 @@ test('on a connection with TLS, a page without TLS gets no use of a client certi
     ['10.0.0.3:8443', 'http://localhost:8081', false, false],
   ] as const) {
     const request = { method: 'GET', headers: { host, origin }, socket: { encrypted: true } }
-    is(denialOfForeignOrigin(request, names) !== null, deniesHandshake, origin)
-    is(denialOfForeignPage(request, names) !== null, deniesCertificate, origin)
+    is(findForeignOriginDenial(request, names) !== null, deniesHandshake, origin)
+    is(findForeignPageDenial(request, names) !== null, deniesCertificate, origin)
   }
 })
 

@@ -1,4 +1,7 @@
-// The headers by which a client makes it safe to send a command again (R10.8 and R10.12 of docs/protocol).
+// Parses the headers that make it safe to retry a command (R10.8 and R10.12 in docs/protocol). A client
+// identifies the command either by an idempotency key, or by a client id together with a sequence number and
+// a deadline.
+//
 // https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/
 
 import type { IncomingHttpHeaders } from 'node:http'
@@ -7,6 +10,9 @@ import { z } from 'zod'
 import type { CallRequest } from '../../dispatch/request.ts'
 import { RequestError } from '../../errors.ts'
 
+const clientLengthMax = 64
+
+/** An idempotency key or a client id. */
 export const idempotencyName = z
   .string()
   .regex(/^[!-~]{1,255}$/, 'must have 1 to 255 ASCII characters without spaces, such as a UUID')
@@ -41,12 +47,20 @@ export const idempotencyHeaders = z.looseObject({
 
 const headerNames = Object.keys(idempotencyHeaders.shape)
 
-/** Returns `undefined` if the request has no key. @throws {RequestError} `bad-request` */
+/**
+ * Returns `undefined` if the request has none of the idempotency headers.
+ *
+ * @throws {RequestError} `bad-request` if they are invalid
+ */
 export function readIdempotency(headers: IncomingHttpHeaders): CallRequest['idempotency'] {
   if (headerNames.every((name) => headers[name] === undefined)) return undefined
+
   const { data, error } = idempotencyHeaders.safeParse(headers)
-  if (error !== undefined) fail(error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
-  const toNumber = (digits: string | undefined) => (digits === undefined ? undefined : Number(digits))
+  if (error !== undefined) {
+    const problems = error.issues.map(({ path, message }) => `${path} ${message}`)
+    throw badRequest(problems.join('; '))
+  }
+
   return toIdempotency({
     key: data['idempotency-key'],
     client: data['quorate-client'],
@@ -55,24 +69,32 @@ export function readIdempotency(headers: IncomingHttpHeaders): CallRequest['idem
   })
 }
 
-const clientLengthMax = 64
-
-/** @throws {RequestError} `bad-request`: the options do not belong together */
+/**
+ * Converts either way of identifying a command to the form that the dispatcher uses.
+ *
+ * @throws {RequestError} `bad-request` if the options are incomplete or conflict
+ */
 export function toIdempotency({ key, client, sequence, deadline }: CallOptions): CallRequest['idempotency'] {
   if (client === undefined && sequence === undefined) {
     if (key !== undefined) return { key, sequence, notAfterMs: deadline }
-    return deadline === undefined ? undefined : fail('A deadline needs an idempotency key, or a client id')
+    if (deadline !== undefined) throw badRequest('A deadline needs an idempotency key, or a client id')
+    return undefined
   }
+
   if (client === undefined || sequence === undefined || deadline === undefined || key !== undefined) {
-    fail('Send a client id, a sequence number and a deadline together, and without an idempotency key')
+    throw badRequest(
+      'Send a client id, a sequence number and a deadline together, and without an idempotency key',
+    )
   }
   if (client.length > clientLengthMax) {
-    fail(`A client id must have at most ${clientLengthMax} characters (got ${client.length})`)
+    throw badRequest(`A client id must have at most ${clientLengthMax} characters (got ${client.length})`)
   }
-  // No idempotency key has a space.
+
+  // The leading space keeps client ids apart from idempotency keys, which cannot contain one.
   return { key: ` ${client}`, sequence, notAfterMs: deadline }
 }
 
-function fail(message: string): never {
-  throw new RequestError(400, 'bad-request', message)
-}
+const toNumber = (digits: string | undefined): number | undefined =>
+  digits === undefined ? undefined : Number(digits)
+
+const badRequest = (message: string): RequestError => new RequestError(400, 'bad-request', message)

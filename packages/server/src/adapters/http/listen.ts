@@ -1,7 +1,7 @@
-// Lets servers listen at ports and at private socket files.
+// Helpers for listening on TCP ports and private Unix sockets.
 //
-// Each listener is `exclusive`. Otherwise, the primary process of node:cluster, as under pm2, would listen
-// for its workers. It would pass the connections to one port on to different nodes.
+// Every listener is `exclusive`. Otherwise, under node:cluster (which pm2 uses), the primary process would
+// listen on behalf of its workers and spread one port's connections across different nodes.
 
 import { once } from 'node:events'
 import { chmodSync, linkSync, mkdtempSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
@@ -10,27 +10,33 @@ import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { phrase } from '../../service/cli-name.ts'
 
+/** The size of `sun_path` in unix(7), without the final NUL. Node.js 20 silently truncates a longer path. */
+const pathBytesMax = process.platform === 'linux' ? 107 : 103
+
+/** The temporary path in `listenPrivately` is at most this much longer than the final one. */
+const temporaryPathExtraBytes = 8
+
 /**
- * Listens at a port, and returns it. Port 0 stands for any free one.
+ * Listens on a port and returns its number. Port 0 picks any free one.
  *
- * @param host `null` stands for all addresses of IPv4, and of IPv6 if this host has it
- * @throws {Error} the port is in use, or `host` is not a local address
+ * @param host `null` for all IPv4 addresses and, where available, all IPv6 addresses
+ * @throws {Error} if the port is in use, or `host` is not a local address
  */
 export async function listen(
   server: Server,
   port: number,
   host: string | null = '127.0.0.1',
 ): Promise<number> {
-  await once(server.listen({ port, host: host ?? undefined, exclusive: true }), 'listening').catch(
-    (error) => {
-      throw explain(error, port)
-    },
-  )
+  server.listen({ port, host: host ?? undefined, exclusive: true })
+  await once(server, 'listening').catch((error) => {
+    throw explainListenError(error, port)
+  })
+
   return (server.address() as AddressInfo).port
 }
 
 /** Returns a server's URL, without a path. */
-export const urlOf = (scheme: 'http' | 'https', host: string, port: number): string =>
+export const formatServerUrl = (scheme: 'http' | 'https', host: string, port: number): string =>
   `${scheme}://${isIPv6(host) ? `[${host}]` : host}:${port}`
 
 /** Returns the URL with which a client reaches a socket file. */
@@ -40,18 +46,18 @@ export const socketUrl = (path: string): string => `unix:${pathToFileURL(path).p
 export const isWildcard = (host: string): boolean => ['0.0.0.0', '::'].includes(host)
 
 /**
- * Whether only this host can use a name or an address. A port for IPv6 reports IPv4 addresses as
- * `::ffff:127.0.0.1`.
+ * Whether a name or address is reachable only from this host. An IPv6 socket reports IPv4 addresses in the
+ * form `::ffff:127.0.0.1`.
  */
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || (isIP(host) !== 0 && /^(::ffff:)?127\./.test(host))
 
 /**
- * Listens at a socket file that only its owner and root can use. Replaces the socket of a process that was
- * killed. Returns the function that stops the server, and deletes the file.
+ * Listens on a Unix socket that only its owner and root can use, replacing one that a killed process left
+ * behind. Returns a function that stops the server and deletes the file.
  *
- * @throws {Error} the folder does not exist or belongs to another user, another kind of file has this name,
- *   or another process listens there or may do so
+ * @throws {Error} if the folder is missing or belongs to another user, the path is taken by another kind of
+ * file, or another process may be listening there
  */
 export async function listenPrivately(server: Server, path: string): Promise<() => void> {
   if (statSync(path, { bigint: true, throwIfNoEntry: false })?.isSocket()) {
@@ -60,27 +66,26 @@ export async function listenPrivately(server: Server, path: string): Promise<() 
     if (await isListening(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
     removeSocket(path)
   }
+
   // `listen` creates the file with the process's umask, and other users could connect before a chmod(2). The
   // socket therefore starts in a folder that they cannot enter. Unlike a rename, the link never replaces
   // another file.
   const folder = mkdtempSync(`${dirname(path)}/.`)
-  const hidden = join(folder, 's')
+  const temporaryPath = join(folder, 's')
+
   try {
-    if ([path, hidden].some((each) => Buffer.byteLength(each) > pathBytesMax)) {
-      throw new Error(
-        `The path of the socket ${path} is too long. Choose one of at most ${pathBytesMax - 8} bytes`,
-      )
-    }
-    await once(server.listen({ path: hidden, exclusive: true }), 'listening')
-    chmodSync(hidden, 0o600)
-    linkSync(hidden, path)
+    checkPathLengths(path, temporaryPath)
+    await once(server.listen({ path: temporaryPath, exclusive: true }), 'listening')
+    chmodSync(temporaryPath, 0o600)
+    linkSync(temporaryPath, path)
   } catch (error) {
     server.close()
     throw error
   } finally {
-    removeSocket(hidden)
+    removeSocket(temporaryPath)
     rmdirSync(folder)
   }
+
   return () => {
     if (server.listening) removeSocket(path)
     server.close()
@@ -99,31 +104,33 @@ function removeSocket(path: string): void {
   }
 }
 
-/**
- * The size of `sun_path` in unix(7), without its last zero. Node.js 20 would silently shorten a longer path.
- */
-const pathBytesMax = process.platform === 'linux' ? 107 : 103
+function checkPathLengths(path: string, temporaryPath: string): void {
+  if (Buffer.byteLength(path) <= pathBytesMax && Buffer.byteLength(temporaryPath) <= pathBytesMax) return
 
-/**
- * @throws {Error} it is unknown whether a process listens, for example because the socket belongs to another
- * user
- */
+  const safeBytes = pathBytesMax - temporaryPathExtraBytes
+  throw new Error(`The path of the socket ${path} is too long. Choose one of at most ${safeBytes} bytes`)
+}
+
+/** @throws {Error} if there is no way to tell, for example because the socket belongs to another user */
 function isListening(path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = connect(path, () => {
       socket.destroy()
       resolve(true)
     })
+
     socket.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ECONNREFUSED' || error.code === 'ENOENT') return resolve(false)
+
       const advice = 'Choose another path, or delete the file if no process uses it'
       reject(new Error(`Another process may listen at ${path} (${error.code}). ${advice}`, { cause: error }))
     })
   })
 }
 
-function explain(error: NodeJS.ErrnoException, port: number): Error {
+function explainListenError(error: NodeJS.ErrnoException, port: number): Error {
   if (error.code !== 'EADDRINUSE') return error
+
   const advice = phrase({
     cli: 'Choose another one with --port',
     code: "If a hot reload started the node again, keep the first node on globalThis and reuse it. Otherwise, change the option 'port'",

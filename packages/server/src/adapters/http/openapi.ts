@@ -1,8 +1,9 @@
-// The two OpenAPI documents: one for the service, and one for the operations and routes that every node has.
+// Generates two OpenAPI documents: one for the service, and one for the built-in routes that every node
+// has. @fastify/swagger collects all routes in a single document, which is then split by the `admin` tag.
 
 import swagger from '@fastify/swagger'
 import type { Schema } from '@quorate/core'
-import type { FastifyInstance, RouteOptions } from 'fastify'
+import type { FastifyInstance, FastifySchema, RouteOptions } from 'fastify'
 import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import type { Rule } from '../../access/rules.ts'
@@ -14,6 +15,11 @@ import { idempotencyHeaders } from './idempotency.ts'
 import { namesParameter } from './read-requests.ts'
 import { builtIn, failures, type Routes } from './schemas.ts'
 
+/** A route as @fastify/swagger passes it to `transform`. */
+type RouteEntry = Parameters<typeof jsonSchemaTransform>[0]
+
+type RouteDescription = ReturnType<typeof jsonSchemaTransform>
+
 /** Collects the schemas of the routes for the OpenAPI documents. Call it before adding routes. */
 export async function describeRoutes(app: FastifyInstance, title: string): Promise<void> {
   await app.register(swagger, {
@@ -23,58 +29,77 @@ export async function describeRoutes(app: FastifyInstance, title: string): Promi
       security: [{ bearer: [] }],
       components: { securitySchemes: { bearer: { type: 'http', scheme: 'bearer' } } },
     },
-    transform: (document) => {
-      const target = document.route.config?.target
-      if (target !== undefined) return describeOperation(target, document)
-      const { schema: own, url } = jsonSchemaTransform(document)
-      const schema = {
-        operationId: operationIdOf(document.route),
-        ...own,
-        ...describeRule(document.route.config),
-      }
-      if (isPublic(document.route) || schema.params === undefined) return { schema, url }
-      const { properties, ...query } = schema.querystring as { readonly properties?: object }
-      const querystring = { ...query, properties: { name: namesParameter, ...properties } }
-      return { schema: { ...schema, querystring }, url }
+    transform: (entry) => {
+      const target = entry.route.config?.target
+      return target === undefined ? describeHandWrittenRoute(entry) : describeOperation(target, entry)
     },
   })
 }
 
-/** Serves `/openapi.json` and `/admin/openapi.json`. */
-export function addDocumentRoutes(app: Routes): void {
-  const documents = [
-    { url: '/openapi.json', summary: 'The OpenAPI document of the service', isAdmin: false },
-    { url: '/admin/openapi.json', summary: 'This document', isAdmin: true },
-  ]
-  for (const { url, summary, isAdmin } of documents) {
-    const schema = { tags: builtIn, summary, response: { 200: z.looseObject({}), ...failures } }
-    let document: string | undefined
-    app.get(url, { schema, ...allow(null) }, (_, reply) => {
-      // Creating a document keeps the node busy, and anybody may request it, so it is created only once.
-      document ??= formatDocument(app, isAdmin)
-      const text = document
-      reply.type('application/json; charset=utf-8').serializer(() => text)
-      return {}
-    })
-  }
+interface DocumentRoute {
+  readonly url: string
+  readonly summary: string
+  readonly isAdmin: boolean
 }
 
-function formatDocument(app: FastifyInstance, isAdmin: boolean): string {
+export function addDocumentRoutes(app: Routes): void {
+  addDocumentRoute(app, {
+    url: '/openapi.json',
+    summary: 'The OpenAPI document of the service',
+    isAdmin: false,
+  })
+  addDocumentRoute(app, { url: '/admin/openapi.json', summary: 'This document', isAdmin: true })
+}
+
+function addDocumentRoute(app: Routes, route: DocumentRoute): void {
+  const schema = { tags: builtIn, summary: route.summary, response: { 200: z.looseObject({}), ...failures } }
+
+  // The document is cached because it is expensive to generate and anyone may request it.
+  let cachedJson: string | undefined
+
+  app.get(route.url, { schema, ...allow(null) }, (_, reply) => {
+    cachedJson ??= formatDocument(app, route)
+    const json = cachedJson
+
+    // The serializer substitutes the cached JSON for the empty object.
+    reply.type('application/json; charset=utf-8').serializer(() => json)
+    return {}
+  })
+}
+
+function formatDocument(app: FastifyInstance, { isAdmin }: DocumentRoute): string {
   const { info, paths = {}, ...shared } = app.swagger()
+
   const hasAdminTag = ({ tags }: { readonly tags?: readonly string[] }) => tags?.includes(adminNamespace)
-  const own = Object.entries(paths as Record<string, object>).filter(
+  const includedPaths = Object.entries(paths as Record<string, object>).filter(
     ([, methods]) => Object.values(methods).some(hasAdminTag) === isAdmin,
   )
+
   const title = isAdmin ? `${info.title}: built-in operations` : info.title
-  return JSON.stringify({ ...shared, info: { ...info, title }, paths: Object.fromEntries(own) })
+  return JSON.stringify({ ...shared, info: { ...info, title }, paths: Object.fromEntries(includedPaths) })
+}
+
+function describeHandWrittenRoute(entry: RouteEntry): RouteDescription {
+  const { route } = entry
+  const { schema: declared, url } = jsonSchemaTransform(entry)
+  const schema = { operationId: formatRouteId(route), ...declared, ...describeRule(route.config) }
+  if (isPublic(route) || schema.params === undefined) return { schema, url }
+
+  // Path parameters can also be sent in the query: see read-requests.ts.
+  const { properties, ...query } = schema.querystring as { readonly properties?: object }
+  const querystring = { ...query, properties: { name: namesParameter, ...properties } }
+  return { schema: { ...schema, querystring }, url }
 }
 
 const isPublic = ({ config }: RouteOptions): boolean => config?.role === null
 
 /** Returns a name such as `putKeysName` for `PUT /keys/*`. Generated clients name their methods after it. */
-const operationIdOf = ({ method, url }: RouteOptions): string =>
-  `${method}`.toLowerCase() +
-  url.replace('*', 'name').replace(/[^a-z\d]+([a-z\d]?)/gi, (_, first) => first.toUpperCase())
+function formatRouteId({ method, url }: RouteOptions): string {
+  const pascalCasePath = url
+    .replace('*', 'name')
+    .replace(/[^a-z\d]+([a-z\d]?)/gi, (_, initial) => initial.toUpperCase())
+  return `${method}`.toLowerCase() + pascalCasePath
+}
 
 /** Returns the rule of a route as fields of the OpenAPI document. */
 const describeRule = ({ role = 'operator', prefixes }: Partial<Rule> = {}): object =>
@@ -83,32 +108,43 @@ const describeRule = ({ role = 'operator', prefixes }: Partial<Rule> = {}): obje
 /** The first word of each `operationId`. */
 const verbs = { commands: 'submit', queries: 'query', watches: 'watch' } as const
 
-function describeOperation(
-  { newest, name, key, rule, service }: Target,
-  document: Parameters<typeof jsonSchemaTransform>[0],
-): ReturnType<typeof jsonSchemaTransform> {
-  const { kind, summary = name, input, result, idempotent } = newest
-  const headers =
-    kind === 'watches' ? resumeHeaders : kind === 'commands' && !idempotent && idempotencyHeaders
-  const rejected = kind === 'commands' && {
-    409: describeRejection(service.versions[0].machine?.rejections ?? null),
+/** Returns a name such as `submit_locks.acquire`. */
+function formatOperationId({ newest, name, key }: Target, { method }: RouteOptions): string {
+  const prefix = method === 'GET' ? 'get_' : ''
+  const verb = key === 'events' ? 'follow' : verbs[newest.kind]
+  return `${prefix}${verb}_${name.replaceAll('/', '.')}`
+}
+
+function describeOperation(target: Target, entry: RouteEntry): RouteDescription {
+  const { kind, input, result } = target.newest
+  const { schema, url } = jsonSchemaTransform({ ...entry, schema: buildRouteSchema(target, entry) })
+  const operationId = formatOperationId(target, entry.route)
+  const described = { ...schema, ...describeRule(target.rule), operationId }
+
+  // The input and result are added after zod's transform, because they may use any schema library.
+  if (input && entry.route.method === 'POST') described.body = describeSchema(input, 'input')
+
+  const resultSchema = result ?? z.unknown()
+  const success = kind === 'watches' ? describeStream(resultSchema) : describeResult(resultSchema)
+  described.response = { ...(schema.response as object), 200: success }
+
+  return { url, schema: described }
+}
+
+/** Returns the route's zod schema, extended with the operation's summary, tags, headers and errors. */
+function buildRouteSchema({ newest, name, service }: Target, entry: RouteEntry): FastifySchema {
+  const { kind, summary = name, idempotent } = newest
+  const schema: FastifySchema = { ...entry.schema, summary, response: failures }
+
+  if (service.namespace === adminNamespace) schema.tags = builtIn
+  if (kind === 'watches') schema.headers = resumeHeaders
+  if (kind === 'commands') {
+    const rejectionCodes = service.versions[0].machine?.rejections ?? null
+    schema.response = { 409: describeRejection(rejectionCodes), ...failures }
+    if (!idempotent) schema.headers = idempotencyHeaders
   }
-  const { schema, url } = jsonSchemaTransform({
-    ...document,
-    schema: {
-      ...document.schema,
-      summary,
-      ...(service.namespace === adminNamespace && { tags: builtIn }),
-      ...(headers && { headers }),
-      response: { ...rejected, ...failures },
-    },
-  })
-  const verb = `${document.route.method === 'GET' ? 'get_' : ''}${key === 'events' ? 'follow' : verbs[kind]}`
-  const operationId = `${verb}_${name.replaceAll('/', '.')}`
-  const body = input && document.route.method === 'POST' && { body: describeSchema(input, 'input') }
-  const success = (kind === 'watches' ? describeStream : describeResult)(result ?? z.unknown())
-  const response = { ...(schema.response as object), 200: success }
-  return { url, schema: { ...schema, ...describeRule(rule), operationId, ...body, response } }
+
+  return schema
 }
 
 const resumeHeaders = z.looseObject({
@@ -127,8 +163,10 @@ function describeRejection(codes: readonly string[] | null): z.ZodType {
 
 function describeResult(schema: Schema): object {
   const properties = isVoid(schema) ? {} : { result: describeSchema(schema, 'output') }
-  // JSON omits a result that is `undefined`.
-  const isOptional = !('issues' in Object(schema['~standard'].validate(undefined)))
+
+  // JSON omits `undefined`, so the field is optional if the schema accepts that value.
+  const validation = schema['~standard'].validate(undefined)
+  const isOptional = !('issues' in Object(validation))
   return { type: 'object', properties, required: isOptional ? [] : Object.keys(properties) }
 }
 
@@ -137,7 +175,7 @@ const describeStream = (schema: Schema): object => ({
   content: { 'text/event-stream': { schema: describeSchema(schema, 'output') } },
 })
 
-/** The plain JSON of zod's types for which JSON Schema has none. */
+/** The plain JSON encodings of the zod types that JSON Schema cannot represent. */
 const plainForms: Readonly<Record<string, object>> = {
   date: { type: 'string', format: 'date-time' },
   bigint: { type: 'string', pattern: '^-?\\d+$' },
@@ -164,23 +202,25 @@ interface DescribedSchema {
 }
 
 /**
- * Returns the JSON Schema of an input or a result. It allows anything if the schema's library cannot describe
- * it.
+ * Converts an input or result schema to JSON Schema, falling back to a placeholder if that is not possible.
  */
 function describeSchema(schema: Schema, side: Side): object {
-  const unknown = (why: string): object => ({
-    description: `The schema of this value cannot be shown: ${why}`,
-  })
   const { jsonSchema, vendor } = schema['~standard'] as DescribedSchema & Schema['~standard']
-  if (jsonSchema === undefined) return unknown(`${vendor} does not implement Standard JSON Schema`)
+  if (jsonSchema === undefined) return placeholderSchema(`${vendor} does not implement Standard JSON Schema`)
+
   try {
     const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
     const { $schema: _, ...described } = jsonSchema[side](options) as { readonly $schema?: string }
-    // Its references would start at the root of the OpenAPI document.
-    return JSON.stringify(described).includes('"$ref":')
-      ? unknown('it refers to other schemas, or to itself')
-      : described
+
+    // References would break, because they would be resolved against the root of the OpenAPI document.
+    const hasReferences = JSON.stringify(described).includes('"$ref":')
+    return hasReferences ? placeholderSchema('it refers to other schemas, or to itself') : described
   } catch (error) {
-    return unknown((error as Error).message)
+    return placeholderSchema((error as Error).message)
   }
+}
+
+/** Returns a schema that allows any value. */
+function placeholderSchema(reason: string): object {
+  return { description: `The schema of this value cannot be shown: ${reason}` }
 }

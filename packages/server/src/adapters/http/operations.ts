@@ -1,4 +1,5 @@
-// The routes of operations. The body of each request is the input.
+// Generates the HTTP routes for operations: commands, queries and watches. Every operation accepts a POST
+// with its input as the body. Queries and watches that need no input also accept GET.
 
 import { Readable } from 'node:stream'
 import { typedJson } from '@quorate/client/internal'
@@ -20,28 +21,32 @@ const streamHeaders = {
 
 export function addOperationRoutes(app: Routes, dispatcher: Dispatcher): void {
   addJsonParser(app, typedJson)
-  for (const target of dispatcher.targets.values()) {
-    const { kind, survivesCredential } = target.newest
-    const isSafe = kind !== 'commands'
-    const querystring = strict({ ...(kind === 'queries' && stale.shape), ...(target.waits && hold.shape) })
-    const findUserSources = () => dispatcher.findUserSources(target)
-    for (const method of isSafe && !target.needsInput ? (['POST', 'GET'] as const) : (['POST'] as const)) {
-      app.route({
-        method,
-        url: target.path,
-        bodyLimit: target.inputBytesMax,
-        schema: { querystring },
-        config: {
-          ...target.rule,
-          target,
-          dispatchedAudit: target.audit,
-          isSafe,
-          survivesCredential,
-          findUserSources,
-        },
-        handler: (_, reply) => respond(dispatcher, target, reply),
-      })
-    }
+  for (const target of dispatcher.targets.values()) addTargetRoutes(app, dispatcher, target)
+}
+
+function addTargetRoutes(app: Routes, dispatcher: Dispatcher, target: Target): void {
+  const { kind, survivesCredential } = target.newest
+  const isSafe = kind !== 'commands'
+  const querystring = strict({ ...(kind === 'queries' && stale.shape), ...(target.waits && hold.shape) })
+  const findUserSources = () => dispatcher.findUserSources(target)
+
+  const methods = isSafe && !target.needsInput ? ['POST', 'GET'] : ['POST']
+  for (const method of methods) {
+    app.route({
+      method,
+      url: target.path,
+      bodyLimit: target.inputBytesMax,
+      schema: { querystring },
+      config: {
+        ...target.rule,
+        target,
+        dispatchedAudit: target.audit,
+        isSafe,
+        survivesCredential,
+        findUserSources,
+      },
+      handler: (_, reply) => respond(dispatcher, target, reply),
+    })
   }
 }
 
@@ -50,16 +55,24 @@ async function respond(dispatcher: Dispatcher, target: Target, reply: FastifyRep
   const { kind } = target.newest
   const call = readCall(new HttpPeer(reply), request)
   request.isDispatched = true
-  // A request can outlive its call, and only the inputs of open calls have a limit.
+
+  // Drop the body, because the request can outlive its call and an input's memory only counts while the call
+  // is open.
   request.body = undefined
   const run = dispatcher.prepare(target, call.peer, () => call)
-  // Queries that wait share their responses, so they need no backpressure.
+
+  // Backpressure may run the call twice, which is safe only for queries. Long polls do not need it, because
+  // they share their responses.
   if (kind === 'queries' && !target.waits) {
     await reply.type(call.codec.mediaType).sendRepeatable(run as () => Promise<string | Buffer>)
     return reply
   }
-  // Without the empty stream, Fastify would send `content-length: 0`.
+
+  // A HEAD request does not open the watch. It gets an empty stream, or Fastify would send
+  // `content-length: 0`.
   const result = kind === 'watches' && request.method === 'HEAD' ? Readable.from([]) : await run()
   if (result instanceof Readable) request.eventStream = result
-  return (kind === 'watches' ? reply.headers(streamHeaders) : reply.type(call.codec.mediaType)).send(result)
+
+  if (kind === 'watches') return reply.headers(streamHeaders).send(result)
+  return reply.type(call.codec.mediaType).send(result)
 }

@@ -1,5 +1,5 @@
-// The operator's socket. It is a file that only root and the user of the service can open, so everybody who
-// uses it counts as an operator. It serves the same requests as the port.
+// The operator's socket is a Unix socket that serves the same requests as the TCP port. Only root and the
+// service's user can open it, so every client on it is treated as an operator.
 
 import { createServer } from 'node:net'
 import type { FastifyInstance } from 'fastify'
@@ -8,27 +8,35 @@ import { listenPrivately } from './listen.ts'
 import { servePlain } from './port.ts'
 
 /**
- * Lets an application also serve requests at the socket file `path`, until the returned object is disposed.
+ * Serves the application on the Unix socket at `path` until the returned object is disposed.
  *
- * @throws {Error} as `listenPrivately`
+ * @throws {Error} for the same reasons as `listenPrivately`
  */
 export async function openOperatorSocket(
   { server }: FastifyInstance,
   path: string,
 ): Promise<AsyncDisposable> {
-  const socket = createServer((connection) => {
+  const listener = createServer((connection) => {
     trust(connection)
-    // An error closes the socket, and concerns only its client.
+
+    // Ignore errors, which close the connection and affect only its client.
     connection.on('error', () => {})
-    // A connection that sends nothing would keep the process alive.
+
+    // A connection that sends nothing must not keep the process alive.
     connection.unref().once('data', () => connection.ref())
     servePlain(server, connection)
   })
-  const close = await listenPrivately(socket, path).catch((cause: NodeJS.ErrnoException) => {
-    // The system's message names a temporary path.
-    if (cause.syscall === undefined) throw cause
-    const advice = 'Create its folder for this user, remove another file of this name, or choose another path'
-    throw new Error(`Cannot create the operator's socket ${path} (${cause.code}). ${advice}`, { cause })
+
+  const close = await listenPrivately(listener, path).catch((error) => {
+    throw explainListenError(error, path)
   })
   return { [Symbol.asyncDispose]: async () => close() }
+}
+
+/** Rewords a system error, whose message would name a temporary path that the operator has never seen. */
+function explainListenError(cause: NodeJS.ErrnoException, path: string): Error {
+  if (cause.syscall === undefined) return cause
+
+  const advice = 'Create its folder for this user, remove another file of this name, or choose another path'
+  return new Error(`Cannot create the operator's socket ${path} (${cause.code}). ${advice}`, { cause })
 }

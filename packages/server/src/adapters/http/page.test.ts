@@ -3,7 +3,7 @@
 import Fastify from 'fastify'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { pageRoutes } from './page.ts'
+import { addPageRoutes } from './page.ts'
 
 test('the page may use only its own files, and browsers may cache /assets for a year', async () => {
   const files = new Map([
@@ -11,7 +11,7 @@ test('the page may use only its own files, and browsers may cache /assets for a 
     ['assets/main-1a2b.js', { type: 'text/javascript', text: 'the program' }],
   ])
   const app = Fastify()
-  pageRoutes(app, async () => files)
+  addPageRoutes(app, async () => files)
   const page = await app.inject('/')
   equal([page.payload, page.headers['cache-control']], ['the page', 'no-cache'])
   match(`${page.headers['content-type']}`, 'text/html')
@@ -29,7 +29,7 @@ test('the page may use only its own files, and browsers may cache /assets for a 
 
 test('without the files, the answer says how to build them', async () => {
   const app = Fastify()
-  pageRoutes(app, async () => null)
+  addPageRoutes(app, async () => null)
   match((await app.inject('/')).json().message, 'npm run build')
   await app.close()
 })

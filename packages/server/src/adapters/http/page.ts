@@ -1,4 +1,5 @@
-// The web page of all services. Everybody may load it, because it contains no data of the group.
+// Serves the web UI that all services share. Its files are public because they contain none of the group's
+// data.
 
 import { loadPageFiles } from '@quorate/page'
 import type { FastifyReply } from 'fastify'
@@ -6,40 +7,46 @@ import { RequestError } from '../../errors.ts'
 import { allow } from './access.ts'
 import type { Routes } from './schemas.ts'
 
-/**
- * The page uses only its own files. It may send requests to any node, because the node that served it may
- * fail.
- */
-const policy =
-  "default-src 'self'; connect-src http: https: ws: wss:; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+/** The page loads only its own files, but may connect to any node in case the one that served it fails. */
+const contentSecurityPolicy = [
+  "default-src 'self'",
+  'connect-src http: https: ws: wss:',
+  "img-src 'self' data:",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+].join('; ')
 
 const pageHeaders = {
   'cache-control': 'no-cache',
-  'content-security-policy': policy,
+  'content-security-policy': contentSecurityPolicy,
   'referrer-policy': 'no-referrer',
 }
-/** The names of assets contain hashes of their content, so browsers may keep them forever. */
+
+/** Asset names contain a content hash, so browsers may cache them forever. */
 const assetHeaders = { 'cache-control': 'public, max-age=31536000, immutable' }
 
-export function pageRoutes(app: Routes, loadFiles = loadPageFiles): void {
-  async function send(reply: FastifyReply, name: string, headers: object): Promise<FastifyReply> {
+export function addPageRoutes(app: Routes, loadFiles = loadPageFiles): void {
+  async function sendFile(reply: FastifyReply, name: string, headers: object): Promise<FastifyReply> {
     const files = await loadFiles()
     if (files === null) {
       throw new RequestError(404, 'no-page', 'The web page is not built. Build it: npm run build')
     }
+
     const file = files.get(name)
     if (file === undefined) {
       throw new RequestError(404, 'no-such-file', `The web page has no file '${name}'. Reload the page`)
     }
+
     return reply
       .headers({ ...headers, 'x-content-type-options': 'nosniff' })
       .type(file.type)
       .send(file.text)
   }
 
-  const open = { schema: { hide: true }, ...allow(null) }
-  app.get('/', open, (_, reply) => send(reply, 'index.html', pageHeaders))
-  app.get('/assets/*', open, ({ params }, reply) =>
-    send(reply, `assets/${(params as { '*': string })['*']}`, assetHeaders),
+  const publicRoute = { schema: { hide: true }, ...allow(null) }
+  app.get('/', publicRoute, (_, reply) => sendFile(reply, 'index.html', pageHeaders))
+  app.get<{ Params: { '*': string } }>('/assets/*', publicRoute, ({ params }, reply) =>
+    sendFile(reply, `assets/${params['*']}`, assetHeaders),
   )
 }

@@ -14,7 +14,7 @@ import { Port, type PortLimits, readPortLimits } from './port.ts'
 const ca = await createCa()
 const pair = await certifyNode(ca, 1, ['127.0.0.1', '127.0.0.2'])
 
-async function openPort(limits: Partial<PortLimits> = {}, arrived = (): void => {}) {
+async function openPort(limits: Partial<PortLimits> = {}, onArrival = (): void => {}) {
   const admitted = new Set<Socket>()
   const http = createServer(({ socket, url }, response) => {
     if (url === '/admit') admitted.add(socket)
@@ -24,7 +24,11 @@ async function openPort(limits: Partial<PortLimits> = {}, arrived = (): void => 
   const patient = { ...readPortLimits(), arrivalMs: 600_000, ...limits }
   const port = new Port(
     http,
-    { arrived, failed: (error) => unreachable(error.message), isAdmitted: (socket) => admitted.has(socket) },
+    {
+      onArrival,
+      onAcceptError: (error) => unreachable(error.message),
+      isAdmitted: (socket) => admitted.has(socket),
+    },
     patient,
   )
   port.secure(pair)

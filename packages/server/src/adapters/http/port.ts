@@ -1,6 +1,10 @@
-// The TCP port of a node. It accepts connections, takes off their TLS, and hands them to the server of their
-// protocol. That server does not listen itself. So the port can start to use TLS, or move to other addresses,
-// while it is in use.
+// A node's TCP port. It accepts connections, terminates TLS, and hands each connection to the HTTP/1 or
+// HTTP/2 server. Because those servers never listen themselves, the port can enable TLS or move to another
+// address while it is in use.
+//
+// A connection is an arrival until its protocol is known, which means that it is still silent or in its TLS
+// handshake. After that, it is a stranger until one of its requests is authenticated. When the port reaches a
+// limit, it evicts only these two kinds.
 
 import { constants } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
@@ -11,65 +15,86 @@ import type { TlsPair } from '../tls/files.ts'
 import { isLoopback, listen } from './listen.ts'
 
 export interface PortLimits {
-  /** A further connection replaces that of a stranger. If there is none, it is closed immediately. */
+  /** Beyond this number, a new connection evicts strangers, or is closed immediately if there are none. */
   readonly connectionsMax: number
-  /**
-   * Maximum number of connections whose protocol is not known yet, because they are silent or in their
-   * handshake.
-   */
+
+  /** Maximum number of connections whose protocol is not known yet. */
   readonly arrivalsMax: number
+
   /** Time after which such a connection is closed, in milliseconds. */
   readonly arrivalMs: number
 }
 
+/** The assumed limit on open files where the real one cannot be read. */
+const defaultOpenFilesMax = 1_024
+
+/** One in this many candidates is evicted at a time, which amortizes the cost of ranking them all. */
+const candidatesPerEviction = 64
+
 /**
- * If clients could use up all open files, the process would crash. With `--dev`, three nodes share the limit.
+ * Derives the limits from the limit on open files, because the process would crash if clients used them all.
+ * A port gets only a quarter, since three nodes share one process with `--dev`.
  */
 export function readPortLimits(): PortLimits {
-  // Only Linux has this file.
-  const limits = existsSync('/proc/self/limits') ? readFileSync('/proc/self/limits', 'utf8') : ''
-  const [, files = 1_024] = /^Max open files +(\d+)/m.exec(limits) ?? []
-  const connectionsMax = Math.floor(Number(files) / 4)
+  const connectionsMax = Math.floor(readOpenFilesMax() / 4)
   return { connectionsMax, arrivalsMax: Math.min(1_024, connectionsMax / 2), arrivalMs: 10_000 }
+}
+
+function readOpenFilesMax(): number {
+  // Only Linux has this file.
+  if (!existsSync('/proc/self/limits')) return defaultOpenFilesMax
+
+  const match = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))
+  return match === null ? defaultOpenFilesMax : Number(match[1])
 }
 
 /** First byte of a TLS connection. No request in plain text starts with it. */
 const handshakeByte = 0x16
 
-/** A client of HTTP/2 starts with these bytes, also within TLS. No request of HTTP/1 does. */
+/** The start of the HTTP/2 connection preface. No HTTP/1 request starts with these bytes. */
 const http2Start = Buffer.from('PRI')
 
-/**
- * Reads the first bytes of a connection, which tell its protocol, and puts them back. The socket is then
- * paused.
- */
-function peek(socket: Socket, use: (bytes: Buffer) => void, before: Buffer = Buffer.alloc(0)): void {
-  socket.once('data', (more: Buffer) => {
-    const bytes = before.length === 0 ? more : Buffer.concat([before, more])
-    if (bytes.length < http2Start.length && http2Start.indexOf(bytes) === 0) return peek(socket, use, bytes)
+type Protocol = 'http1' | 'http2'
+
+/** Reads enough bytes to identify a connection's protocol, puts them back, and leaves the socket paused. */
+function peek(socket: Socket, onBytes: (bytes: Buffer) => void, received: Buffer = Buffer.alloc(0)): void {
+  socket.once('data', (chunk: Buffer) => {
+    const bytes = received.length === 0 ? chunk : Buffer.concat([received, chunk])
+    const isAmbiguous = bytes.length < http2Start.length && http2Start.indexOf(bytes) === 0
+    if (isAmbiguous) return peek(socket, onBytes, bytes)
+
     socket.pause().unshift(bytes)
-    use(bytes)
+    onBytes(bytes)
   })
 }
 
-/** Hands a connection without TLS to an HTTP server, as its event `connection` or `http2`. */
-export const servePlain = (http: HttpServer, socket: Socket): void =>
-  peek(socket, (bytes) => hand(http, socket, isHttp2(bytes)))
+/** Hands a plain connection to an HTTP server through its `connection` or `http2` event. */
+export function servePlain(http: HttpServer, socket: Socket): void {
+  peek(socket, (bytes) => handOver(http, socket, detectProtocol(bytes)))
+}
 
-const isHttp2 = (bytes: Buffer): boolean => bytes.subarray(0, http2Start.length).equals(http2Start)
+function detectProtocol(bytes: Buffer): Protocol {
+  return bytes.subarray(0, http2Start.length).equals(http2Start) ? 'http2' : 'http1'
+}
 
-function hand(http: HttpServer, socket: Socket, speaksHttp2: boolean): void {
+function handOver(http: HttpServer, socket: Socket, protocol: Protocol): void {
   socket.allowHalfOpen = true
-  if (!speaksHttp2) http.emit('connection', socket.resume())
-  else if (!http.emit('http2', socket)) socket.destroy()
+
+  if (protocol === 'http1') {
+    http.emit('connection', socket.resume())
+  } else {
+    const hasListener = http.emit('http2', socket)
+    if (!hasListener) socket.destroy()
+  }
 }
 
 export interface PortListener {
-  /** Called for each new connection that the HTTP server will see only later, or never. */
-  arrived(): void
-  /** Receives the errors that make the port lose a new connection. */
-  failed(error: Error): void
-  /** Returns false for the connection of a stranger. */
+  /** Called for each new connection, which the HTTP server will see only later, if at all. */
+  onArrival(): void
+
+  onAcceptError(error: Error): void
+
+  /** Whether a request on this connection has been authenticated. */
   isAdmitted(socket: Socket): boolean
 }
 
@@ -79,21 +104,27 @@ interface Arrival {
   readonly timer: NodeJS.Timeout
 }
 
-const exposed = new WeakSet<Socket>()
+const exposedSockets = new WeakSet<Socket>()
 
 /** Returns whether a connection comes from the network without TLS. */
-export const isExposed = (socket: Socket): boolean => exposed.has(socket)
+export const isExposed = (socket: Socket): boolean => exposedSockets.has(socket)
 
 export class Port {
   readonly #server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.#accept(socket))
   readonly #http: HttpServer
   readonly #listener: PortListener
   readonly #limits: PortLimits
-  /** Connections whose protocol is not known yet, by their ends. The oldest comes first. */
+
+  /** Arrivals by `connectionKey`, oldest first. */
   readonly #arrivals = new Map<string, Arrival>()
-  /** Served connections that may belong to strangers, with their addresses. The oldest comes first. */
+
+  /**
+   * The remote address of each stranger, oldest first. Those that have since authenticated are removed
+   * lazily.
+   */
   readonly #strangers = new Map<Socket, string>()
-  #connections = 0
+
+  #connectionCount = 0
   #tls: TlsServer | null = null
   #closed: Promise<void> | undefined
 
@@ -101,23 +132,26 @@ export class Port {
     this.#listener = listener
     this.#http = http
     this.#limits = limits
+
     this.#server.on('error', (error: NodeJS.ErrnoException) => {
-      // `listen` throws the others.
-      if (error.syscall === 'accept') listener.failed(error)
+      // All other errors are thrown by `listen`.
+      if (error.syscall === 'accept') listener.onAcceptError(error)
     })
-    // Only after this event does an HTTP server keep a list of its connections, and limit the time of their
-    // requests.
+
+    // An HTTP server only starts tracking connections and enforcing request timeouts after this event.
     http.emit('listening')
   }
 
   /**
-   * Listens at this address instead of the former one. Open connections continue. Returns the port's number.
+   * Listens on this address instead of the previous one, without affecting open connections. Returns the port
+   * number.
    *
-   * @param host `null` stands for all addresses
-   * @throws {Error} as `listen`. The port then listens nowhere
+   * @param host `null` for all addresses
+   * @throws {Error} if the address cannot be bound, in which case the port no longer listens at all
    */
   listen(port: number, host: string | null): Promise<number> {
     if (this.#closed !== undefined) throw new Error('This node is closed, and cannot listen again')
+
     if (this.#server.listening) this.#server.close()
     return listen(this.#server, port, host)
   }
@@ -126,22 +160,25 @@ export class Port {
    * Sets the certificate for new connections. `null` switches TLS off.
    *
    * @param clientsCa the CA whose client certificates the port asks for. Clients need not send one, and
-   *   browsers ask their user only if they have one of this CA
+   *   browsers ask their user only if they have one from this CA
    */
   secure(pair: TlsPair | null, clientsCa?: string): void {
-    this.#tls =
-      pair &&
-      createTlsServer(
-        {
-          ...pair,
-          ...(clientsCa !== undefined && { ca: clientsCa, requestCert: true, rejectUnauthorized: false }),
-          // In this order, browsers and curl get HTTP/1.1. Clients of gRPC offer only HTTP/2.
-          ALPNProtocols: this.#http.listenerCount('http2') > 0 ? ['http/1.1', 'h2'] : ['http/1.1'],
-          // A connection keeps the client certificate with which it started.
-          secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-        },
-        (socket) => this.#serve(socket, socket.alpnProtocol === 'h2'),
-      )
+    if (pair === null) {
+      this.#tls = null
+      return
+    }
+
+    const options = {
+      ...pair,
+      ...(clientsCa !== undefined && { ca: clientsCa, requestCert: true, rejectUnauthorized: false }),
+      // With this order, browsers and curl get HTTP/1.1, while gRPC clients offer only HTTP/2.
+      ALPNProtocols: this.#http.listenerCount('http2') > 0 ? ['http/1.1', 'h2'] : ['http/1.1'],
+      // A connection must keep the client certificate that it started with.
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+    }
+    this.#tls = createTlsServer(options, (socket) => {
+      this.#serve(socket, socket.alpnProtocol === 'h2' ? 'http2' : 'http1')
+    })
   }
 
   /** Closes the connections whose protocol is not known yet. */
@@ -157,90 +194,118 @@ export class Port {
 
   #accept(socket: Socket): void {
     const address = socket.remoteAddress
-    // The client has already reset the connection.
-    if (address === undefined) return void socket.destroy()
-    if (this.#connections >= this.#limits.connectionsMax && !this.#closeStrangers()) {
-      return void socket.destroy()
+    if (address === undefined) {
+      // The client has already reset the connection.
+      socket.destroy()
+      return
     }
-    this.#connections += 1
-    socket.once('close', () => this.#connections--)
-    if (!isLoopback(address)) exposed.add(socket)
-    this.#listener.arrived()
-    this.#watch(socket, address)
+
+    if (this.#connectionCount >= this.#limits.connectionsMax) {
+      const evictedCount = this.#evictStrangers()
+      if (evictedCount === 0) {
+        socket.destroy()
+        return
+      }
+    }
+
+    this.#connectionCount += 1
+    socket.once('close', () => {
+      this.#connectionCount -= 1
+    })
+
+    if (!isLoopback(address)) exposedSockets.add(socket)
+    this.#listener.onArrival()
+    this.#addArrival(socket, address)
+
     peek(socket, (bytes) => {
-      if (bytes[0] === handshakeByte && this.#tls !== null) this.#tls.emit('connection', socket)
-      else this.#serve(socket, isHttp2(bytes))
+      if (bytes[0] === handshakeByte && this.#tls !== null) {
+        this.#tls.emit('connection', socket)
+      } else {
+        this.#serve(socket, detectProtocol(bytes))
+      }
     })
   }
 
-  #serve(socket: Socket, speaksHttp2: boolean): void {
-    this.#forget(describeEnds(socket))
+  #serve(socket: Socket, protocol: Protocol): void {
+    this.#removeArrival(connectionKey(socket))
     this.#strangers.set(socket, socket.remoteAddress ?? '')
     socket.once('close', () => this.#strangers.delete(socket))
-    hand(this.#http, socket, speaksHttp2)
+
+    handOver(this.#http, socket, protocol)
   }
 
   /** Limits the time and the memory that a connection takes until a server is responsible for it. */
-  #watch(socket: Socket, address: string): void {
-    const ends = describeEnds(socket)
+  #addArrival(socket: Socket, address: string): void {
+    const key = connectionKey(socket)
     const timer = setTimeout(() => socket.destroy(), this.#limits.arrivalMs)
-    this.#forget(ends)
-    this.#arrivals.set(ends, { socket, address, timer })
+    this.#removeArrival(key)
+    this.#arrivals.set(key, { socket, address, timer })
     socket.allowHalfOpen = false
-    // An error closes the socket, and concerns only its client.
+
+    // Ignore errors, which close the socket and affect only its client.
     socket.on('error', () => {})
     socket.once('close', () => {
-      if (this.#arrivals.get(ends)?.socket === socket) this.#forget(ends)
+      // A newer connection may have reused the key.
+      if (this.#arrivals.get(key)?.socket === socket) this.#removeArrival(key)
     })
-    if (this.#arrivals.size > this.#limits.arrivalsMax) this.#closeSomeArrivals()
+
+    if (this.#arrivals.size > this.#limits.arrivalsMax) this.#evictArrivals()
   }
 
-  #forget(ends: string): void {
-    clearTimeout(this.#arrivals.get(ends)?.timer)
-    this.#arrivals.delete(ends)
+  #removeArrival(key: string): void {
+    clearTimeout(this.#arrivals.get(key)?.timer)
+    this.#arrivals.delete(key)
   }
 
-  #closeSomeArrivals(): void {
-    for (const [ends, { socket }] of chooseToClose([...this.#arrivals], ([, { address }]) => address)) {
-      this.#forget(ends)
+  #evictArrivals(): void {
+    const victims = chooseVictims([...this.#arrivals], ([, { address }]) => address)
+    for (const [key, { socket }] of victims) {
+      this.#removeArrival(key)
       socket.destroy()
     }
   }
 
-  /** Returns false if no stranger has a connection. */
-  #closeStrangers(): boolean {
+  /** Returns the number of connections that it closed. */
+  #evictStrangers(): number {
     for (const socket of this.#strangers.keys()) {
       if (this.#listener.isAdmitted(socket)) this.#strangers.delete(socket)
     }
-    const chosen = chooseToClose([...this.#strangers], ([, address]) => address)
-    for (const [socket] of chosen) {
+
+    const victims = chooseVictims([...this.#strangers], ([, address]) => address)
+    for (const [socket] of victims) {
       this.#strangers.delete(socket)
       socket.destroy()
     }
-    return chosen.length > 0
+    return victims.length
   }
 }
 
 /**
- * Returns the oldest connections of the addresses that have the most, so that one host cannot keep the others
- * out. It returns one in 64, because it looks at all of them.
+ * Chooses the oldest connections from the addresses that have the most, so that one host cannot lock out the
+ * others.
  *
- * @param connections the oldest comes first
+ * @param connections the candidates, oldest first
  */
-function chooseToClose<T>(connections: readonly T[], findAddress: (connection: T) => string): T[] {
-  const counts = new Map<string, number>()
-  const ranked = connections.toReversed().map((connection) => {
-    const count = (counts.get(findAddress(connection)) ?? 0) + 1
-    counts.set(findAddress(connection), count)
-    return { connection, count }
-  })
-  ranked.sort((a, b) => a.count - b.count)
-  return ranked.slice(-Math.ceil(ranked.length / 64)).map(({ connection }) => connection)
+function chooseVictims<T>(connections: readonly T[], findAddress: (connection: T) => string): T[] {
+  // Number each address's connections from newest to oldest, and evict the highest numbers.
+  const countsByAddress = new Map<string, number>()
+  const ranked: { connection: T; rank: number }[] = []
+
+  for (const connection of connections.toReversed()) {
+    const address = findAddress(connection)
+    const rank = (countsByAddress.get(address) ?? 0) + 1
+    countsByAddress.set(address, rank)
+    ranked.push({ connection, rank })
+  }
+  ranked.sort((a, b) => a.rank - b.rank)
+
+  const victimCount = Math.ceil(ranked.length / candidatesPerEviction)
+  return ranked.slice(-victimCount).map(({ connection }) => connection)
 }
 
 /**
- * Names a connection. A TLS socket has the same name as the socket below it, to which it has no public
- * reference.
+ * Identifies a connection by its addresses. This lets us match a TLS socket to the underlying TCP socket, to
+ * which it has no public reference.
  */
-const describeEnds = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
+const connectionKey = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
   `${remoteAddress} ${remotePort} ${localAddress}`

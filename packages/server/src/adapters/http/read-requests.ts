@@ -1,5 +1,5 @@
-// Reads the path, query and body of a request. A route receives exactly what the client meant, or the request
-// is rejected.
+// Parses and validates a request's path, query and body. Parsing is strict: anything that could be misread is
+// rejected, so that a route receives exactly what the client meant.
 
 import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/internal'
 import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
@@ -16,20 +16,27 @@ declare module 'fastify' {
   }
 }
 
-/** Call this before adding routes. */
+/**
+ * Limits for validation errors. A short body can have tens of thousands of issues, each repeating a long key.
+ */
+const issueLimits = { count: 10, pathLength: 200, messageLength: 500 }
+
+/** Installs the parsers and validators. Call this before adding routes. */
 export function readRequests(app: FastifyInstance): void {
   app.setValidatorCompiler(compileValidator)
   app.decorateRequest('jsonSize', null)
   addJsonParser(app, plainJson)
-  // Routes that declare no query parameters reject all. Public routes accept them, because monitors may add
-  // some.
+
+  // A route that declares no query parameters rejects them all. Public routes are exempt, because monitoring
+  // tools may add their own.
   app.addHook('onRoute', ({ schema, config }) => {
     if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
   })
-  // Names are filled in only after the route was chosen. Otherwise, they could bypass a proxy's rules for
-  // paths.
+
+  // Names are filled in only after routing, or they could be used to bypass a proxy's path rules.
   app.addHook('preValidation', (request, _, done) => {
     if (request.routeOptions.config.role === null) return done()
+
     checkEncoding(request.url)
     fillInNames(request)
     done()
@@ -43,46 +50,60 @@ export const namesParameter = {
   description: `Replaces a parameter of the path that is ${placeholder}. Repeat it for each further one. Proxies may change the slashes and dots of a name in the path, but not in the query`,
 }
 
-/** Undoes `protectNames`. */
+/**
+ * Moves names from the query back into the path parameters, so that `/keys/-?name=a/b` addresses the key
+ * `a/b`. Clients send names this way (see `protectNames`) because proxies may rewrite slashes and dots in a
+ * path.
+ */
 function fillInNames(request: FastifyRequest): void {
   const params = request.params as Record<string, string>
   const query = request.query as { name?: string | string[] | undefined }
   if (query.name === undefined) return
+
   const names = [query.name].flat()
   for (const [param, value] of Object.entries(params)) {
     if (value === placeholder) params[param] = names.shift() ?? value
   }
-  if (names.length === 0) delete query.name
-  else query.name = names.length === 1 ? names[0] : names
+
+  // Leave any remaining names in the query, where the route's schema validates them.
+  if (names.length === 0) {
+    delete query.name
+  } else {
+    query.name = names.length === 1 ? names[0] : names
+  }
 }
 
 /** Rejects a query that cannot be decoded. Fastify would pass its escapes on as text. */
 function checkEncoding(url: string): void {
   const start = url.indexOf('?')
   if (start === -1 || !url.includes('%', start)) return
+
   for (const parameter of url.slice(start + 1).split('&')) {
     try {
       decodeURIComponent(parameter)
     } catch {
-      fail(`A query must be percent-encoded UTF-8, with %25 for a percent sign (got ${parameter})`)
+      throw badRequest(
+        `A query must be percent-encoded UTF-8, with %25 for a percent sign (got ${parameter})`,
+      )
     }
   }
 }
 
 /**
- * Validates with zod. Also rejects an empty parameter that zod has turned into 0: a script's variable may be
- * unset.
+ * Validates with zod. Also rejects an empty parameter that zod has coerced to 0, since it may come from an
+ * unset variable in a script.
  */
 const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
-  const validate = (given: unknown) => {
-    const { data: value, error } = route.schema.safeParse(given)
+  const validate = (input: unknown) => {
+    const { data: value, error } = route.schema.safeParse(input)
     return error === undefined ? { value } : { error: new Error(describeIssues(`${route.httpPart}`, error)) }
   }
   if (route.httpPart === 'body') return validate
-  return (given: Readonly<Record<string, unknown>>) => {
-    const result = validate(given) as { readonly value?: object }
+
+  return (input: Readonly<Record<string, unknown>>) => {
+    const result = validate(input) as { readonly value?: object }
     for (const [name, value] of Object.entries(result.value ?? {})) {
-      if (value === 0 && `${given[name]}`.trim() === '') {
+      if (value === 0 && `${input[name]}`.trim() === '') {
         return { error: new Error(`${route.httpPart}/${name} must be a number, but is empty`) }
       }
     }
@@ -90,17 +111,20 @@ const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
   }
 }
 
-/** Names only the first issues. A short body can have tens of thousands, and each can repeat a long key. */
-export const describeIssues = (part: string, { issues }: z.ZodError): string =>
-  issues
-    .slice(0, 10)
-    .map(({ path, message }) => `${part}/${path.join('/').slice(0, 200)} ${message.slice(0, 500)}`)
-    .join(', ')
+/** Formats the first few validation issues for one part of a request, such as `body`. */
+export function describeIssues(part: string, { issues }: z.ZodError): string {
+  const descriptions = issues.slice(0, issueLimits.count).map(({ path, message }) => {
+    const field = path.join('/').slice(0, issueLimits.pathLength)
+    return `${part}/${field} ${message.slice(0, issueLimits.messageLength)}`
+  })
+  return descriptions.join(', ')
+}
 
 /**
- * Returns `undefined` for an empty body: many clients announce JSON, but send none.
+ * Parses a JSON body. Returns `undefined` if it is empty, because many clients declare JSON without sending
+ * any.
  *
- * @throws {RequestError}
+ * @throws {RequestError} `body-too-large` or `bad-request`
  */
 export function parseBody(codec: Codec, body: string, { values }: JsonSize): unknown {
   if (body === '') return undefined
@@ -108,10 +132,14 @@ export function parseBody(codec: Codec, body: string, { values }: JsonSize): unk
     const message = `The body must have at most ${jsonValuesMax} JSON values. Split it into several requests`
     throw new RequestError(413, 'body-too-large', message)
   }
+
   try {
     return codec === typedJson ? JSON.parse(body) : secureJson.parse(body)
   } catch {
-    return fail(parseJson(body) === null ? 'The body is not valid JSON' : badKey)
+    if (parseJson(body) === null) throw badRequest('The body is not valid JSON')
+
+    // The JSON is well-formed, so it was rejected to prevent prototype pollution.
+    throw badRequest('The body must not have the key __proto__, or the key prototype within constructor')
   }
 }
 
@@ -124,12 +152,9 @@ export function addJsonParser(app: FastifyInstance, codec: Codec): void {
     } catch (error) {
       return done(error as Error)
     }
+
     done(null, parsed)
   })
 }
 
-const badKey = 'The body must not have the key __proto__, or the key prototype within constructor'
-
-function fail(message: string): never {
-  throw new RequestError(400, 'bad-request', message)
-}
+const badRequest = (message: string): RequestError => new RequestError(400, 'bad-request', message)

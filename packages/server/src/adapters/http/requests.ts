@@ -1,4 +1,5 @@
-// An HTTP request as the dispatcher sees it.
+// Adapts Fastify requests to the dispatcher's transport-independent types: `Peer` for the client, and
+// `CallRequest` for its input and options.
 
 import type { Identity } from '@quorate/client'
 import type { Codec } from '@quorate/client/internal'
@@ -7,6 +8,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { anonymous, findAddress } from '../../access/admission.ts'
 import type { CallRequest, Peer } from '../../dispatch/request.ts'
 import type { Requester } from '../../overload/fair-scheduler.ts'
+import type { JsonSize } from '../../overload/json-values.ts'
 import { findClient } from './bound-clients.ts'
 import { readIdempotency } from './idempotency.ts'
 
@@ -14,10 +16,11 @@ import { readIdempotency } from './idempotency.ts'
 const chooseCodec = (type: string | undefined): Codec =>
   type?.startsWith(typedJson.mediaType) ? typedJson : plainJson
 
-/**
- * Memory of a connection with an open request, and that of a header's name or value, apart from its content.
- */
-const bytesOf = { request: 10 * 1024, header: 40 }
+/** Estimated memory of a connection with an open request. */
+const requestOverheadBytes = 10 * 1024
+
+/** Estimated overhead of each header name and each header value. */
+const headerOverheadBytes = 40
 
 export class HttpPeer implements Peer {
   readonly identity: Identity
@@ -39,13 +42,11 @@ export class HttpPeer implements Peer {
 
   get bytes(): number {
     const { url, raw } = this.#reply.request
-    return raw.rawHeaders.reduce(
-      (sum, { length }) => sum + bytesOf.header + length,
-      bytesOf.request + url.length,
-    )
+    const headerBytes = raw.rawHeaders.reduce((sum, { length }) => sum + headerOverheadBytes + length, 0)
+    return requestOverheadBytes + url.length + headerBytes
   }
 
-  /** This follows the response: the request itself is closed as soon as it has been read. */
+  /** Checks the response stream, because the request stream closes as soon as it has been read. */
   get isClosed(): boolean {
     return this.#reply.raw.destroyed
   }
@@ -61,17 +62,20 @@ export class HttpPeer implements Peer {
   }
 }
 
-/** @throws {RequestError} `bad-request` */
+/** Measures a body that was not parsed as JSON. */
+function measureRawBody(body: unknown): JsonSize {
+  const bytes = typeof body === 'string' || Buffer.isBuffer(body) ? body.length : 0
+  return { bytes, values: 0 }
+}
+
+/** @throws {RequestError} `bad-request` if the idempotency headers are invalid */
 export function readCall(peer: Peer, { headers, query, body, jsonSize }: FastifyRequest): CallRequest {
   const { stale = false, holdMs = 0 } = query as { readonly stale?: boolean; readonly holdMs?: number }
   return {
     peer,
     codec: chooseCodec(headers['content-type']),
     body,
-    bodySize: jsonSize ?? {
-      bytes: typeof body === 'string' || Buffer.isBuffer(body) ? body.length : 0,
-      values: 0,
-    },
+    bodySize: jsonSize ?? measureRawBody(body),
     isStale: stale === true,
     holdMs,
     idempotency: readIdempotency(headers),

@@ -13,7 +13,7 @@ import { z } from 'zod'
 import { adminNamespace } from '../../service/define-service.ts'
 import { strict } from '../../service/schemas.ts'
 
-/** The fastify application. It derives the types of requests and responses from their zod schemas. */
+/** A Fastify application that infers request and response types from zod schemas. */
 export type Routes = FastifyInstance<
   RawServerDefault,
   RawRequestDefaultExpression,
@@ -22,7 +22,7 @@ export type Routes = FastifyInstance<
   ZodTypeProvider
 >
 
-/** The query of a read that may be served from this node's own state: see `ServiceNode.readMaybeStale`. */
+/** Query string of a read that may be served from this node's own state: see `ServiceNode.readMaybeStale`. */
 export const stale = strict({
   stale: z
     .stringbool()
@@ -30,7 +30,7 @@ export const stale = strict({
     .describe('true: this node responds from its own state, which may be out of date'),
 })
 
-/** The query of a request whose response may be delayed: see `holdPoll`. */
+/** Query string of a long poll: see `holdPoll`. */
 export const hold = strict({
   holdMs: z.coerce
     .number()
@@ -43,11 +43,11 @@ export const hold = strict({
 
 const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.string() }) })
 
-/** The errors of a route. Each route adds them to its `response`. */
+/** The schema of all error responses. Spread it into each route's `response`. */
 export const failures = { default: failure } as const
 
 /**
- * The `tags` of a route that every node has. They move it from the service's OpenAPI document to that of
- * `admin`.
+ * The `tags` for a route that every node has. They move it from the service's OpenAPI document to the admin
+ * document.
  */
 export const builtIn: readonly string[] = [adminNamespace]

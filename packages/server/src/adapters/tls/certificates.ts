@@ -1,8 +1,9 @@
-// Creates the certificates of a group: that of its CA, of its nodes, and of its clients. All keys are ECDSA
-// P-256, which every TLS client supports. Import this module only when it is needed: the library takes long
-// to load.
+// Creates a group's CA, node and client certificates. All keys are ECDSA P-256, which every TLS client
+// supports.
+//
+// The X.509 library is slow to load, so import this module through `loadCertificates` in ca.ts.
 
-// The library does not load without this.
+// @peculiar/x509 requires this polyfill.
 import 'reflect-metadata'
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto'
 import { isIP } from 'node:net'
@@ -32,33 +33,42 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const dayMs = 86_400_000
 
 /** A node's certificate is valid from a day before its creation, for clients whose clock is behind. */
-const skewMs = dayMs
+const clockSkewMs = dayMs
+
 const nodeTtlMs = 90 * dayMs
 
-/** Start of a certificate that must be valid whatever the clock showed at its creation. */
-const always = new Date('2000-01-01T00:00:00Z')
+/** The start date for certificates that must be valid even if the clock was wrong when they were issued. */
+const distantPast = new Date('2000-01-01T00:00:00Z')
+
 /** RFC 5280 reserves this date for certificates that do not expire. */
-const never = new Date('9999-12-31T23:59:59Z')
+const noExpiry = new Date('9999-12-31T23:59:59Z')
+
+/** Marks an extension that a verifier must not ignore. */
+const critical = true
 
 /**
- * Creates a CA. It does not expire: that would lock out all clients one day, and would come years too late
- * for a key that has leaked.
+ * Creates a CA that never expires. An expiry date would lock out all clients one day, and would come years
+ * too late to help with a leaked key.
  */
 export async function createCa(): Promise<Certified> {
   const keys = await createKeys()
+  const isCa = true
+  const intermediateCasMax = 0
+
   const certificate = await X509CertificateGenerator.createSelfSigned({
-    // Clients find a CA by its name, so each needs its own.
+    // Clients find a CA by its name, so the name must be unique.
     name: [{ CN: [`Quorate CA ${randomBytes(4).toString('hex')}`] }],
     keys,
     signingAlgorithm: algorithm,
-    notBefore: always,
-    notAfter: never,
+    notBefore: distantPast,
+    notAfter: noExpiry,
     extensions: [
-      new BasicConstraintsExtension(true, 0, true),
-      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+      new BasicConstraintsExtension(isCa, intermediateCasMax, critical),
+      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, critical),
       await SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   })
+
   return { cert: formatCertificate(certificate), key: formatKey(keys.privateKey) }
 }
 
@@ -76,7 +86,7 @@ export async function certifyNode(
   const cert = await issue(ca, {
     name: `Quorate node ${nodeid}`,
     publicKey: await PublicKey.create(keys.publicKey),
-    notBefore: new Date(Date.now() - skewMs),
+    notBefore: new Date(Date.now() - clockSkewMs),
     notAfter: new Date(Date.now() + nodeTtlMs),
     extensions: [
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth]),
@@ -85,6 +95,7 @@ export async function certifyNode(
       ),
     ],
   })
+
   return { cert, key: formatKey(keys.privateKey) }
 }
 
@@ -99,11 +110,13 @@ export function certifyClient(
   publicKey: KeyObject,
   expiresAtMs: number | null,
 ): Promise<string> {
+  const notAfterMs = Math.min(expiresAtMs ?? Number.POSITIVE_INFINITY, noExpiry.getTime())
+
   return issue(ca, {
     name,
     publicKey: new PublicKey(publicKey.export({ type: 'spki', format: 'pem' })),
-    notBefore: always,
-    notAfter: new Date(Math.min(expiresAtMs ?? Number.POSITIVE_INFINITY, never.getTime())),
+    notBefore: distantPast,
+    notAfter: new Date(notAfterMs),
     extensions: [new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth])],
   })
 }
@@ -116,28 +129,35 @@ interface Subject {
   readonly extensions: readonly Extension[]
 }
 
+/** Signs a leaf certificate with the CA's key, and returns it in PEM. */
 async function issue(ca: Certified, { name, extensions, ...subject }: Subject): Promise<string> {
   const issuer = new X509Certificate(ca.cert)
   const key = createPrivateKey(ca.key).export({ type: 'pkcs8', format: 'der' })
+  const isExtractable = false
+  const isCa = false
+
   const certificate = await X509CertificateGenerator.create({
     ...subject,
     subject: [{ CN: [name] }],
     issuer: issuer.subjectName,
-    signingKey: await webcrypto.subtle.importKey('pkcs8', key, algorithm, false, ['sign']),
+    signingKey: await webcrypto.subtle.importKey('pkcs8', key, algorithm, isExtractable, ['sign']),
     signingAlgorithm: algorithm,
     extensions: [
-      new BasicConstraintsExtension(false, undefined, true),
-      new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
+      new BasicConstraintsExtension(isCa, undefined, critical),
+      new KeyUsagesExtension(KeyUsageFlags.digitalSignature, critical),
       await SubjectKeyIdentifierExtension.create(subject.publicKey),
       await AuthorityKeyIdentifierExtension.create(issuer.publicKey),
       ...extensions,
     ],
   })
+
   return formatCertificate(certificate)
 }
 
-const createKeys = (): Promise<webcrypto.CryptoKeyPair> =>
-  webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
+function createKeys(): Promise<webcrypto.CryptoKeyPair> {
+  const isExtractable = true
+  return webcrypto.subtle.generateKey(algorithm, isExtractable, ['sign', 'verify'])
+}
 
 const formatCertificate = (certificate: X509Certificate): string => `${certificate.toString('pem')}\n`
 

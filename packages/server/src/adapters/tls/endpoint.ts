@@ -1,28 +1,33 @@
-// Decides where a node listens, with which certificate, and which URL it advertises. All three follow the
-// group's CA as this replica knows it. So they need no restart, and no majority.
+// Decides where a node listens, which certificate it presents, and which URL it advertises.
+//
+// By default, a node serves plain HTTP on the loopback address. Once the group has a CA, the node issues
+// itself a certificate and listens on all addresses. The endpoint follows the local replica's copy of the CA,
+// so this switch needs neither a restart nor a majority.
 
 import { hostname } from 'node:os'
 import type { Replica } from '@quorate/core'
 import type { Log } from '../../overload/log-limits.ts'
-import { isWildcard, urlOf } from '../http/listen.ts'
+import { formatServerUrl, isWildcard } from '../http/listen.ts'
 import type { Port } from '../http/port.ts'
 import { findCa, loadCertificates } from './ca.ts'
 import type { Certified } from './certificates.ts'
 import type { Tls, TlsPair } from './files.ts'
 import { listNames } from './names.ts'
 
-/** Settings that say how clients reach a node. */
+/** Settings that control how clients reach a node. */
 export interface EndpointOptions {
   /**
    * A certificate and a key from your own CA. Default: the node certifies itself once the group has a
    * CA, and speaks plain HTTP until then.
    */
   readonly tls?: Tls | null
+
   /**
    * URL of this node for clients on other hosts; `null` if they cannot reach it. Default: the URL at which it
    * listens.
    */
   readonly advertise?: string | null | undefined
+
   /**
    * Addresses of this host, for its certificate. The first is in the URL of a node that listens on all
    * addresses. Default: those of its links in the node list, or else the host name.
@@ -32,61 +37,81 @@ export interface EndpointOptions {
 
 interface Settings extends EndpointOptions {
   readonly allowedHosts: readonly string[]
+
   /**
    * Whether the node admits clients without a token. It then never opens its port to the network
    * automatically.
    */
   readonly insecure: boolean
+
   readonly log: Log
+
   /** Returns the addresses of this node in the current node list. A reload can add a link. */
   listLinkAddresses(): readonly string[]
+
   /** Receives the URL for clients on other hosts whenever it may have changed. */
-  advertised(url: string | null): void
+  onAdvertisedUrl(url: string | null): void
 }
 
 /**
- * How often a node looks whether its certificate is old or lacks an address, such as one that Pacemaker has
- * moved.
+ * How often to check whether the certificate is due for renewal or lacks an address, such as one that
+ * Pacemaker has moved to this host.
  */
-const lookIntervalMs = 5_000
+const updateIntervalMs = 5_000
 
 /** Age at which a node replaces its certificate: a third of its TTL. */
-const renewalMs = 30 * 86_400_000
+const renewalAgeMs = 30 * 86_400_000
 
 const loopback = '127.0.0.1'
 
-interface Issued {
+interface IssuedCertificate {
   readonly pair: Certified
-  /** The CA and the names. */
-  readonly basis: string
-  readonly atMs: number
+
+  /** Changes whenever the CA or the node's names do. */
+  readonly cacheKey: string
+
+  readonly issuedAtMs: number
 }
 
 export class Endpoint {
   readonly #replica: Replica
   readonly #port: Port
   readonly #settings: Settings
-  readonly #ends: readonly (() => void)[]
+  readonly #cleanups: readonly (() => void)[]
+
   /** The address that the operator has chosen. */
-  #host: string | undefined
+  #configuredHost: string | undefined
+
   /** Where the port listens; `null` until it does. A `host` of `null` stands for all addresses. */
   #bound: { readonly host: string | null; readonly port: number } | null = null
-  #issued: Issued | null = null
-  #inUse: { readonly pair: TlsPair | null; readonly ca: string | undefined } = { pair: null, ca: undefined }
+
+  #issued: IssuedCertificate | null = null
+
+  /** The certificate and client CA that the port currently uses. */
+  #installed: { readonly pair: TlsPair | null; readonly ca: string | undefined } = {
+    pair: null,
+    ca: undefined,
+  }
+
   #problem: string | null = null
-  #updated: Promise<void> = Promise.resolve()
+
+  /** Each update is chained to this promise, so that updates never overlap. */
+  #lastUpdate: Promise<void> = Promise.resolve()
+
   #isClosed = false
 
   constructor(replica: Replica, port: Port, settings: Settings) {
     this.#replica = replica
     this.#port = port
     this.#settings = settings
+
     const update = (): void => {
       if (this.#bound !== null) void this.update()
     }
-    const timer = setInterval(update, lookIntervalMs).unref()
+    const timer = setInterval(update, updateIntervalMs).unref()
     settings.tls?.on('change', update)
-    this.#ends = [
+
+    this.#cleanups = [
       () => clearInterval(timer),
       () => settings.tls?.off('change', update),
       replica.on('metadata', update),
@@ -110,108 +135,143 @@ export class Endpoint {
 
   /** URL at which the node listens; `null` until it does. */
   get url(): string | null {
-    return this.#bound && this.#formatUrl(this.#bound.host ?? this.#address, this.#bound.port)
+    if (this.#bound === null) return null
+    return this.#formatUrl(this.#bound.host ?? this.#primaryAddress, this.#bound.port)
   }
 
   /** URL for clients on other hosts; `null` if they cannot reach this node. */
   get advertisedUrl(): string | null {
     const { advertise } = this.#settings
     if (advertise !== undefined) return advertise
-    if (this.#bound === null || (this.#host === undefined && this.#bound.host !== null)) return null
+    if (this.#bound === null) return null
+
     const { host, port } = this.#bound
-    const url = this.#formatUrl(host === null || isWildcard(host) ? this.#address : host, port)
+    const isDefaultLoopback = this.#configuredHost === undefined && host !== null
+    if (isDefaultLoopback) return null
+
+    const listensEverywhere = host === null || isWildcard(host)
+    const url = this.#formatUrl(listensEverywhere ? this.#primaryAddress : host, port)
+
     // An address with a zone, such as fe80::1%eth0, has no URL.
     return URL.canParse(url) ? url : null
   }
 
-  /** Why the last update has failed; `null` if it has succeeded. */
+  /** The reason why the last update failed, or `null` if it succeeded. */
   get problem(): string | null {
     return this.#problem
   }
 
   /** See `OpenNode.listen`. */
   async listen(port: number, host: string | undefined): Promise<string> {
-    this.#host = host
+    this.#configuredHost = host
+
+    // Install the certificate before the first client can connect.
     await this.update()
-    this.#bound = { host: host ?? loopback, port: await this.#port.listen(port, host ?? loopback) }
+
+    const initialHost = host ?? loopback
+    const boundPort = await this.#port.listen(port, initialHost)
+    this.#bound = { host: initialHost, port: boundPort }
+
+    // Now that the port is bound, it may have to move from loopback to all addresses.
     await this.update()
     return this.url as string
   }
 
   /** Brings the port up to date. Never rejects: it logs a failure, sets `problem`, and tries again later. */
   update(): Promise<void> {
-    this.#updated = this.#updated.then(async () => {
+    this.#lastUpdate = this.#lastUpdate.then(async () => {
       try {
         const ca = findCa(this.#replica)
-        await this.#secure(ca)
-        await this.#move(this.#host ?? (ca && !this.#settings.insecure ? null : loopback))
+        await this.#installCertificate(ca)
+        await this.#rebind(this.#chooseHost(ca))
         this.#problem = null
       } catch (error) {
         const problem = `This node cannot offer TLS to the network, and keeps trying: ${(error as Error).message}`
         if (problem !== this.#problem && !this.#isClosed) this.#settings.log.error(problem)
         this.#problem = problem
       }
-      this.#settings.advertised(this.advertisedUrl)
+
+      this.#settings.onAdvertisedUrl(this.advertisedUrl)
     })
-    return this.#updated
+    return this.#lastUpdate
   }
 
-  /** Ends the updates. The port stays as it is. */
+  /** Stops the updates. The port stays as it is. */
   close(): void {
     this.#isClosed = true
-    for (const end of this.#ends) end()
+    for (const cleanUp of this.#cleanups) cleanUp()
   }
 
-  async #secure(ca: Certified | undefined): Promise<void> {
-    const pair = this.#settings.tls?.pair ?? (ca === undefined ? null : await this.#certify(ca))
-    if (pair === this.#inUse.pair && ca?.cert === this.#inUse.ca) return
+  /** Returns the address to listen on, or `null` for all addresses. */
+  #chooseHost(ca: Certified | undefined): string | null {
+    const mayServeNetwork = ca !== undefined && !this.#settings.insecure
+    const defaultHost = mayServeNetwork ? null : loopback
+    return this.#configuredHost ?? defaultHost
+  }
+
+  async #installCertificate(ca: Certified | undefined): Promise<void> {
+    // The operator's certificate takes precedence over one from the group's CA.
+    let pair = this.#settings.tls?.pair ?? null
+    if (pair === null && ca !== undefined) pair = await this.#ensureCertificate(ca)
+    if (pair === this.#installed.pair && ca?.cert === this.#installed.ca) return
+
     this.#port.secure(pair, ca?.cert)
-    this.#inUse = { pair, ca: ca?.cert }
+    this.#installed = { pair, ca: ca?.cert }
   }
 
-  /** Returns the node's certificate, which it first renews if necessary. Its key never leaves the process. */
-  async #certify(ca: Certified): Promise<Certified> {
+  /** Returns the node's certificate, renewing it first if necessary. Its key never leaves the process. */
+  async #ensureCertificate(ca: Certified): Promise<Certified> {
     const { allowedHosts, advertise, log } = this.#settings
-    const advertised = advertise && URL.canParse(advertise) ? [new URL(advertise).hostname] : []
-    const names = listNames([...this.#addresses, ...allowedHosts, ...advertised, this.#host ?? loopback])
-    const basis = [ca.cert, ...names].join()
-    if (this.#issued?.basis === basis) {
+    const advertisedHosts = advertise && URL.canParse(advertise) ? [new URL(advertise).hostname] : []
+    const names = listNames([
+      ...this.#addresses,
+      ...allowedHosts,
+      ...advertisedHosts,
+      this.#configuredHost ?? loopback,
+    ])
+
+    const cacheKey = [ca.cert, ...names].join()
+    if (this.#issued?.cacheKey === cacheKey) {
       // The age is negative after the clock was set back.
-      const ageMs = Date.now() - this.#issued.atMs
-      if (ageMs >= 0 && ageMs < renewalMs) return this.#issued.pair
+      const ageMs = Date.now() - this.#issued.issuedAtMs
+      if (ageMs >= 0 && ageMs < renewalAgeMs) return this.#issued.pair
     }
+
     const { certifyNode } = await loadCertificates()
-    const atMs = Date.now()
+    const issuedAtMs = Date.now()
     const pair = await certifyNode(ca, this.#replica.status.self.nodeid, names)
-    this.#issued = { pair, basis, atMs }
+    this.#issued = { pair, cacheKey, issuedAtMs }
+
     log.info(`This node has a new certificate for ${names.join(', ')}`)
     return pair
   }
 
-  async #move(host: string | null): Promise<void> {
-    const old = this.#bound
-    if (old === null || old.host === host || this.#isClosed) return
+  /** Moves the listener to `host`, and restores the previous address if that fails. */
+  async #rebind(host: string | null): Promise<void> {
+    const previous = this.#bound
+    if (previous === null || previous.host === host || this.#isClosed) return
+
     try {
-      await this.#port.listen(old.port, host)
+      await this.#port.listen(previous.port, host)
     } catch (error) {
-      await this.#port.listen(old.port, old.host)
+      await this.#port.listen(previous.port, previous.host)
       throw error
     }
-    this.#bound = { host, port: old.port }
-    this.#settings.log.info(
-      `This node now serves ${host === null ? 'other hosts, too' : 'only this host'}: ${this.url}`,
-    )
+
+    this.#bound = { host, port: previous.port }
+    const audience = host === null ? 'other hosts, too' : 'only this host'
+    this.#settings.log.info(`This node now serves ${audience}: ${this.url}`)
   }
 
   get #addresses(): readonly string[] {
     return this.#settings.addresses ?? this.#settings.listLinkAddresses()
   }
 
-  get #address(): string {
+  get #primaryAddress(): string {
     return this.#addresses[0] ?? hostname()
   }
 
   #formatUrl(host: string, port: number): string {
-    return urlOf(this.isSecure ? 'https' : 'http', host, port)
+    return formatServerUrl(this.isSecure ? 'https' : 'http', host, port)
   }
 }

@@ -1,4 +1,5 @@
-// A certificate and a key from a CA of the operator. They can be renewed while the service runs.
+// Loads a certificate and key that the operator provides as files, in place of one from the group's CA. The
+// files can be replaced and reloaded while the service runs.
 
 import { X509Certificate } from 'node:crypto'
 import { EventEmitter } from 'node:events'
@@ -15,56 +16,59 @@ export interface TlsPaths {
   readonly key: string
 }
 
-/** Reads certificate and key from their files. Emits `change` after a reload. */
+/** Holds the last usable certificate and key. Emits `change` after a successful reload. */
 export class Tls extends EventEmitter<{ change: [TlsPair] }> {
   readonly #paths: TlsPaths
   #pair: TlsPair
   #problem: string | null = null
 
   /**
-   * Accepts a certificate that is not valid at this time, because the group needs the node's vote.
+   * Unlike `reload`, this accepts a certificate that has expired or is not valid yet, because the group needs
+   * the node to start and vote.
    *
-   * @throws {Error} a file cannot be read, the key does not belong to the certificate, or a server cannot use
-   * them
+   * @throws {Error} if a file is unreadable, the key does not match, or the pair is unsuitable for a server
    */
   constructor(paths: TlsPaths) {
     super()
     this.#paths = paths
-    this.#pair = read(paths, [checkPurpose])
+    this.#pair = readPair(paths, [checkPurpose])
   }
 
   get pair(): TlsPair {
     return this.#pair
   }
 
-  /** Why the last reload has failed; `null` if it has succeeded. */
+  /** The reason why the last reload failed, or `null` if it succeeded. */
   get problem(): string | null {
     return this.#problem
   }
 
   /**
-   * Reads the files again.
+   * Reads the files again. If that fails, the old pair stays in use.
    *
-   * @throws {Error} as the constructor, or the certificate is not valid at this time. The old pair stays in
-   * use
+   * @throws {Error} for the same reasons as the constructor, or if the certificate is not currently valid
    */
   reload(): void {
     try {
-      this.#pair = read(this.#paths, [checkPurpose, checkDates])
+      this.#pair = readPair(this.#paths, [checkPurpose, checkDates])
       this.#problem = null
     } catch (cause) {
       this.#problem = `${(cause as Error).message}. The old certificate stays in use`
       throw new Error(this.#problem, { cause })
     }
+
     this.emit('change', this.#pair)
   }
 }
 
-function read(paths: TlsPaths, checks: readonly ((certificate: X509Certificate) => void)[]): TlsPair {
+function readPair(paths: TlsPaths, checks: readonly ((certificate: X509Certificate) => void)[]): TlsPair {
   try {
     const pair = { cert: readFileSync(paths.cert), key: readFileSync(paths.key) }
+
+    // This throws if the key does not match the certificate.
     createPairContext(pair)
     for (const check of checks) check(new X509Certificate(pair.cert))
+
     return pair
   } catch (error) {
     const problem = (error as Error).message
@@ -75,15 +79,18 @@ function read(paths: TlsPaths, checks: readonly ((certificate: X509Certificate) 
 }
 
 /** The key types and curves with which TLS 1.3 can sign. */
-const keyKinds = ['rsa', 'rsa-pss', 'prime256v1', 'secp384r1', 'secp521r1', 'ed25519', 'ed448']
+const supportedKeyKinds = ['rsa', 'rsa-pss', 'prime256v1', 'secp384r1', 'secp521r1', 'ed25519', 'ed448']
 
 /** OID of the extended key usage `serverAuth`. */
 const serverAuth = '1.3.6.1.5.5.7.3.1'
 
 function checkPurpose({ publicKey, keyUsage }: X509Certificate): void {
   const kind = `${publicKey.asymmetricKeyDetails?.namedCurve ?? publicKey.asymmetricKeyType}`
-  if (!keyKinds.includes(kind)) throw new Error(`the key must be one of ${keyKinds.join(', ')} (got ${kind})`)
-  // Without the extension, a certificate has all purposes.
+  if (!supportedKeyKinds.includes(kind)) {
+    throw new Error(`the key must be one of ${supportedKeyKinds.join(', ')} (got ${kind})`)
+  }
+
+  // Without the extension, a certificate is valid for any purpose.
   if (keyUsage?.includes(serverAuth) === false) {
     throw new Error(`the extended key usage must include serverAuth (got ${keyUsage.join(', ')})`)
   }

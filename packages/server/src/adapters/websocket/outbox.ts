@@ -1,8 +1,11 @@
-// Sends a node's messages on one WebSocket. Those of one turn of the event loop share a frame.
+// Sends the node's messages on one WebSocket, batching those from one turn of the event loop into a frame.
 //
-// Short messages go first. Long responses and streams take turns with their parts, and only a small window of
-// these is on the way. Otherwise, the renewal of a lock would wait behind the megabytes that kernels and
-// proxies buffer.
+// Short messages go first. Long responses and streams are split into parts and served round-robin, and only a
+// small window of parts may be in flight. Otherwise, a lock renewal would wait behind the megabytes that
+// kernels and proxies buffer.
+//
+// To learn what has arrived, the outbox sends pings that carry the total length of all parts so far. The
+// client echoes that number in its pong, which advances the window.
 
 import { messageSeparator } from '@quorate/client/internal'
 import type { WebSocket } from 'ws'
@@ -11,32 +14,40 @@ import type { PacedSocket } from '../../overload/paced-socket.ts'
 
 /** A long response, or a stream. */
 export interface PartSource {
-  /** Returns the next message; `null` if there is none at present. */
+  /** Returns the next message; `null` if there is none right now. */
   nextPart(): string | null
 }
 
 /**
- * Characters of parts in one frame, and those on the way. The pong to a ping after them confirms their
- * arrival.
+ * Once this many characters of parts have been added since the last ping, the frame is sent, followed by a
+ * ping.
  */
-const partLengths = { frame: 64 * 1024, window: 256 * 1024 }
+const lengthPerPing = 64 * 1024
+
+/** No more parts are sent while this many characters of them are unconfirmed. */
+const windowLength = 256 * 1024
 
 export class Outbox {
-  /**
-   * True while the node does not read this connection, and so sees no pongs. Only TCP then limits the parts.
-   */
+  /** True while the node cannot see pongs because it is not reading. Only TCP then limits the parts. */
   ignoresWindow = false
+
   readonly #webSocket: WebSocket
   readonly #socket: PacedSocket
   readonly #scheduler: FairScheduler
   readonly #onChange: () => void
   readonly #sources = new Set<PartSource>()
+
   #frame = ''
-  #isFlushDue = false
-  /**
-   * Total length of the parts so far, at the last ping, and at the last ping that the client has received.
-   */
-  readonly #parts = { sent: 0, pinged: 0, confirmed: 0 }
+  #isFlushScheduled = false
+
+  /** Total length of all parts sent so far. */
+  #sentLength = 0
+
+  /** The value of `#sentLength` at the last ping. */
+  #pingedLength = 0
+
+  /** The highest length that the client has echoed. */
+  #confirmedLength = 0
 
   /** @param onChange called after each attempt to send a frame */
   constructor(webSocket: WebSocket, socket: PacedSocket, scheduler: FairScheduler, onChange: () => void) {
@@ -44,15 +55,19 @@ export class Outbox {
     this.#socket = socket
     this.#scheduler = scheduler
     this.#onChange = onChange
+
     socket.on('drain', () => this.#flushSoon())
-    webSocket.on('ping', (data) => socket.writableNeedDrain || webSocket.pong(data))
+    webSocket.on('ping', (data) => {
+      if (!socket.writableNeedDrain) webSocket.pong(data)
+    })
     webSocket.on('pong', (data) => {
-      this.#parts.confirmed = Math.max(this.#parts.confirmed, Number(`${data}`) || 0)
+      const echoedLength = Number(data.toString()) || 0
+      this.#confirmedLength = Math.max(this.#confirmedLength, echoedLength)
       this.#flushSoon()
     })
   }
 
-  /** Characters of the short messages that wait. */
+  /** Total length of the short messages that are waiting to be sent. */
   get length(): number {
     return this.#frame.length
   }
@@ -62,7 +77,7 @@ export class Outbox {
     this.#flushSoon()
   }
 
-  /** Sends the parts that a source has. Call it again when the source has new ones. */
+  /** Sends a source's parts until it runs out. Add the source again when it has more. */
   add(source: PartSource): void {
     this.#sources.add(source)
     this.#flushSoon()
@@ -73,49 +88,64 @@ export class Outbox {
   }
 
   ping(): void {
-    this.#parts.pinged = this.#parts.sent
-    this.#webSocket.ping(`${this.#parts.sent}`)
+    this.#pingedLength = this.#sentLength
+    this.#webSocket.ping(`${this.#sentLength}`)
   }
 
   #append(message: string): void {
     this.#frame = this.#frame === '' ? message : this.#frame + messageSeparator + message
   }
 
-  get #hasParts(): boolean {
-    const { sent, confirmed } = this.#parts
-    return this.#sources.size > 0 && (this.ignoresWindow || sent - confirmed < partLengths.window)
+  get #canSendParts(): boolean {
+    const inFlightLength = this.#sentLength - this.#confirmedLength
+    return this.#sources.size > 0 && (this.ignoresWindow || inFlightLength < windowLength)
+  }
+
+  get #isPingDue(): boolean {
+    return this.#sentLength - this.#pingedLength >= lengthPerPing
   }
 
   #flushSoon(): void {
-    if (this.#isFlushDue) return
-    this.#isFlushDue = true
-    setImmediate(this.#awaitTurn)
+    if (this.#isFlushScheduled) return
+
+    this.#isFlushScheduled = true
+    setImmediate(this.#startFlush)
   }
 
-  readonly #awaitTurn = (): void =>
-    this.#hasParts ? this.#scheduler.run(this.#socket.client, 'send', this.#flush) : this.#flush()
+  /** Only a frame with parts has to wait for the client's turn in the scheduler. */
+  readonly #startFlush = (): void => {
+    if (this.#canSendParts) {
+      this.#scheduler.run(this.#socket.client, 'send', this.#flush)
+    } else {
+      this.#flush()
+    }
+  }
 
   readonly #flush = (): void => {
     const isWritable = !this.#socket.writableNeedDrain && !this.#socket.destroyed
     if (isWritable) this.#sendFrame()
-    this.#isFlushDue = false
-    if (isWritable && this.#hasParts) this.#flushSoon()
+
+    this.#isFlushScheduled = false
+    if (isWritable && this.#canSendParts) this.#flushSoon()
     this.#onChange()
   }
 
   #sendFrame(): void {
-    const parts = this.#parts
+    // Deleting and re-adding a source moves it to the end of the set, where this loop visits it again.
     for (const source of this.#sources) {
-      if (!this.#hasParts || parts.sent - parts.pinged >= partLengths.frame) break
+      if (!this.#canSendParts || this.#isPingDue) break
+
       this.#sources.delete(source)
       const part = source.nextPart()
       if (part === null) continue
+
       this.#sources.add(source)
       this.#append(part)
-      parts.sent += part.length
+      this.#sentLength += part.length
     }
+
     if (this.#frame !== '') this.#webSocket.send(this.#frame)
     this.#frame = ''
-    if (parts.sent - parts.pinged >= partLengths.frame) this.ping()
+    if (this.#isPingDue) this.ping()
   }
 }

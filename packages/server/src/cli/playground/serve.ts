@@ -11,7 +11,7 @@ import type { Logger } from 'pino'
 import { z } from 'zod'
 import { generateToken } from '../../access/tokens.ts'
 import { listen } from '../../adapters/http/listen.ts'
-import { pageRoutes } from '../../adapters/http/page.ts'
+import { addPageRoutes } from '../../adapters/http/page.ts'
 import type { Routes } from '../../adapters/http/schemas.ts'
 import { RequestError } from '../../errors.ts'
 import { actions, nodeids, Playground, type TourStep } from './playground.ts'
@@ -20,19 +20,26 @@ import type { Stage } from './stage.ts'
 export interface PlaygroundOptions {
   /** Starts the nodes. They must accept requests from the page at this URL. */
   openStage(playgroundUrl: string): Promise<Stage>
+
   /**
    * Port of the first node. The playground listens on 127.0.0.1, after the three nodes. 0 stands for any free
    * port.
    */
   readonly port: number
+
   readonly log: Logger
+
   /** The token of nodes that keep their data. Default: a new one. */
   readonly savedToken?: string | undefined
+
   /** Stops the playground. */
   readonly signal: AbortSignal
+
   /** Returns shell commands to print. */
   readonly examples?: ((urls: readonly string[], token: string) => readonly string[]) | undefined
+
   readonly tour?: readonly TourStep[]
+
   /** Uses the nodes until the signal fires. If it fails, the playground stops. */
   load?(urls: readonly string[], token: string, signal: AbortSignal): Promise<void>
 }
@@ -89,7 +96,7 @@ function addRoutes(app: Routes, token: string, playground: () => Playground): vo
     const { status = error.statusCode ?? 500, code, message } = error
     return reply.code(status).send({ error: { code, message } })
   })
-  pageRoutes(app, async () => nameNodes(await loadPageFiles(), listUrls(playground())))
+  addPageRoutes(app, async () => nameNodes(await loadPageFiles(), listUrls(playground())))
 
   // Neither other users of this host nor foreign pages know the token. `EventSource` cannot send it in a
   // header.
