@@ -1,4 +1,5 @@
-// Exports of `@quorate/locks/internal`: what only our own packages need. Any release may change them.
+// The entry point `@quorate/locks/internal`, which is only for Quorate's own packages. Any release may change
+// it.
 
 export type { LockReplica } from './machine/machine.ts'
 export { lockName } from './machine/names.ts'

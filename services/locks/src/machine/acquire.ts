@@ -1,9 +1,11 @@
-// The commands with which a client acquires and releases locks, and the status of its requests.
+// The commands that acquire and release locks. A request lists one or more wants, each of which names a lock
+// and a mode. It is granted all of them together, either immediately or after waiting in the locks' queues
+// (see grant.ts).
 
-import { allowNodeGrowth, bytesOfRequest, checkBytes, countWork, hasBudget } from './budgets.ts'
+import { allowNodeGrowth, checkBytes, countWork, estimateRequestBytes, hasBudget } from './budgets.ts'
 import { type Cycle, findCycle } from './deadlock.ts'
 import type { LockContext } from './events.ts'
-import { drop, grant, grantNext, isExpired, isGrantable, reentered, waitTimer } from './grant.ts'
+import { dropWaiter, findReentryToken, grant, grantNext, isExpired, isGrantable, waitTimer } from './grant.ts'
 import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
 import {
   countRequests,
@@ -13,10 +15,11 @@ import {
   type Session,
   type Want,
 } from './state.ts'
-import { checkKind, type Draft, enqueue, holdOf, lockOf, unhold } from './tables.ts'
+import { checkKind, type Draft, enqueue, findHold, lockOf, removeHolder } from './tables.ts'
 
 /** Maximum number of locks in one request, so that no request takes long to apply. */
 const wantsMax = 64
+
 const waitMsMax = 365 * 24 * 3_600_000
 
 /**
@@ -28,21 +31,27 @@ const waitMsMax = 365 * 24 * 3_600_000
  */
 export interface RequestName {
   readonly session: string
+
   /** Chosen by the client. A command sent again under the same id is the same request. */
   readonly id: string
+
   /** Default: 0. */
   readonly generation?: number
 }
 
 export interface AcquireInput extends RequestName {
   readonly owner: string
+
   /** Locks to acquire in one step: the request gets all of them or none. */
   readonly wants: readonly Want[]
-  /** Longest wait in milliseconds; 0 does not wait, `null` waits without limit. */
+
+  /** Maximum time to wait. 0 does not wait, and `null` waits indefinitely. */
   readonly waitMs: number | null
+
   readonly reentrant: boolean
   readonly detectDeadlock: boolean
-  /** Text that describes the holder to others, such as its address. */
+
+  /** Describes the holder to others, such as its address. */
   readonly value: string | null
 }
 
@@ -56,79 +65,108 @@ export type RequestStatus =
   | { readonly status: 'none' }
 
 /**
- * The request would close a cycle of waits, and is rejected. `acquire` returns this as a result: a rejection
- * would undo all changes of the command, even the count of the work that the search for cycles has done.
+ * The result of a request that would deadlock. `acquire` returns this instead of throwing a rejection, which
+ * would roll back the whole command, including the work that the deadlock search has charged to its budget.
  */
 export interface Deadlock {
   readonly status: 'deadlock'
   readonly cycle: Cycle
 }
 
+/**
+ * Grants a request if its locks are available. Otherwise queues it, unless it must not wait or would
+ * deadlock.
+ */
 export function acquire(state: Draft, input: AcquireInput, ctx: LockContext): RequestStatus | Deadlock {
-  const session = checkSession(state, input.session, ctx)
-  checkGeneration(state, input)
+  const session = requireSession(state, input.session, ctx)
+  advanceGeneration(state, input)
   checkInput(input)
-  checkSame(state, input)
-  const before = statusOf(state, input)
-  if (before.status !== 'none') return before
-  const request = makeRequest(state, input, ctx)
-  checkBounds(state, session, request, ctx)
+  checkIdReuse(state, input)
+
+  // A retried command reports the status of the existing request.
+  const existing = statusOf(state, input)
+  if (existing.status !== 'none') return existing
+
+  const request = createRequest(state, input, ctx)
+  checkRequestLimits(state, session, request, ctx)
   allowNodeGrowth(session.client, ctx)
-  for (const want of request.wants) checkWant(state, request, want)
-  if (isGrantable(state, request, ctx.now)) return { status: 'granted', tokens: grant(state, ctx, request) }
+  for (const want of request.wants) checkCompatible(state, request, want)
+
+  if (isGrantable(state, request, ctx.now)) {
+    const tokens = grant(state, ctx, request)
+    return { status: 'granted', tokens }
+  }
   if (input.waitMs === 0) return { status: 'none' }
-  return wait(state, ctx, request, input)
+  return startWaiting(state, ctx, request, input)
 }
 
 /** Returns whether a request holds its locks, waits for them, or does not exist. */
 export function statusOf(state: ReadonlyLockState, { session, id }: RequestName): RequestStatus {
   const request = state.requests.get(requestKey(session, id))
   if (request === undefined) return { status: 'none' }
+
   const { tokens, wants } = request
   if (tokens !== null) return { status: 'granted', tokens }
-  return { status: 'waiting', others: Math.max(...wants.map(({ lock }) => lockOf(state, lock).waiters - 1)) }
+
+  const queueLengths = wants.map(({ lock }) => lockOf(state, lock).waiters)
+  return { status: 'waiting', others: Math.max(...queueLengths) - 1 }
 }
 
-/** Releases what the request holds, or ends its wait. Returns whether it held its locks. */
+/** Releases what the request holds, or cancels its wait. Returns whether it held its locks. */
 export function release(state: Draft, name: RequestName, ctx: LockContext): { readonly released: boolean } {
   if (isExpired(state, name.session, ctx)) return { released: false }
-  checkGeneration(state, name)
+  advanceGeneration(state, name)
+
   const request = state.requests.get(requestKey(name.session, name.id))
   if (request === undefined) return { released: false }
+
   // The next holders may take more memory than this request frees.
   ctx.allowGrowth()
-  if (request.tokens === null) drop(state, ctx, request, 'cancelled')
-  else unhold(state, request)
+
+  const wasGranted = request.tokens !== null
+  if (wasGranted) {
+    removeHolder(state, request)
+  } else {
+    dropWaiter(state, ctx, request, 'cancelled')
+  }
+
   grantNext(state, ctx, locksOf(request))
-  return { released: request.tokens !== null }
+  return { released: wasGranted }
 }
 
-/** Ends a wait that has timed out. Called by the timer of the wait. */
+/** Timer that drops a request whose wait has timed out. */
 export function giveUp(state: Draft, { session, id }: RequestName, ctx: LockContext): void {
   const request = state.requests.get(requestKey(session, id))
   if (request === undefined || request.tokens !== null) return
+
   if (!hasBudget(state, ctx, 'served')) {
     ctx.schedule(waitTimer(request), { afterMs: 0 }, 'giveUp', { session, id })
     return
   }
+
   countWork(state, ctx, 'served', request.wants.length)
-  drop(state, ctx, request, 'timeout')
+  dropWaiter(state, ctx, request, 'timeout')
   grantNext(state, ctx, locksOf(request))
 }
 
 export const locksOf = ({ wants }: Request): string[] => wants.map(({ lock }) => lock)
 
-/** @throws {Rejection} `session-ended`: the session does not exist or has expired */
-export function checkSession(state: Draft, id: string, ctx: LockContext): Session {
+/** @throws {Rejection} `session-ended` if the session does not exist or has expired */
+export function requireSession(state: Draft, id: string, ctx: LockContext): Session {
   const session = typeof id === 'string' ? state.sessions.get(id) : undefined
   if (session !== undefined && !isExpired(state, id, ctx)) return session
   return reject('session-ended', 'The session has ended and has lost all its locks: open another one')
 }
 
-/** @throws {Rejection} `superseded`: the client has continued with a higher generation */
-export function checkGeneration({ sessions }: Draft, { session: id, generation = 0 }: RequestName): void {
+/**
+ * Raises the session's generation to that of the command. See `RequestName`.
+ *
+ * @throws {Rejection} `superseded` if the client has already moved on to a higher generation
+ */
+export function advanceGeneration({ sessions }: Draft, { session: id, generation = 0 }: RequestName): void {
   const session = sessions.get(id)
   if (session === undefined || session.generation === generation) return
+
   if (!Number.isSafeInteger(generation) || generation < 0) {
     reject('bad-request', `generation must be a whole number of at least 0 (got ${generation})`)
   }
@@ -137,42 +175,48 @@ export function checkGeneration({ sessions }: Draft, { session: id, generation =
       generation: session.generation,
     })
   }
+
   sessions.set(id, { ...session, generation })
 }
 
-/**
- * Rejects an id that is in use for another request. Otherwise the client would get the response to the old
- * request.
- */
-function checkSame({ requests }: Draft, { session, id, owner, wants }: AcquireInput): void {
-  const sent = requests.get(requestKey(session, id))
-  if (sent === undefined) return
-  const isSame =
-    sent.wants.length === wants.length && sent.wants.every((want, at) => isSameWant(want, wants[at]))
-  if (isSame && sent.owner === owner) return
+/** Rejects an id that belongs to a different request, whose status the client would otherwise receive. */
+function checkIdReuse({ requests }: Draft, { session, id, owner, wants }: AcquireInput): void {
+  const existing = requests.get(requestKey(session, id))
+  if (existing === undefined) return
+
+  const hasSameWants =
+    existing.wants.length === wants.length &&
+    existing.wants.every((want, index) => isSameWant(want, wants[index]))
+  if (hasSameWants && existing.owner === owner) return
+
   reject('bad-request', `The session already uses the id '${id}' for another request: choose a new id`)
 }
 
 const isSameWant = (a: Want, b?: Want): boolean =>
-  a.mode === b?.mode && a.lock === b.lock && sizeOf(a) === sizeOf(b)
+  a.mode === b?.mode && a.lock === b.lock && formatPermits(a) === formatPermits(b)
 
-const sizeOf = (want: Want): string => (want.mode === 'permits' ? `${want.count} of ${want.of}` : '')
+const formatPermits = (want: Want): string => (want.mode === 'permits' ? `${want.count} of ${want.of}` : '')
 
-function makeRequest(
-  state: Draft,
-  { session, id, owner, wants: given, reentrant, value }: AcquireInput,
-  { now: sinceMs }: LockContext,
-): Request {
-  const sequence = state.lastSequence + 1
-  const wants = given.map(knownFields)
-  const isReentrant = reentrant === true
-  const request = { session, id, owner, wants, isReentrant, value, sequence, tokens: null, sinceMs, bytes: 0 }
-  request.bytes = bytesOfRequest(request)
+function createRequest(state: Draft, input: AcquireInput, ctx: LockContext): Request {
+  const request = {
+    session: input.session,
+    id: input.id,
+    owner: input.owner,
+    wants: input.wants.map(copyWant),
+    isReentrant: input.reentrant === true,
+    value: input.value,
+    sequence: state.lastSequence + 1,
+    tokens: null,
+    sinceMs: ctx.now,
+    bytes: 0,
+  }
+
+  request.bytes = estimateRequestBytes(request)
   return request
 }
 
 /** Copies only the known fields. Other fields would use memory for which the client is not charged. */
-const knownFields = (want: Want): Want =>
+const copyWant = (want: Want): Want =>
   want.mode === 'permits'
     ? { mode: want.mode, lock: want.lock, count: want.count, of: want.of }
     : { mode: want.mode, lock: want.lock }
@@ -181,6 +225,7 @@ function checkInput({ id, owner, wants, waitMs, value }: AcquireInput): void {
   checkName('id', id, idLengthMax)
   if (owner !== '') checkName('owner', owner, idLengthMax)
   checkValue(value)
+
   if (wants.length < 1 || wants.length > wantsMax) {
     reject('bad-request', `A request must name 1 to ${wantsMax} locks (got ${wants.length})`)
   }
@@ -189,7 +234,9 @@ function checkInput({ id, owner, wants, waitMs, value }: AcquireInput): void {
     reject('bad-request', 'The request names the same lock twice')
   }
   for (const want of wants) checkMode(want)
-  if (waitMs !== null && !(Number.isSafeInteger(waitMs) && waitMs >= 0 && waitMs <= waitMsMax)) {
+
+  const isValidWait = waitMs === null || (Number.isSafeInteger(waitMs) && waitMs >= 0 && waitMs <= waitMsMax)
+  if (!isValidWait) {
     reject('bad-request', `waitMs must be a whole number from 0 to ${waitMsMax}, or null (got ${waitMs})`)
   }
 }
@@ -199,8 +246,10 @@ function checkMode(want: Want): void {
   if (want.mode !== 'permits') {
     reject('bad-request', 'The mode of a lock must be exclusive, shared or permits')
   }
+
   const { count, of } = want
-  if (!(Number.isSafeInteger(of) && Number.isSafeInteger(count) && 1 <= count && count <= of)) {
+  const areIntegers = Number.isSafeInteger(of) && Number.isSafeInteger(count)
+  if (!areIntegers || count < 1 || count > of) {
     reject(
       'bad-request',
       `'${want.lock}': count and of must be whole numbers, with 1 <= count <= of (got ${count} and ${of})`,
@@ -208,10 +257,11 @@ function checkMode(want: Want): void {
   }
 }
 
-function checkBounds(state: Draft, { client }: Session, request: Request, ctx: LockContext): void {
+function checkRequestLimits(state: Draft, { client }: Session, request: Request, ctx: LockContext): void {
   const { wants } = request
   const { locks } = state
   const { requestsPerSessionMax, locksMax } = state.settings
+
   checkBytes(state, client, request.bytes, ctx)
   if (countRequests(state, request.session) >= requestsPerSessionMax) {
     reject(
@@ -219,17 +269,26 @@ function checkBounds(state: Draft, { client }: Session, request: Request, ctx: L
       `The session already has ${requestsPerSessionMax} requests (requestsPerSessionMax): release some locks first`,
     )
   }
-  const added = wants.filter(({ lock }) => !locks.has(lock)).length
-  if (added > 0 && locks.size + added > locksMax) {
+
+  const newLockCount = wants.filter(({ lock }) => !locks.has(lock)).length
+  if (newLockCount > 0 && locks.size + newLockCount > locksMax) {
     reject('too-many-locks', `${locks.size} of ${locksMax} locks are in use (locksMax): try again later`)
   }
 }
 
-function checkWant(state: Draft, request: Request, want: Want): void {
+/**
+ * Rejects a want that treats the lock as the wrong kind, or would upgrade the owner's shared hold to an
+ * exclusive one.
+ */
+function checkCompatible(state: Draft, request: Request, want: Want): void {
   const lock = lockOf(state, want.lock)
   checkKind(lock, want)
-  if (want.mode !== 'exclusive' || lock.holders === 0 || reentered(state, request, want) !== undefined) return
-  if (holdOf(state, request, want.lock, 'shared')?.want.mode === 'shared') {
+
+  if (want.mode !== 'exclusive' || lock.holders === 0) return
+  if (findReentryToken(state, request, want) !== undefined) return
+
+  const existingHold = findHold(state, request, want.lock, 'shared')
+  if (existingHold?.want.mode === 'shared') {
     reject(
       'upgrade-rejected',
       `This owner holds '${want.lock}' in shared mode. Release it, and then acquire it in exclusive mode. ` +
@@ -239,34 +298,34 @@ function checkWant(state: Draft, request: Request, want: Want): void {
   }
 }
 
-function wait(
+function startWaiting(
   state: Draft,
   ctx: LockContext,
   request: Request,
   input: AcquireInput,
 ): RequestStatus | Deadlock {
-  checkQueues(state, request)
+  checkQueueLimits(state, request)
+
   const cycle = input.detectDeadlock ? findCycle(state, ctx, request) : null
   if (cycle !== null) return { status: 'deadlock', cycle }
+
   enqueue(state, request)
   const { session, id, waitMs } = input
   if (waitMs !== null) ctx.schedule(waitTimer(request), { afterMs: waitMs }, 'giveUp', { session, id })
+
   return statusOf(state, request)
 }
 
-function checkQueues(state: Draft, { wants }: Request): void {
+function checkQueueLimits(state: Draft, { wants }: Request): void {
   const { waitersPerLockMax, waitersMax } = state.settings
+
   for (const { lock } of wants) {
     if (lockOf(state, lock).waiters >= waitersPerLockMax) {
-      reject(
-        'too-many-waiters',
-        `${waitersPerLockMax} requests already wait for '${lock}': try again later`,
-        {
-          lock,
-        },
-      )
+      const message = `${waitersPerLockMax} requests already wait for '${lock}': try again later`
+      reject('too-many-waiters', message, { lock })
     }
   }
+
   if (state.waiting >= waitersMax) {
     reject('too-many-waiters', `${waitersMax} requests already wait in the whole service: try again later`)
   }

@@ -1,10 +1,10 @@
 // Two budgets keep clients from harming the whole group.
 //
-// Memory: the service counts each client's bytes as the group does (R10.11). There is a limit for each
-// client, and one for all together. Otherwise one client could crash all nodes, or leave no room for others.
+// Memory: the service estimates each client's bytes in the same way as the group does (R10.11), and limits
+// them both per client and in total. Otherwise, one client could crash all nodes or leave no room for others.
 //
-// Work: every replica waits while a log entry is applied, so the work of one entry is limited. Timers
-// continue the rest in later entries.
+// Work: a replica can do nothing else while it applies a log entry, so each entry may do only a limited
+// amount of work. Timers continue the rest in later entries.
 
 import { estimateRowBytes, estimateTimerBytes, shareMemory } from '@quorate/core'
 import type { LockContext } from './events.ts'
@@ -12,7 +12,7 @@ import { reject } from './rejections.ts'
 import { defaultSettings } from './settings.ts'
 import {
   type Client,
-  type Effort,
+  type EntryWork,
   holderKey,
   type NamedValue,
   ownerKey,
@@ -20,72 +20,95 @@ import {
   requestKey,
   type Session,
   tokenKey,
-  unused,
+  unusedLock,
 } from './state.ts'
 import type { Draft } from './tables.ts'
 
-/** The part of the group's memory that each client gets by default. */
+/** The fraction of the group's memory that each client gets by default. */
 const clientFraction = 1 / 8
 
-/** Returns the bytes of a blocked lock, with its timer. */
-export const bytesOfDelay = (lock: string, client: string): number =>
-  estimateRowBytes(lock, { ...unused, delayedFor: client }) + estimateTimerBytes(lock, lock)
+/** Estimates the memory of a lock that is blocked by a lock delay, including its timer. */
+export const estimateDelayBytes = (lock: string, client: string): number =>
+  estimateRowBytes(lock, { ...unusedLock, delayedFor: client }) + estimateTimerBytes(lock, lock)
 
-export const bytesOfSession = (id: string, session: Session): number =>
+export const estimateSessionBytes = (id: string, session: Session): number =>
   estimateRowBytes(id, session) + estimateTimerBytes(id, id)
 
-/** Returns the bytes of a named value, and of the record that it keeps for its lock. */
-export const bytesOfValue = (key: string, named: NamedValue): number =>
-  estimateRowBytes(key, named) + estimateRowBytes(key, unused)
+/** Estimates the memory of a named value, including the lock record that it keeps alive. */
+export const estimateValueBytes = (key: string, named: NamedValue): number =>
+  estimateRowBytes(key, named) + estimateRowBytes(key, unusedLock)
 
 /**
- * Returns the bytes of a request, with its rows in all tables. They are the same while it waits and once it
- * is granted, so that no grant can exceed a limit. Each request pays for the records of its locks, although
- * it may share them.
+ * Estimates the memory of a request, including its rows in all tables. The estimate is the same whether the
+ * request is waiting or granted, so that a grant can never exceed a limit. Each request pays in full for its
+ * locks' records, even if it shares them.
  */
-export function bytesOfRequest(request: Request): number {
+export function estimateRequestBytes(request: Request): number {
   const { session, id, wants } = request
   const key = requestKey(session, id)
+
   let bytes =
     estimateRowBytes(key, { ...request, tokens: wants.map(() => 0) }) +
     estimateRowBytes(ownerKey(request), key) +
     estimateTimerBytes(key, key)
+
   for (const want of wants) {
     bytes +=
-      estimateRowBytes(want.lock, unused) +
+      estimateRowBytes(want.lock, unusedLock) +
       estimateRowBytes(holderKey(want, request), key) +
       estimateRowBytes(tokenKey(want.lock, Number.MAX_SAFE_INTEGER), 0)
   }
   return bytes
 }
 
-const nobody: Client = { sessions: 0, bytes: 0 }
+const emptyAccount: Client = { sessions: 0, bytes: 0 }
 
 export const clientOf = ({ clients }: Pick<Draft, 'clients'>, name: string): Client =>
-  clients.get(name) ?? nobody
+  clients.get(name) ?? emptyAccount
 
-/** Adds to what a client uses, or subtracts if the numbers are negative. */
+/** Adds bytes and sessions to a client's account. Negative numbers refund them. */
 export function charge(state: Draft, name: string, bytes: number, sessions = 0): void {
   const before = clientOf(state, name)
   const client = { sessions: before.sessions + sessions, bytes: before.bytes + bytes }
-  if (client.sessions + client.bytes > 0) state.clients.set(name, client)
-  else state.clients.delete(name)
+
+  if (client.sessions + client.bytes > 0) {
+    state.clients.set(name, client)
+  } else {
+    state.clients.delete(name)
+  }
   state.bytes += bytes
 }
 
-/** @throws {Rejection} `too-many-bytes`: the client, or all clients together, would exceed their limit */
-export function checkBytes(state: Draft, name: string, more: number, { stateBytesMax }: LockContext): void {
-  if (more <= 0) return
-  const { bytesMax, bytesPerClientMax: given } = state.settings
-  const isDefault = given === defaultSettings.bytesPerClientMax
-  const bytesPerClientMax = isDefault ? Math.min(given, shareMemory(stateBytesMax, clientFraction)) : given
-  if (clientOf(state, name).bytes + more > bytesPerClientMax) {
+/**
+ * Returns the limit for one client. The default is capped at a share of the group's memory, but any other
+ * setting applies as it is.
+ */
+function effectiveClientBytesMax({ settings }: Draft, stateBytesMax: number): number {
+  const configured = settings.bytesPerClientMax
+  if (configured !== defaultSettings.bytesPerClientMax) return configured
+
+  return Math.min(configured, shareMemory(stateBytesMax, clientFraction))
+}
+
+/** @throws {Rejection} `too-many-bytes` if the client, or all clients together, would exceed their limit */
+export function checkBytes(
+  state: Draft,
+  name: string,
+  addedBytes: number,
+  { stateBytesMax }: LockContext,
+): void {
+  if (addedBytes <= 0) return
+
+  const bytesPerClientMax = effectiveClientBytesMax(state, stateBytesMax)
+  if (clientOf(state, name).bytes + addedBytes > bytesPerClientMax) {
     reject(
       'too-many-bytes',
       `'${name}' has used up its ${bytesPerClientMax} bytes (bytesPerClientMax): release some locks first`,
     )
   }
-  if (state.bytes + more > bytesMax) {
+
+  const { bytesMax } = state.settings
+  if (state.bytes + addedBytes > bytesMax) {
     reject(
       'too-many-bytes',
       `All clients together have used up the service's ${bytesMax} bytes (bytesMax): try again later`,
@@ -94,35 +117,36 @@ export function checkBytes(state: Draft, name: string, more: number, { stateByte
 }
 
 /**
- * Scheduled runs continue while the memory is full, one for each job. So a node (`clientOfNode`) must still
- * get their locks.
+ * Lets the command exceed the group's memory limit if the client is a node (see `nodeClientName`). Every
+ * scheduled job still gets one run while memory is full, and nodes must be able to acquire the locks for
+ * those runs.
  */
 export function allowNodeGrowth(client: string, ctx: LockContext): void {
   if (/^node \d+$/.test(client)) ctx.allowGrowth()
 }
 
+/** The work that one log entry may do. */
 const workMax = {
   /** Work to check, grant or remove requests: one unit per lock. */
   served: 1_000,
-  /** Requests and locks that deadlock searches look at. */
+  /** Requests and locks that deadlock searches read. */
   searched: 20_000,
 }
 
-type Kind = keyof typeof workMax
+type WorkKind = keyof typeof workMax
 
-const workOf = ({ work }: Draft, { index }: LockContext): Effort =>
+/** Returns the work of the current log entry. Counters left over from an earlier entry count as zero. */
+const currentWork = ({ work }: Draft, { index }: LockContext): EntryWork =>
   work.index === index ? work : { index, served: 0, searched: 0 }
 
-/** Returns whether this entry may still do `more` units of work. */
-export const hasBudget = (state: Draft, ctx: LockContext, kind: Kind, more = 1): boolean =>
-  workOf(state, ctx)[kind] + more <= workMax[kind]
+/** Returns whether this entry may still do this many units of work. */
+export const hasBudget = (state: Draft, ctx: LockContext, kind: WorkKind, units = 1): boolean =>
+  currentWork(state, ctx)[kind] + units <= workMax[kind]
 
-/**
- * Adds to the work of this entry. Changes the object `state.work` instead of replacing it. Commands share an
- * immer draft until one of them puts a new object into the state. The next command then needs a new draft,
- * which is slow.
- */
-export function countWork(state: Draft, ctx: LockContext, kind: Kind, done: number): void {
-  Object.assign(state.work, workOf(state, ctx))
-  state.work[kind] += done
+/** Charges work to the current log entry. */
+export function countWork(state: Draft, ctx: LockContext, kind: WorkKind, units: number): void {
+  // Update `state.work` in place. Commands share an immer draft until one of them puts a new object into the
+  // state, and creating a new draft is slow.
+  Object.assign(state.work, currentWork(state, ctx))
+  state.work[kind] += units
 }

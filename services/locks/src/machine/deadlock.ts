@@ -7,13 +7,15 @@
 // release them in turn. Requests that still wait at the end would wait forever. If the new request is among
 // them, the search looks for a chain of waits from this request back to its own owner. If there is such a
 // chain, the request is rejected.
+//
+// An owner is a task within a session, and a want is one of the locks in a request together with its mode.
 
 import { countWork, hasBudget } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { covers } from './grant.ts'
 import { reject } from './rejections.ts'
-import { type Lock, lockPrefix, placeKey, type Request, requestKey, unused, type Want } from './state.ts'
-import { type Draft, fits, requestsOfOwner, withHold } from './tables.ts'
+import { type Lock, lockPrefix, queueKey, type Request, requestKey, unusedLock, type Want } from './state.ts'
+import { type Draft, fits, listOwnerRequests, withHold } from './tables.ts'
 
 /** One wait in a cycle. */
 export interface CycleStep {
@@ -23,45 +25,48 @@ export interface CycleStep {
 }
 
 /**
- * Maximum number of requests and locks that one search reads. Every replica waits for the search, so its cost
- * must not grow with what clients have stored. Locks beyond this limit count as free. So larger deadlocks are
- * not found, but each deadlock that is found is real.
+ * Maximum number of requests and locks that one search reads. The search blocks every replica, so its cost
+ * must not grow with the size of the state. Locks beyond the limit count as free, which means that a larger
+ * deadlock goes undetected, but every reported deadlock is real.
  */
-const looksMax = 2_000
+const fullSearchReadsMax = 2_000
 
 /**
- * Replaces `looksMax` once earlier searches have used up the work limit of the log entry. Such a short search
- * costs about as much as the command itself.
+ * Replaces `fullSearchReadsMax` once earlier searches have used up the work limit of the log entry. Such a
+ * short search costs about as much as the command itself.
  */
-const looksMin = 50
+const shortSearchReadsMax = 50
 
 /**
  * Maximum number of steps in the report of a cycle. Reports are replicated and stored, so they must be short.
  */
-const stepsMax = 8
+const reportedStepsMax = 8
 
 export interface Cycle {
   /** The first steps of the cycle, starting with the wait of the new request. */
   readonly steps: readonly CycleStep[]
+
   readonly length: number
 }
 
 /**
  * Returns the cycle that the request would close, or `null` if none was found.
  *
- * @throws {Rejection} `too-many-waiters`: other searches have used up the work limit of this log entry
+ * @throws {Rejection} `too-many-waiters` if other searches have used up the work limit of this log entry
  */
 export function findCycle(state: Draft, ctx: LockContext, request: Request): Cycle | null {
-  const hasFullBudget = hasBudget(state, ctx, 'searched', looksMax)
-  const search = new Search(state, request, hasFullBudget ? looksMax : looksMin)
-  const cycle = search.cycle()
+  const hasFullBudget = hasBudget(state, ctx, 'searched', fullSearchReadsMax)
+  const search = new DeadlockSearch(state, request, hasFullBudget ? fullSearchReadsMax : shortSearchReadsMax)
+  const cycle = search.run()
+
   if (cycle === null && search.isCutShort && !hasFullBudget) {
     reject(
       'too-many-waiters',
       'Too many requests had to be checked for deadlocks at the same time: try again',
     )
   }
-  countWork(state, ctx, 'searched', search.looks)
+
+  countWork(state, ctx, 'searched', search.reads)
   return cycle
 }
 
@@ -79,18 +84,20 @@ interface Resource {
   lock: Lock
   readonly holds: Map<Owner, Want[]>
   readonly queue: Wait[]
-  /** True once the search has read the holders. */
-  isKnown: boolean
+  hasLoadedHolders: boolean
+
   /** Sequence number up to which the search has read the queue. */
-  knownTo: number
+  loadedSequence: number
 }
 
 interface Owner {
   /** Locks that it holds. */
   readonly resources: Set<Resource>
+
   readonly waits: Set<Wait>
 }
 
+/** A request that is waiting for its locks. */
 interface Wait {
   readonly request: Request
   readonly owner: Owner
@@ -103,152 +110,192 @@ interface Step {
   readonly from: Step | null
 }
 
-class Search {
+class DeadlockSearch {
   readonly #state: Draft
   readonly #resources = new Map<string, Resource>()
+
   /** Owners by `requestKey` of session and owner. */
   readonly #owners = new Map<string, Owner>()
+
   /** Waiting requests by `requestKey`. */
   readonly #waits = new Map<string, Wait>()
-  /** The same requests, in the order in which they were found. */
-  readonly #found: Wait[] = []
-  /** The new request. */
-  readonly #own: Wait
-  readonly #looksMax: number
-  #looks = 0
 
-  constructor(state: Draft, request: Request, looksMax: number) {
+  /** The same requests, in the order in which they were found. */
+  readonly #discovered: Wait[] = []
+
+  readonly #newWait: Wait
+  readonly #readsMax: number
+  #reads = 0
+
+  constructor(state: Draft, request: Request, readsMax: number) {
     this.#state = state
-    this.#looksMax = looksMax
-    this.#own = this.#add(request)
+    this.#readsMax = readsMax
+    this.#newWait = this.#ensureWait(request)
   }
 
   /** Number of requests and locks that the search has read. */
-  get looks(): number {
-    return this.#looks
+  get reads(): number {
+    return this.#reads
   }
 
   /** True if the search has reached its limit. It may then have missed requests. */
   get isCutShort(): boolean {
-    return this.#looks >= this.#looksMax
+    return this.#reads >= this.#readsMax
   }
 
-  cycle(): Cycle | null {
-    const { request, owner } = this.#own
+  run(): Cycle | null {
+    const { request, owner } = this.#newWait
+
     // A request closes no cycle if its owner holds nothing.
-    if (![...this.#requestsOf(request)].some(({ tokens }) => tokens !== null)) return null
-    this.#collect()
+    const ownerRequests = [...this.#readOwnerRequests(request)]
+    if (ownerRequests.every(({ tokens }) => tokens === null)) return null
+
+    this.#loadWaitGraph()
+    this.#buildQueues()
     this.#simulate()
-    const isGranted = !owner.waits.has(this.#own)
-    return isGranted ? null : this.#shortest()
+
+    const isGranted = !owner.waits.has(this.#newWait)
+    return isGranted ? null : this.#findShortestCycle()
   }
 
   /** Returns the shortest cycle among the requests that still wait after the simulation. */
-  #shortest(): Cycle | null {
-    const visited = new Set<Wait | Resource>([this.#own])
-    const steps = stepsOf(this.#own, null)
-    // The loop also visits steps that are added while it runs.
+  #findShortestCycle(): Cycle | null {
+    const visited = new Set<Wait | Resource>([this.#newWait])
+    const steps = listSteps(this.#newWait, null)
+
+    // Search breadth-first, with `steps` as a queue that grows while the loop runs.
     for (const step of steps) {
-      const resource = this.#resourceOf(step.want.lock)
+      const resource = this.#ensureResource(step.want.lock)
       if (isReentry(resource, step)) continue
+
       const owners = visited.has(resource) ? [] : blockingOwners(resource, step.want)
-      if (owners.includes(this.#own.owner)) return describe(step)
+      if (owners.includes(this.#newWait.owner)) return traceCycle(step)
       if (owners.length > 0) visited.add(resource)
-      // The request also waits for the one before it in the queue.
-      for (const wait of [...before(resource, step.wait), ...owners.flatMap(({ waits }) => [...waits])]) {
-        if (!visited.has(wait)) {
-          visited.add(wait)
-          steps.push(...stepsOf(wait, step))
-        }
+
+      // The request depends on its predecessor in the queue, and on everything that the holders wait for.
+      const ownerWaits = owners.flatMap(({ waits }) => [...waits])
+      for (const wait of [...listPredecessor(resource, step.wait), ...ownerWaits]) {
+        if (visited.has(wait)) continue
+
+        visited.add(wait)
+        steps.push(...listSteps(wait, step))
       }
     }
+
     return null
   }
 
   /** Collects all requests that the new one waits for, directly or indirectly. */
-  #collect(): void {
-    let holdersRead = 0
-    // Both loops also visit requests that are found while they run.
-    for (let queuesRead = 0; queuesRead < this.#found.length && !this.isCutShort; queuesRead++) {
-      // Short cycles usually consist of waits for holders. So read the holders of known locks before the next
+  #loadWaitGraph(): void {
+    // Both loops also visit requests that are discovered while they run.
+    let holdersCursor = 0
+    for (const { request } of this.#discovered) {
+      if (this.isCutShort) return
+
+      // Short cycles usually run through holders, so load the holders of all known locks before the next
       // queue.
-      for (; holdersRead < this.#found.length; holdersRead++) {
-        for (const { lock } of (this.#found[holdersRead] as Wait).request.wants) this.#lookAtHolders(lock)
+      while (holdersCursor < this.#discovered.length) {
+        const wait = this.#discovered[holdersCursor] as Wait
+        for (const { lock } of wait.request.wants) this.#loadHolders(lock)
+        holdersCursor += 1
       }
-      const { request } = this.#found[queuesRead] as Wait
-      for (const { lock } of request.wants) this.#lookAhead(lock, request.sequence)
+
+      for (const { lock } of request.wants) this.#loadQueue(lock, request.sequence)
     }
-    for (const wait of this.#found) {
-      for (const { lock } of wait.request.wants) this.#resourceOf(lock).queue.push(wait)
+  }
+
+  /** Puts the discovered requests into their locks' simulated queues, in order of arrival. */
+  #buildQueues(): void {
+    for (const wait of this.#discovered) {
+      for (const { lock } of wait.request.wants) this.#ensureResource(lock).queue.push(wait)
     }
     for (const { queue } of this.#resources.values()) {
       queue.sort((a, b) => a.request.sequence - b.request.sequence)
     }
   }
 
-  #add(request: Request): Wait {
-    // `#ownerOf` also adds the waiting requests of the owner, which may include `request`.
-    const owner = this.#ownerOf(request)
+  #ensureWait(request: Request): Wait {
+    // `#ensureOwner` also adds the waiting requests of the owner, which may include `request`.
+    const owner = this.#ensureOwner(request)
     const key = requestKey(request.session, request.id)
     const known = this.#waits.get(key)
     if (known !== undefined) return known
+
     const wait = { request, owner }
     owner.waits.add(wait)
     this.#waits.set(key, wait)
-    this.#found.push(wait)
-    this.#looks += request.wants.length
+    this.#discovered.push(wait)
+    this.#reads += request.wants.length
     return wait
   }
 
-  #ownerOf(request: Request): Owner {
+  #ensureOwner(request: Request): Owner {
     const key = requestKey(request.session, request.owner)
     const known = this.#owners.get(key)
     if (known !== undefined) return known
+
+    // Register the owner first, because `#ensureWait` calls back into this method.
     const owner: Owner = { resources: new Set(), waits: new Set() }
     this.#owners.set(key, owner)
-    for (const other of this.#requestsOf(request)) if (other.tokens === null) this.#add(other)
+    for (const other of this.#readOwnerRequests(request)) {
+      if (other.tokens === null) this.#ensureWait(other)
+    }
     return owner
   }
 
-  /** Yields all requests of the same owner. */
-  *#requestsOf(request: Request): Iterable<Request> {
-    for (const other of requestsOfOwner(this.#state, request)) {
+  /**
+   * Yields the requests of the same owner, counting each toward the limit and stopping when it is reached.
+   */
+  *#readOwnerRequests(request: Request): Iterable<Request> {
+    for (const other of listOwnerRequests(this.#state, request)) {
       if (this.isCutShort) return
-      this.#looks += 1
+      this.#reads += 1
       yield other
     }
   }
 
-  #resourceOf(lock: string): Resource {
+  #ensureResource(lock: string): Resource {
     const known = this.#resources.get(lock)
     if (known !== undefined) return known
-    const resource: Resource = { lock: unused, holds: new Map(), queue: [], isKnown: false, knownTo: 0 }
+
+    const resource: Resource = {
+      lock: unusedLock,
+      holds: new Map(),
+      queue: [],
+      hasLoadedHolders: false,
+      loadedSequence: 0,
+    }
     this.#resources.set(lock, resource)
     return resource
   }
 
-  #lookAtHolders(lock: string): void {
-    const resource = this.#resourceOf(lock)
-    if (resource.isKnown || this.isCutShort) return
-    resource.isKnown = true
+  #loadHolders(lock: string): void {
+    const resource = this.#ensureResource(lock)
+    if (resource.hasLoadedHolders || this.isCutShort) return
+    resource.hasLoadedHolders = true
+
     for (const [, key] of this.#state.holders.prefix(lockPrefix(lock))) {
       if (this.isCutShort) return
-      this.#looks += 1
+      this.#reads += 1
+
       const request = this.#state.requests.get(key) as Request
-      hold(resource, this.#ownerOf(request), request.wants.find((want) => want.lock === lock) as Want)
+      const heldWant = request.wants.find((want) => want.lock === lock) as Want
+      addHold(resource, this.#ensureOwner(request), heldWant)
     }
   }
 
   /** Adds the requests before `sequence` in the queue. */
-  #lookAhead(lock: string, sequence: number): void {
-    const resource = this.#resourceOf(lock)
-    if (sequence <= resource.knownTo) return
-    const range = { from: placeKey(lock, resource.knownTo + 1), below: placeKey(lock, sequence) }
-    resource.knownTo = sequence
+  #loadQueue(lock: string, sequence: number): void {
+    const resource = this.#ensureResource(lock)
+    if (sequence <= resource.loadedSequence) return
+
+    const range = { from: queueKey(lock, resource.loadedSequence + 1), below: queueKey(lock, sequence) }
+    resource.loadedSequence = sequence
+
     for (const [, key] of this.#state.queues.range(range)) {
       if (this.isCutShort) return
-      this.#looks += 1
-      this.#add(this.#state.requests.get(key) as Request)
+      this.#reads += 1
+      this.#ensureWait(this.#state.requests.get(key) as Request)
     }
   }
 
@@ -258,23 +305,25 @@ class Search {
    */
   #simulate(): void {
     const changed = new Set(this.#resources.values())
-    for (const owner of this.#owners.values()) if (owner.waits.size === 0) giveBack(owner, changed)
+    for (const owner of this.#owners.values()) {
+      if (owner.waits.size === 0) releaseAll(owner, changed)
+    }
+
     // The loop also visits locks that are added while it runs.
     for (const resource of changed) {
       changed.delete(resource)
-      for (
-        let [first] = resource.queue;
-        first !== undefined && this.#isGrantable(first);
-        [first] = resource.queue
-      ) {
-        this.#grant(first, changed)
+
+      let head = resource.queue[0]
+      while (head !== undefined && this.#isGrantable(head)) {
+        this.#grant(head, changed)
+        head = resource.queue[0]
       }
     }
   }
 
   #isGrantable(wait: Wait): boolean {
     return wait.request.wants.every((want) => {
-      const resource = this.#resourceOf(want.lock)
+      const resource = this.#resources.get(want.lock) as Resource
       return isReentry(resource, { wait, want }) || (resource.queue[0] === wait && hasRoom(resource, want))
     })
   }
@@ -282,27 +331,33 @@ class Search {
   #grant(wait: Wait, changed: Set<Resource>): void {
     const { request, owner } = wait
     for (const want of request.wants) {
-      const resource = this.#resourceOf(want.lock)
+      const resource = this.#ensureResource(want.lock)
       resource.queue.splice(resource.queue.indexOf(wait), 1)
-      // Locks that the simulation grants to the owner of the new request do not count as held. The client can
-      // release these locks while the new request waits.
-      if (owner !== this.#own.owner) hold(resource, owner, want)
+
+      // Locks that the simulation grants to the owner of the new request do not count as held, because the
+      // client can release these locks while the new request waits.
+      if (owner !== this.#newWait.owner) addHold(resource, owner, want)
       changed.add(resource)
     }
+
     owner.waits.delete(wait)
-    if (owner.waits.size === 0) giveBack(owner, changed)
+    if (owner.waits.size === 0) releaseAll(owner, changed)
   }
 }
 
-function hold(resource: Resource, owner: Owner, want: Want): void {
+function addHold(resource: Resource, owner: Owner, want: Want): void {
   const held = resource.holds.get(owner)
-  if (held === undefined) resource.holds.set(owner, [want])
-  else held.push(want)
+  if (held === undefined) {
+    resource.holds.set(owner, [want])
+  } else {
+    held.push(want)
+  }
+
   owner.resources.add(resource)
   resource.lock = withHold(resource.lock, want, 1)
 }
 
-function giveBack(owner: Owner, changed: Set<Resource>): void {
+function releaseAll(owner: Owner, changed: Set<Resource>): void {
   for (const resource of owner.resources) {
     for (const want of resource.holds.get(owner) ?? []) resource.lock = withHold(resource.lock, want, -1)
     resource.holds.delete(owner)
@@ -321,23 +376,31 @@ const hasRoom = ({ lock }: Resource, want: Want): boolean => fits(lock, want, Nu
 const blockingOwners = (resource: Resource, want: Want): readonly Owner[] =>
   hasRoom(resource, want) ? [] : [...resource.holds.keys()]
 
-const isReentry = ({ holds }: Resource, { wait: { request, owner }, want }: Omit<Step, 'from'>): boolean =>
-  request.isReentrant && (holds.get(owner) ?? []).some((held) => covers(held, want))
+/** Whether the request may skip the queue because its owner already holds the lock. */
+function isReentry({ holds }: Resource, { wait, want }: Omit<Step, 'from'>): boolean {
+  if (!wait.request.isReentrant) return false
 
-/** Returns the request before this one in the queue, if any. */
-function before({ queue }: Resource, wait: Wait): readonly Wait[] {
+  const heldWants = holds.get(wait.owner) ?? []
+  return heldWants.some((held) => covers(held, want))
+}
+
+/** Returns the request directly ahead in the queue, or an empty list if `wait` is first. */
+function listPredecessor({ queue }: Resource, wait: Wait): readonly Wait[] {
   const index = queue.indexOf(wait)
   return queue.slice(Math.max(0, index - 1), index)
 }
 
-const stepsOf = (wait: Wait, from: Step | null): Step[] =>
+const listSteps = (wait: Wait, from: Step | null): Step[] =>
   wait.request.wants.map((want) => ({ wait, want, from }))
 
-function describe(last: Step): Cycle {
+/** Follows the steps back from `last` to the new request, and reports them in forward order. */
+function traceCycle(last: Step): Cycle {
   const steps: CycleStep[] = []
   for (let step: Step | null = last; step !== null; step = step.from) {
     const { session, owner } = step.wait.request
     steps.push({ session, owner, lock: step.want.lock })
   }
-  return { steps: steps.reverse().slice(0, stepsMax), length: steps.length }
+
+  steps.reverse()
+  return { steps: steps.slice(0, reportedStepsMax), length: steps.length }
 }

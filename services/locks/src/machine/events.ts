@@ -1,10 +1,12 @@
-// Events that the machine emits. They say why a request or a session has ended, which the state does not.
+// The events that the lock machine emits. They tell clients why a request or session ended, which the state
+// does not record. In each event, `id` identifies a request within its session.
 
 import type { AnyEffects, AnyTimers, Context } from '@quorate/core'
 
 export type SessionEnd = 'closed' | 'expired' | 'ended-by-operator'
 
 export type LockEvent =
+  /** A request has acquired its locks. `tokens` holds a fencing token for each, in the requested order. */
   | {
       readonly type: 'granted'
       readonly session: string
@@ -27,5 +29,5 @@ export type LockEvent =
     }
   | { readonly type: 'session-ended'; readonly session: string; readonly reason: SessionEnd }
 
-/** The context of the machine's functions. Its `emit` accepts only the events above. */
+/** The context for the machine's reducers and timers, whose `emit` accepts only the events above. */
 export type LockContext = Context<AnyTimers, AnyEffects, LockEvent>

@@ -4,75 +4,101 @@
 
 import { countWork, hasBudget } from './budgets.ts'
 import type { LockContext } from './events.ts'
-import { lockPrefix, placeKey, type Request, requestKey, type Want } from './state.ts'
-import { type Draft, dequeue, fits, hold, holdOf, lockOf } from './tables.ts'
+import { lockPrefix, queueKey, type Request, requestKey, type Want } from './state.ts'
+import { addHolder, type Draft, dequeue, findHold, fits, lockOf } from './tables.ts'
 
-/** Name of the timer that ends a wait. */
+/** Name of the timer that fires when a request's wait times out. */
 export const waitTimer = ({ session, id }: Request): string => `wait ${requestKey(session, id)}`
 
-/** Name of the timer that is a session's lease. */
+/** Name of the timer that expires a session. */
 export const sessionTimer = (id: string): string => `session ${id}`
 
-/** Returns whether a session has ended, or its timer is due and waits behind other timers. */
-export const isExpired = ({ sessions }: Draft, id: string, ctx: LockContext): boolean =>
-  !sessions.has(id) || (ctx.timesOf(sessionTimer(id))[0] ?? 0) <= ctx.timeOfDay
+/** Whether a session has ended, or is due to expire and its timer is merely queued behind others. */
+export function isExpired({ sessions }: Draft, id: string, ctx: LockContext): boolean {
+  if (!sessions.has(id)) return true
+
+  const dueAtMs = ctx.timesOf(sessionTimer(id))[0] ?? 0
+  return dueAtMs <= ctx.timeOfDay
+}
 
 /**
  * Grants all requests that can be granted after these locks have changed. If this is too much work for one
  * log entry, a timer continues it in a later one.
  */
 export function grantNext(state: Draft, ctx: LockContext, changed: Iterable<string>): void {
-  const locks = new Set(changed)
+  const pendingLocks = new Set(changed)
+
   // The loop also visits locks that are added while it runs.
-  for (const lock of locks) {
-    for (let request = first(state, lock); request !== undefined; request = first(state, lock)) {
+  for (const lock of pendingLocks) {
+    let request = findFirstWaiter(state, lock)
+
+    while (request !== undefined) {
       if (!hasBudget(state, ctx, 'served')) {
-        ctx.schedule(`grant ${ctx.id()}`, { afterMs: 0 }, 'continueGrants', [...locks])
+        ctx.schedule(`grant ${ctx.id()}`, { afterMs: 0 }, 'continueGrants', [...pendingLocks])
         return
       }
       countWork(state, ctx, 'served', request.wants.length)
-      if (!settle(state, ctx, request)) break
-      for (const { lock: other } of request.wants) if (other !== lock) locks.add(other)
+
+      const hasLeftQueue = trySettle(state, ctx, request)
+      if (!hasLeftQueue) break
+
+      // The request has also left the queues of its other locks, which may unblock their waiters.
+      for (const want of request.wants) pendingLocks.add(want.lock)
+      request = findFirstWaiter(state, lock)
     }
-    locks.delete(lock)
+
+    pendingLocks.delete(lock)
   }
 }
 
-/** Grants a request, or drops it if its session has expired. Returns `false` if it must go on waiting. */
-function settle(state: Draft, ctx: LockContext, request: Request): boolean {
-  if (isExpired(state, request.session, ctx)) drop(state, ctx, request, 'session-ended')
-  else if (isGrantable(state, request, ctx.now)) {
-    ctx.cancel(waitTimer(request))
-    grant(state, ctx, request)
-  } else return false
+/** Grants a request, or drops it if its session has expired. Returns `false` if it has to keep waiting. */
+function trySettle(state: Draft, ctx: LockContext, request: Request): boolean {
+  if (isExpired(state, request.session, ctx)) {
+    dropWaiter(state, ctx, request, 'session-ended')
+    return true
+  }
+  if (!isGrantable(state, request, ctx.now)) return false
+
+  ctx.cancel(waitTimer(request))
+  grant(state, ctx, request)
   return true
 }
 
-function first(state: Draft, lock: string): Request | undefined {
+function findFirstWaiter(state: Draft, lock: string): Request | undefined {
   if (lockOf(state, lock).waiters === 0) return undefined
-  for (const [, key] of state.queues.prefix(lockPrefix(lock), { limit: 1 })) return state.requests.get(key)
-  return undefined
+
+  const [entry] = state.queues.prefix(lockPrefix(lock), { limit: 1 })
+  if (entry === undefined) return undefined
+
+  const [, key] = entry
+  return state.requests.get(key)
 }
 
 /** Returns whether a request can have all its locks now. */
 export function isGrantable(state: Draft, request: Request, nowMs: number): boolean {
   return request.wants.every((want) => {
-    if (reentered(state, request, want) !== undefined) return true
+    // An owner that already holds the lock skips the queue, even while grants are paused.
+    if (findReentryToken(state, request, want) !== undefined) return true
+
     const lock = lockOf(state, want.lock)
     if (state.paused || !fits(lock, want, nowMs)) return false
-    return lock.waiters === 0 || isFirst(state, want.lock, request.sequence)
+    return lock.waiters === 0 || isFirstInQueue(state, want.lock, request.sequence)
   })
 }
 
-function isFirst({ queues }: Draft, lock: string, sequence: number): boolean {
-  const before = queues.range({ from: lockPrefix(lock), below: placeKey(lock, sequence), limit: 1 })
-  return before.next().done === true
+function isFirstInQueue({ queues }: Draft, lock: string, sequence: number): boolean {
+  const waitersAhead = queues.range({ from: lockPrefix(lock), below: queueKey(lock, sequence), limit: 1 })
+  return waitersAhead.next().done === true
 }
 
-/** Gives a request its locks, each with a new token. A reentered lock keeps the token that its owner has. */
+/**
+ * Gives a request its locks, each with a new fencing token. A reentered lock keeps the token that its owner
+ * has.
+ */
 export function grant(state: Draft, ctx: LockContext, request: Request): readonly number[] {
-  const tokens = request.wants.map((want) => reentered(state, request, want) ?? nextToken(state, ctx))
-  hold(state, { ...request, sinceMs: ctx.now }, tokens)
+  const tokens = request.wants.map((want) => findReentryToken(state, request, want) ?? issueToken(state, ctx))
+  addHolder(state, { ...request, sinceMs: ctx.now }, tokens)
+
   const { session, id } = request
   ctx.emit({ type: 'granted', session, id, tokens })
   return tokens
@@ -82,15 +108,16 @@ export function grant(state: Draft, ctx: LockContext, request: Request): readonl
  * Returns a token above all earlier ones. If the group loses its state, `lastToken` starts over, but
  * `ctx.revision` still rises. The revision alone is not enough, because one command can grant several locks.
  */
-function nextToken(state: Draft, { revision }: LockContext): number {
+function issueToken(state: Draft, { revision }: LockContext): number {
   state.lastToken = Math.max(state.lastToken + 1, revision)
   return state.lastToken
 }
 
 /** Removes a waiting request and notifies its client. */
-export function drop(state: Draft, ctx: LockContext, request: Request, reason: DropReason): void {
+export function dropWaiter(state: Draft, ctx: LockContext, request: Request, reason: DropReason): void {
   dequeue(state, request)
   ctx.cancel(waitTimer(request))
+
   const { session, id } = request
   ctx.emit({ type: 'dropped', session, id, reason })
 }
@@ -98,11 +125,15 @@ export function drop(state: Draft, ctx: LockContext, request: Request, reason: D
 export type DropReason = 'timeout' | 'cancelled' | 'session-ended'
 
 /** Returns the token with which the owner already holds the lock, if `want` may reenter it. */
-export function reentered(state: Draft, request: Request, want: Want): number | undefined {
+export function findReentryToken(state: Draft, request: Request, want: Want): number | undefined {
   if (!request.isReentrant) return undefined
-  const held = holdOf(state, request, want.lock)
+
+  const held = findHold(state, request, want.lock)
   return held !== undefined && covers(held.want, want) ? held.token : undefined
 }
 
-export const covers = (held: Want, want: Want): boolean =>
-  held.mode === 'exclusive' ? want.mode !== 'permits' : held.mode === 'shared' && want.mode === 'shared'
+/** Whether an existing hold is strong enough for `want` to reenter it. Semaphores are never reentrant. */
+export function covers(held: Want, want: Want): boolean {
+  if (held.mode === 'exclusive') return want.mode !== 'permits'
+  return held.mode === 'shared' && want.mode === 'shared'
+}

@@ -1,7 +1,12 @@
 // Checks what must be true of the state after every command. The checks count the stored requests again, and
 // compare the results with the counts that the reducers keep.
 
-import { bytesOfDelay, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
+import {
+  estimateDelayBytes,
+  estimateRequestBytes,
+  estimateSessionBytes,
+  estimateValueBytes,
+} from './budgets.ts'
 import { countRequests, type ReadonlyLockState, type Request, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
@@ -86,13 +91,14 @@ function checkBytes(state: Seen, check: Check): void {
   const add = (client: string, bytes: number) => charged.set(client, (charged.get(client) ?? 0) + bytes)
   const clientOf = (session: string): string => sessionOf(state, session)?.client ?? ''
   for (const [id, session] of [...state.sessions, ...state.ended]) {
-    add(session.client, bytesOfSession(id, session))
+    add(session.client, estimateSessionBytes(id, session))
   }
-  for (const [, request] of state.requests) add(clientOf(request.session), bytesOfRequest(request as Request))
+  for (const [, request] of state.requests)
+    add(clientOf(request.session), estimateRequestBytes(request as Request))
   for (const [name, { delayedUntilMs, delayedFor }] of state.locks) {
-    if (delayedUntilMs > 0) add(delayedFor, bytesOfDelay(name, delayedFor))
+    if (delayedUntilMs > 0) add(delayedFor, estimateDelayBytes(name, delayedFor))
   }
-  for (const [key, named] of state.values) add(named.client, bytesOfValue(key, named))
+  for (const [key, named] of state.values) add(named.client, estimateValueBytes(key, named))
   const total = [...charged.values()].reduce((sum, bytes) => sum + bytes, 0)
   check(state.bytes === total, `${state.bytes} bytes are charged instead of ${total}`)
   for (const [name, bytes] of charged) {

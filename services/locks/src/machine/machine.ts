@@ -1,5 +1,6 @@
-// The replicated state machine of the lock service. This folder makes all decisions about locks. It knows
-// nothing of HTTP or access rights, and its only clock is cluster time.
+// The lock service's replicated state machine. All decisions about locks are made in this folder, which knows
+// nothing about HTTP or access rights and has no clock other than cluster time. Start with state.ts for the
+// data model.
 
 import { declareEvents, defineMachine, type Replica } from '@quorate/core'
 import { acquire, giveUp, release } from './acquire.ts'
@@ -10,7 +11,7 @@ import { rejections } from './rejections.ts'
 import { clearSession, closeSession, expire, keepAlive, openSession } from './sessions.ts'
 import { settings, timersMax, timersPerEntryMax } from './settings.ts'
 import { initialState } from './state.ts'
-import { forgetDelay } from './tables.ts'
+import { clearDelay } from './tables.ts'
 import { proclaim, setValue } from './values.ts'
 
 export const locks = defineMachine({
@@ -21,6 +22,7 @@ export const locks = defineMachine({
   events: declareEvents<LockEvent>(),
   rejections,
   limits: { timersMax, timersPerEntryMax },
+
   timers: {
     expire,
     clearSession,
@@ -29,11 +31,14 @@ export const locks = defineMachine({
     grantWaiting,
     /** Continues a `grantNext` that was too much work for one log entry. */
     continueGrants: (state, locks: readonly string[], ctx) => grantNext(state, ctx, locks),
+
+    /** Unblocks a lock once its lock delay has passed. */
     endDelay(state, lock: string, ctx) {
-      forgetDelay(state, lock)
+      clearDelay(state, lock)
       grantNext(state, ctx, [lock])
     },
   },
+
   reducers: {
     openSession,
     keepAlive,

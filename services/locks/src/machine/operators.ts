@@ -1,4 +1,5 @@
-// The commands of operators. Each leaves an audit record.
+// The commands that let an operator intervene: force a release, terminate a session, or pause all grants.
+// Each one leaves an audit record in the state.
 
 import { locksOf } from './acquire.ts'
 import { countWork, hasBudget } from './budgets.ts'
@@ -7,33 +8,36 @@ import { grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
 import { revoke, terminate } from './sessions.ts'
 import { type AuditRecord, keyAfter, lockPrefix, ordinal, type Request, separator } from './state.ts'
-import { type Draft, forgetDelay, lockOf } from './tables.ts'
+import { clearDelay, type Draft, lockOf } from './tables.ts'
 
-type Signed = {
+type OperatorInput = {
   /** Name of the operator, for the audit record. */
   readonly by: string
 }
 
 /**
- * Ends all requests that hold this lock, which also releases their other locks. The `lockDelayMs` of their
+ * Revokes all requests that hold this lock, which also releases their other locks. The `lockDelayMs` of their
  * sessions does not apply.
  */
 export function forceRelease(
   state: Draft,
-  { lock, by }: Signed & { readonly lock: string },
+  { lock, by }: OperatorInput & { readonly lock: string },
   ctx: LockContext,
 ): { readonly requests: number } {
   const { holders: requests } = lockOf(state, lock)
   if (requests === 0) reject('no-lock', `Nobody holds '${lock}'`)
-  record(state, ctx, by, 'force-release', { lock, requests })
+
+  appendAuditRecord(state, ctx, by, 'force-release', { lock, requests })
   takeAway(state, { lock, from: lockPrefix(lock), lastToken: state.lastToken }, ctx)
   return { requests }
 }
 
 export interface TakeAwayInput {
   readonly lock: string
+
   /** Key in the table of holders from which to continue. */
   readonly from: string
+
   /**
    * Highest token when the release was forced. Holders with a higher token got the lock later and keep it.
    */
@@ -42,42 +46,54 @@ export interface TakeAwayInput {
 
 /** Takes a lock from its holders. A timer continues work that is too much for one log entry. */
 export function takeAway(state: Draft, { lock, from, lastToken }: TakeAwayInput, ctx: LockContext): void {
-  for (const [place, key] of state.holders.range({ from, below: keyAfter(lock) })) {
+  for (const [holderKey, requestKey] of state.holders.range({ from, below: keyAfter(lock) })) {
     if (!hasBudget(state, ctx, 'served')) {
-      ctx.schedule(`force ${lock}`, { afterMs: 0 }, 'takeAway', { lock, from: place, lastToken })
+      ctx.schedule(`force ${lock}`, { afterMs: 0 }, 'takeAway', { lock, from: holderKey, lastToken })
       return
     }
-    const request = state.requests.get(key) as Request
+
+    const request = state.requests.get(requestKey) as Request
     countWork(state, ctx, 'served', request.wants.length)
-    const token = request.tokens?.[locksOf(request).indexOf(lock)] as number
+
+    const lockIndex = locksOf(request).indexOf(lock)
+    const token = request.tokens?.[lockIndex] as number
     if (token > lastToken) continue
-    revoke(state, ctx, request, 'forced', 0)
+
+    const lockDelayMs = 0
+    revoke(state, ctx, request, 'forced', lockDelayMs)
     grantNext(state, ctx, locksOf(request))
   }
-  forgetDelay(state, lock)
+
+  clearDelay(state, lock)
   grantNext(state, ctx, [lock])
 }
 
+/** Terminates any client's session. Its `lockDelayMs` applies, as if it had expired. */
 export function endSession(
   state: Draft,
-  { session, by }: Signed & { readonly session: string },
+  { session, by }: OperatorInput & { readonly session: string },
   ctx: LockContext,
 ): void {
   if (isExpired(state, session, ctx)) reject('session-ended', `There is no session '${session}'`)
-  record(state, ctx, by, 'end-session', { session })
+
+  appendAuditRecord(state, ctx, by, 'end-session', { session })
   terminate(state, ctx, session, 'ended-by-operator')
 }
 
 /** Pauses or resumes all grants. While they are paused, an owner can still reenter a lock that it holds. */
 export function pause(
   state: Draft,
-  { paused, by }: Signed & { readonly paused: boolean },
+  { paused, by }: OperatorInput & { readonly paused: boolean },
   ctx: LockContext,
 ): void {
-  record(state, ctx, by, paused ? 'pause' : 'resume', {})
+  appendAuditRecord(state, ctx, by, paused ? 'pause' : 'resume', {})
   state.paused = paused
-  if (paused) ctx.cancel(resumeTimer)
-  else grantWaiting(state, '', ctx)
+
+  if (paused) {
+    ctx.cancel(resumeTimer)
+  } else {
+    grantWaiting(state, '', ctx)
+  }
 }
 
 /** Name of the timer that continues `grantWaiting`. */
@@ -88,7 +104,7 @@ const resumeTimer = 'resume'
  * timer continues work that is too much for one log entry.
  */
 export function grantWaiting(state: Draft, from: string, ctx: LockContext): void {
-  for (const lock of waitedFor(state, from)) {
+  for (const lock of listLocksWithWaiters(state, from)) {
     if (!hasBudget(state, ctx, 'served')) {
       ctx.schedule(resumeTimer, { afterMs: 0 }, 'grantWaiting', lock)
       return
@@ -98,18 +114,23 @@ export function grantWaiting(state: Draft, from: string, ctx: LockContext): void
 }
 
 /** Yields the name of each lock that has waiters, in order. */
-function* waitedFor({ queues }: Draft, from: string): Iterable<string> {
-  for (let least = from; ; ) {
-    const [entry] = queues.range({ from: least, limit: 1 })
+function* listLocksWithWaiters({ queues }: Draft, from: string): Iterable<string> {
+  let cursor = from
+
+  for (;;) {
+    const [entry] = queues.range({ from: cursor, limit: 1 })
     if (entry === undefined) return
-    const [place] = entry
-    const lock = place.slice(0, place.lastIndexOf(separator))
+
+    const [key] = entry
+    const lock = key.slice(0, key.lastIndexOf(separator))
     yield lock
-    least = keyAfter(lock)
+
+    // Skip the rest of this lock's queue.
+    cursor = keyAfter(lock)
   }
 }
 
-function record(
+function appendAuditRecord(
   state: Draft,
   { now: atMs, allowGrowth }: LockContext,
   by: string,
@@ -117,10 +138,14 @@ function record(
   details: AuditRecord['details'],
 ): void {
   checkName('by', by, idLengthMax)
+
   // Operators must be able to act while the memory is full, and `auditMax` bounds the records.
   allowGrowth()
-  state.audit.set(ordinal(++state.audited), { atMs, by, action, details })
+  state.audited += 1
+  state.audit.set(ordinal(state.audited), { atMs, by, action, details })
+
   while (state.audit.size > state.settings.auditMax) {
-    state.audit.delete((state.audit.first() as [string, unknown])[0])
+    const [oldestKey] = state.audit.first() as [string, unknown]
+    state.audit.delete(oldestKey)
   }
 }

@@ -1,4 +1,4 @@
-// Rejections of commands, and the checks of names and values that all commands share.
+// The codes with which the machine rejects commands, and the input checks that all commands share.
 
 import { Rejection } from '@quorate/core'
 import { findNameProblem, nameLengthMax } from './names.ts'
@@ -51,21 +51,22 @@ export const idLengthMax = 128
 export const valueLengthMax = 4_096
 
 /**
- * Checks a name. The operations check names, too, but code within a node submits commands directly.
+ * Validates a name. The operations' schemas do so too, but code within a node bypasses them.
  *
  * @throws {Rejection} `bad-request`
  */
-export function checkName(what: string, name: string, lengthMax: number = nameLengthMax): void {
+export function checkName(field: string, name: string, lengthMax: number = nameLengthMax): void {
   const problem = findNameProblem(name, lengthMax)
-  if (problem !== null) reject('bad-request', `${what} ${problem}`)
+  if (problem !== null) reject('bad-request', `${field} ${problem}`)
 }
 
 /**
- * @throws {Rejection} `bad-request`: the value is neither `null` nor a string of up to `valueLengthMax`
+ * @throws {Rejection} `bad-request` if the value is neither `null` nor a string of up to `valueLengthMax`
  * characters
  */
 export function checkValue(value: string | null): void {
   if (value === null) return
+
   if (typeof value !== 'string' || value.length > valueLengthMax) {
     reject('bad-request', `value must be a string of at most ${valueLengthMax} characters`)
   }

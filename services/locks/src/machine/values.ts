@@ -1,14 +1,15 @@
-// Holders can publish values: strings for others to read. The value of a request is deleted when its locks
-// are released. A named value belongs to a lock, and stays until a holder of the lock deletes it.
+// Lets holders publish strings for others to read. There are two kinds: a request's value, such as a leader's
+// address, disappears when its locks are released, whereas a named value belongs to a lock and stays until a
+// holder deletes it.
 
-import { checkGeneration, checkSession, type RequestName } from './acquire.ts'
-import { bytesOfRequest, bytesOfValue, charge, checkBytes } from './budgets.ts'
+import { advanceGeneration, type RequestName, requireSession } from './acquire.ts'
+import { charge, checkBytes, estimateRequestBytes, estimateValueBytes } from './budgets.ts'
 import type { LockContext } from './events.ts'
 import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
 import { type NamedValue, type Request, requestKey, type Session, valueKey } from './state.ts'
 import { type Draft, lockOf, storeLock } from './tables.ts'
 
-const valuesMax = 16
+const valuesPerLockMax = 16
 
 export interface ProclaimInput extends RequestName {
   readonly value: string | null
@@ -16,15 +17,19 @@ export interface ProclaimInput extends RequestName {
 
 /** Changes the value of a request that holds its locks. */
 export function proclaim(state: Draft, input: ProclaimInput, ctx: LockContext): void {
-  const before = requireHold(state, input, ctx)
+  const previous = requireHold(state, input, ctx)
   checkValue(input.value)
-  const request = { ...before, value: input.value }
+
+  const request = { ...previous, value: input.value }
+  request.bytes = estimateRequestBytes(request)
+
   const { client } = state.sessions.get(input.session) as Session
-  request.bytes = bytesOfRequest(request)
-  const more = request.bytes - before.bytes
-  checkBytes(state, client, more, ctx)
-  charge(state, client, more)
+  const addedBytes = request.bytes - previous.bytes
+  checkBytes(state, client, addedBytes, ctx)
+  charge(state, client, addedBytes)
   state.requests.set(requestKey(input.session, input.id), request)
+
+  // Storing the unchanged records gives them a new revision, which notifies the locks' watchers.
   for (const { lock } of request.wants) storeLock(state, lock, lockOf(state, lock))
 }
 
@@ -42,40 +47,58 @@ export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): 
   }
   checkName('name', name, idLengthMax)
   checkValue(value)
-  forgetValue(state, lock, name)
+
+  // Delete the old value first, so that it does not count against the limits for its replacement.
+  deleteValue(state, lock, name)
   if (value !== null) {
     const { client } = state.sessions.get(input.session) as Session
-    putValue(state, lock, name, { client, value }, ctx)
+    insertValue(state, lock, name, { client, value }, ctx)
   }
 }
 
-function putValue(state: Draft, lock: string, name: string, named: NamedValue, ctx: LockContext): void {
+function insertValue(
+  state: Draft,
+  lock: string,
+  name: string,
+  namedValue: NamedValue,
+  ctx: LockContext,
+): void {
   const record = lockOf(state, lock)
-  if (record.values >= valuesMax) {
-    reject('too-many-values', `'${lock}' already has ${valuesMax} values: delete one first`)
+  if (record.values >= valuesPerLockMax) {
+    reject('too-many-values', `'${lock}' already has ${valuesPerLockMax} values: delete one first`)
   }
+
   const key = valueKey(lock, name)
-  const bytes = bytesOfValue(key, named)
-  checkBytes(state, named.client, bytes, ctx)
-  charge(state, named.client, bytes)
-  state.values.set(key, named)
+  const bytes = estimateValueBytes(key, namedValue)
+  checkBytes(state, namedValue.client, bytes, ctx)
+  charge(state, namedValue.client, bytes)
+
+  state.values.set(key, namedValue)
   storeLock(state, lock, { ...record, values: record.values + 1 })
 }
 
-function forgetValue(state: Draft, lock: string, name: string): void {
+function deleteValue(state: Draft, lock: string, name: string): void {
   const key = valueKey(lock, name)
-  const named = state.values.get(key)
-  if (named === undefined) return
-  charge(state, named.client, -bytesOfValue(key, named))
+  const namedValue = state.values.get(key)
+  if (namedValue === undefined) return
+
+  charge(state, namedValue.client, -estimateValueBytes(key, namedValue))
   state.values.delete(key)
+
   const record = lockOf(state, lock)
   storeLock(state, lock, { ...record, values: record.values - 1 })
 }
 
-function requireHold(state: Draft, name: ProclaimInput, ctx: LockContext): Request {
+/**
+ * Returns the granted request that a command refers to, and advances the session's generation.
+ *
+ * @throws {Rejection} `session-ended`, `superseded` or `not-holder`
+ */
+function requireHold(state: Draft, name: RequestName, ctx: LockContext): Request {
   const { session, id } = name
-  checkSession(state, session, ctx)
-  checkGeneration(state, name)
+  requireSession(state, session, ctx)
+  advanceGeneration(state, name)
+
   const request = state.requests.get(requestKey(session, id))
   if (request === undefined || request.tokens === null) {
     return reject('not-holder', 'The request holds no locks, or has lost them')

@@ -1,4 +1,5 @@
-// The parts that all operations of the lock service share: their builder, and who may use a session.
+// Shared by all of the lock service's operations: the builder that defines them, and the checks for session
+// ownership.
 
 import { type Identity, operationsOf, RequestError, type ServiceNode } from '@quorate/server'
 import type { locks } from '../machine/machine.ts'
@@ -6,21 +7,24 @@ import type { Renewals } from './renewals.ts'
 
 export type LockNode = ServiceNode<typeof locks>
 
-/** `call.context` returns the renewals that a session's next renewal joins. */
+/** Defines an operation, in which `call.context(session)` returns the batcher for that session's renewals. */
 export const define = operationsOf<typeof locks, (session: string) => Renewals, 'locks'>()
 
 /**
- * Returns a session's full name. Two clients that choose the same `id` get different sessions. It starts with
- * the client's name, so that a node can check the owner even if its state is out of date. The names of users
- * contain colons, which are escaped: otherwise, `user:eve` would own the sessions of `user:eve:x`.
+ * Returns a session's full name, `client:id`. The prefix keeps clients that choose the same `id` apart, and
+ * lets a node check ownership even if its state is out of date.
  */
-export const sessionName = ({ name }: Identity, id: string): string =>
-  `${name.replace(/[%:]/g, encodeURIComponent)}:${id}`
+export function sessionName({ name }: Identity, id: string): string {
+  // User names contain colons. Without escaping, `user:eve` would own the sessions of `user:eve:x`.
+  const escapedName = name.replace(/[%:]/g, encodeURIComponent)
+  return `${escapedName}:${id}`
+}
 
-/** @throws {RequestError} `forbidden`: the session belongs to another client */
+/** @throws {RequestError} `forbidden` if the session belongs to another client */
 export function checkOwner(identity: Identity, session: string): void {
   const prefix = sessionName(identity, '')
   if (session.startsWith(prefix)) return
+
   const message = `'${session}' is not a session of ${identity.name}, whose sessions start with '${prefix}'`
   throw new RequestError(403, 'forbidden', message)
 }

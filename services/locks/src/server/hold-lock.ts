@@ -1,5 +1,7 @@
-// Locks for code that runs in the node itself, such as scheduled jobs. Other applications use the client
-// library.
+// Locks for code that runs inside a node, such as scheduled jobs. Other applications use the client library.
+//
+// Each lock gets a dedicated session, so that closing the session releases it. A local lease mirrors the
+// session's TTL, and tells the holder to stop before the group can give the lock to anyone else.
 
 import { randomUUID } from 'node:crypto'
 import { describeApplication, pause } from '@quorate/client/base'
@@ -7,27 +9,28 @@ import { defaultGraceMs, renewalDelayMs } from '@quorate/client/internal/shared'
 import { checkSignalOption, type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
-import { clientOfNode, type SessionLease } from '../machine/sessions.ts'
+import { nodeClientName, type SessionLease } from '../machine/sessions.ts'
 import { type ReadonlyLockState, type Request, requestKey } from '../machine/state.ts'
 import type { LockNode } from './define.ts'
-import { Renewals } from './renewals.ts'
+import { batchDelayMs, Renewals } from './renewals.ts'
 
 /** A lock that this node holds. Child processes can use it as their lease: see `@quorate/lease/process`. */
 export interface HeldLock extends HeldLease {
   /** Fires when the lock is released or lost, or may be lost soon. */
   readonly signal: AbortSignal
+
   /** Fencing token. */
   readonly token: number
+
   release(): void
 }
 
 /**
  * Waits for a lock, and holds it until `release` is called.
  *
- * @param holder text that describes this holder to others
- * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock
- * service rejects
- * @throws {Error} the group could not be reached for too long
+ * @param holder describes this holder to others
+ * @throws {Rejection} `busy` if the lock is taken and `options.wait` is false, or any lock service rejection
+ * @throws {Error} if the group was unreachable for too long
  * @throws the reason of `options.signal`, if it fires before this node has the lock
  */
 export type HoldLock = (
@@ -40,17 +43,20 @@ export type HoldLock = (
  * Returns a function that acquires locks for this node.
  *
  * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5
- * s earlier. Default: the group's default, which survives the death of another host
+ * s earlier. Default: the group's default, which survives the failure of another host
  */
 export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = null): HoldLock {
-  const client = clientOfNode(replica.status.self.nodeid)
-  const renewals = new Renewals(300, async (sessions) => replica.submit.keepAlive(sessions))
+  const client = nodeClientName(replica.status.self.nodeid)
+  const renewals = new Renewals(batchDelayMs, async (sessions) => replica.submit.keepAlive(sessions))
+
   return async (lock, holder, options = {}) => {
     checkSignalOption(options)
     const { signal = new AbortController().signal, wait = true } = options
     signal.throwIfAborted()
+
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
+
     // If this fails, the session expires automatically.
     const closeSession = (): void => void replica.submit.closeSession(session).catch(() => {})
 
@@ -63,18 +69,18 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
     })
     const opened = await opening.catch((error) => {
       if (!signal.aborted) throw error
+
+      // The cancelled command may still be applied.
       closeSession()
       throw signal.reason
     })
 
-    const graceMs = defaultGraceMs(opened.ttlMs)
-    const reason = (): Error =>
-      new Error(`This node was cut off from the group, so others may get the lock '${lock}'`)
-    const lease = new RenewableLease(openedAtMs + opened.ttlMs, { graceMs, reason })
+    const lease = createLease(lock, openedAtMs, opened.ttlMs)
     const release = (): void => {
       lease.end(new Error(`The lock '${lock}' was released`))
       closeSession()
     }
+
     try {
       void keepAlive(lease, opened.ttlMs, () => renewals.renew(session))
       const token = await acquire(replica, { session, lock, holder, wait }, lease, signal)
@@ -89,7 +95,14 @@ export function lockHolder(replica: LockNode['replica'], ttlMs: number | null = 
   }
 }
 
-/** Renews a lease until it ends. */
+function createLease(lock: string, openedAtMs: number, ttlMs: number): RenewableLease {
+  return new RenewableLease(openedAtMs + ttlMs, {
+    graceMs: defaultGraceMs(ttlMs),
+    reason: () => new Error(`This node was cut off from the group, so others may get the lock '${lock}'`),
+  })
+}
+
+/** Renews a lease until it is released or lost. */
 async function keepAlive(
   lease: RenewableLease,
   firstTtlMs: number,
@@ -98,33 +111,38 @@ async function keepAlive(
   const graceMs = defaultGraceMs(firstTtlMs)
   let sentAtMs = lease.expiresAtMs - firstTtlMs
   let isConfirmed = true
-  for (let ttlMs = firstTtlMs; ; ) {
+  let ttlMs = firstTtlMs
+
+  for (;;) {
     await pause(renewalDelayMs(sentAtMs, ttlMs - graceMs, isConfirmed), { signal: lease.signal })
     if (lease.signal.aborted) return
+
     sentAtMs = performance.now()
     try {
-      ttlMs = (await renew()).ttlMs
+      const renewed = await renew()
+      ttlMs = renewed.ttlMs
       lease.extend(sentAtMs + ttlMs)
       isConfirmed = true
     } catch (error) {
       isConfirmed = false
-      // A rejection is final. Other errors may be temporary: try again until the lease ends automatically.
+
+      // A rejection is final. Other errors may be temporary, so keep trying until the lease expires.
       if (error instanceof Rejection) lease.end(error)
     }
   }
 }
 
-interface Wanted {
+interface LockRequest {
   readonly session: string
   readonly lock: string
   readonly holder: string
   readonly wait: boolean
 }
 
-/** Waits for a lock, and ends the lease if the lock is taken away later. Returns the fencing token. */
+/** Requests a lock, and returns its fencing token once it is granted. */
 async function acquire(
   replica: LockReplica,
-  { session, lock, holder: value, wait }: Wanted,
+  { session, lock, holder: value, wait }: LockRequest,
   lease: RenewableLease,
   signal: AbortSignal,
 ): Promise<number> {
@@ -138,25 +156,43 @@ async function acquire(
     value,
   })
   if (!wait && result.status === 'none') throw new Rejection('busy', `The lock '${lock}' is not free`)
-  // The listeners below miss a signal that has already fired, so check both signals first.
-  const { signal: lost } = lease
+
+  // The listeners in `followRequest` would miss a signal that has already fired.
   signal.throwIfAborted()
-  lost.throwIfAborted()
-  const select = ({ requests }: ReadonlyLockState): Request | undefined =>
-    requests.get(requestKey(session, request.id))
+  lease.signal.throwIfAborted()
+  return followRequest(replica, { key: requestKey(session, request.id), lock }, lease, signal)
+}
+
+/**
+ * Resolves with the fencing token when the request is granted. The subscription outlives the promise, so that
+ * the lease also ends if the lock is taken away later.
+ */
+function followRequest(
+  replica: LockReplica,
+  { key, lock }: { readonly key: string; readonly lock: string },
+  lease: RenewableLease,
+  signal: AbortSignal,
+): Promise<number> {
+  const selectRequest = ({ requests }: ReadonlyLockState): Request | undefined => requests.get(key)
+
   return new Promise((resolve, reject) => {
-    const look = (found: Request | undefined): void => {
-      if (found === undefined) lease.end(new Error(`The lock '${lock}' was taken away from this node`))
-      else if (found.tokens !== null) resolve(found.tokens[0] as number)
+    const onChange = (request: Request | undefined): void => {
+      if (request === undefined) {
+        lease.end(new Error(`The lock '${lock}' was taken away from this node`))
+      } else if (request.tokens !== null) {
+        resolve(request.tokens[0] as number)
+      }
     }
-    const stop = replica.subscribe(select, look)
-    const fail = ({ target }: Event): void => reject((target as AbortSignal).reason)
-    signal.addEventListener('abort', fail, { once: true })
-    lost.addEventListener('abort', (event) => {
-      stop()
-      signal.removeEventListener('abort', fail)
-      fail(event)
+    const unsubscribe = replica.subscribe(selectRequest, onChange)
+
+    const onCancel = (): void => reject(signal.reason)
+    signal.addEventListener('abort', onCancel, { once: true })
+    lease.signal.addEventListener('abort', () => {
+      unsubscribe()
+      signal.removeEventListener('abort', onCancel)
+      reject(lease.signal.reason)
     })
-    look(select(replica.state))
+
+    onChange(selectRequest(replica.state))
   })
 }

@@ -1,5 +1,5 @@
-// Metrics of the locks. The number of grants differs between nodes. All other metrics are the
-// same on all nodes that are up to date.
+// The lock service's Prometheus metrics. The gauges come from the replicated state and are the same on all
+// up-to-date nodes, whereas each node counts grants from its own start.
 
 import { addGauges } from '@quorate/server'
 import { checkQuota } from '@quorate/server/conventions'
@@ -8,7 +8,13 @@ import type { LockEvent } from '../machine/events.ts'
 import type { LockNode } from './define.ts'
 
 /** Adds metrics to a node, and warns before the memory for locks is used up. */
-export function measure(node: LockNode): void {
+export function addMonitoring(node: LockNode): void {
+  addStateGauges(node)
+  addQuotaWarning(node)
+  addGrantCounter(node)
+}
+
+function addStateGauges(node: LockNode): void {
   addGauges(node.metrics, 'quorate_locks_', {
     sessions: ['Sessions', () => node.state.sessions.size],
     in_use: [
@@ -21,20 +27,28 @@ export function measure(node: LockNode): void {
     quota_bytes: ['Size at which the service rejects new data', () => node.state.settings.bytesMax],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
   })
+}
+
+function addQuotaWarning(node: LockNode): void {
   const hint = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'
   node.addProblems(() =>
     checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.settings.bytesMax, hint),
   )
+}
+
+function addGrantCounter(node: LockNode): void {
   const grants = new Counter({
     name: 'quorate_locks_grants_total',
     help: 'Lock requests granted since this node started',
     registers: [node.metrics],
   })
-  node.defer(
-    node.replica.history.follow(({ entries }) => {
-      for (const { events } of entries) {
-        for (const event of events) if ((event as LockEvent).type === 'granted') grants.inc()
+
+  const stopFollowing = node.replica.history.follow(({ entries }) => {
+    for (const { events } of entries) {
+      for (const event of events as readonly LockEvent[]) {
+        if (event.type === 'granted') grants.inc()
       }
-    }),
-  )
+    }
+  })
+  node.defer(stopFollowing)
 }

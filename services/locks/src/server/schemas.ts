@@ -1,8 +1,9 @@
-// Schemas that several operations share. Those with a title are also types of `@quorate/client`.
+// Schemas that several operations share. A schema with a `title` is also published as a type of that name in
+// `@quorate/client`.
 
 import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
-import { lockName, name, nameLengthMax } from '../machine/names.ts'
+import { lockName, nameLengthMax, nameSchema } from '../machine/names.ts'
 import { idLengthMax, valueLengthMax } from '../machine/rejections.ts'
 
 export const prefix = z
@@ -10,8 +11,9 @@ export const prefix = z
   .max(nameLengthMax)
   .default('')
   .describe('Only names that start with this string')
-export const id = name(idLengthMax)
-export const session = name(idLengthMax)
+
+export const id = nameSchema(idLengthMax)
+export const session = nameSchema(idLengthMax)
 export const value = z.string().max(valueLengthMax).nullable()
 export const milliseconds = z.int().min(0)
 
@@ -27,6 +29,7 @@ export const want = z
   ])
   .meta({ title: 'WantedLock', description: 'A lock of a request, and the mode in which it is wanted' })
 
+/** Fencing tokens by lock name. */
 export const tokens = z.record(z.string(), z.number())
 
 export const application = z

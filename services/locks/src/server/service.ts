@@ -1,21 +1,24 @@
-// The lock service: its machine, and what clients may do with it.
+// Assembles the lock service from its state machine and the operations that clients can call.
 
 import { defineService } from '@quorate/server'
 import { locks } from '../machine/machine.ts'
-import { measure } from './metrics.ts'
+import { addMonitoring } from './metrics.ts'
 import { lockQueries, lockWatches } from './operations/locks.ts'
 import { operatorCommands, operatorQueries } from './operations/operators.ts'
 import { requestCommands, requestQueries } from './operations/requests.ts'
 import { sessionCommands, sessionQueries, sessionWatches } from './operations/sessions.ts'
-import { groupRenewals } from './renewals.ts'
+import { createRenewalBatchers } from './renewals.ts'
 
 const service = defineService({
   machine: locks,
   namespace: 'locks',
   prefixKinds: ['locks'],
+
   commands: { ...sessionCommands, ...requestCommands, ...operatorCommands },
   queries: { ...sessionQueries, ...requestQueries, ...lockQueries, ...operatorQueries },
   watches: { ...sessionWatches, ...lockWatches },
+
+  // The HTTP status for each rejection code. Codes that are not listed get 409.
   statuses: {
     'bad-request': 400,
     'no-lock': 404,
@@ -27,14 +30,18 @@ const service = defineService({
     'too-many-values': 507,
     'too-many-bytes': 507,
   },
+
   setup(node) {
-    measure(node)
-    return groupRenewals(node)
+    addMonitoring(node)
+    return createRenewalBatchers(node)
   },
 })
 
-/** Names the type, so that the compiler can write the declaration of a combination with this part. */
+/**
+ * The service's type. It needs a name so that TypeScript can emit declarations for combined services that
+ * include it.
+ */
 export interface LockService extends Readonly<typeof service> {}
 
-/** Runs the lock service with `serve`, or as the part `locks` of `combineServices`. */
+/** The lock service. Pass it to `serve`, or to `combineServices` as the part `locks`. */
 export const lockService: LockService = service

@@ -1,4 +1,5 @@
-// Shows the locks, sessions and requests of a state as clients see them.
+// Converts the machine's records of locks, sessions and requests into the views that clients receive. Lists
+// within a view are truncated, both by their number of items and by the length of their JSON.
 
 import type { LockInfo, RequestInfo, RequestStatus, SessionDetails, TaggedLock } from '@quorate/client'
 import { pageLengthMax } from '@quorate/server/conventions'
@@ -16,12 +17,13 @@ import {
 import { lockOf } from '../machine/tables.ts'
 
 /** Maximum number of holders, and of waiters, to show for each lock in a list. */
-const listedMax = 10
-/** The same limit for a lock that is shown alone, and for the requests of a session. */
-const shownMax = 1_000
+const summaryItemsMax = 10
 
-/** Yields the first items that fit into a page, and at least one. */
-function* fitting<T>(items: Iterable<T>): Iterable<T> {
+/** The same limit for a lock that is shown alone, and for the requests of a session. */
+const detailItemsMax = 1_000
+
+/** Yields items until their JSON would exceed a page. The first item is yielded regardless of its size. */
+function* truncateToPage<T>(items: Iterable<T>): Iterable<T> {
   let length = 0
   for (const item of items) {
     const isFirst = length === 0
@@ -31,35 +33,44 @@ function* fitting<T>(items: Iterable<T>): Iterable<T> {
   }
 }
 
-/** Shows a lock as an item of a list. */
-export const listLock = (state: ReadonlyLockState, name: string): LockInfo => show(state, name, listedMax)
+/** Returns the short view of a lock that lists use. */
+export const summarizeLock = (state: ReadonlyLockState, name: string): LockInfo =>
+  buildLockInfo(state, name, summaryItemsMax)
 
-/** The shown locks of one state, because many clients may follow the same lock. */
+/** Caches the views of one state by lock name, because many clients may follow the same lock. */
 let cache = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
 
-/** Shows a lock, even if nobody uses it. */
+/** Returns the detailed view of a lock, even if it is unused. */
 export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
   // Clients can ask for any number of unused names, so these must not fill the cache.
-  if (!state.locks.has(name)) return showTagged(state, name)
-  const shown = cache.get(state) ?? new Map<string, TaggedLock>()
-  // The history keeps thousands of states alive, and would keep their entries in the cache.
-  if (shown.size === 0) cache = new WeakMap([[state, shown]])
-  const lock = shown.get(name) ?? showTagged(state, name)
-  shown.set(name, lock)
-  return lock
+  if (!state.locks.has(name)) return buildTaggedLock(state, name)
+
+  let views = cache.get(state)
+  if (views === undefined) {
+    // Replace the whole cache, because the history keeps thousands of states alive and would retain their
+    // views.
+    views = new Map()
+    cache = new WeakMap([[state, views]])
+  }
+
+  const view = views.get(name) ?? buildTaggedLock(state, name)
+  views.set(name, view)
+  return view
 }
 
-/** Returns a string that changes with each change of a lock. */
+/** Returns a lock's tag, which changes whenever the lock does. */
 export const readTag = (state: ReadonlyLockState, name: string): string => `${lockOf(state, name).revision}`
 
-/** The calls that return the same frozen object share its JSON. */
-const showTagged = (state: ReadonlyLockState, name: string): TaggedLock =>
-  Object.freeze({ ...show(state, name, shownMax), tag: readTag(state, name) })
+/** The result is frozen so that all calls that return it can share one JSON encoding. */
+const buildTaggedLock = (state: ReadonlyLockState, name: string): TaggedLock =>
+  Object.freeze({ ...buildLockInfo(state, name, detailItemsMax), tag: readTag(state, name) })
 
-function show(state: ReadonlyLockState, name: string, most: number): LockInfo {
+function buildLockInfo(state: ReadonlyLockState, name: string, limit: number): LockInfo {
   const lock = lockOf(state, name)
   const { permits, used, waiters: waiting, delayedUntilMs } = lock
-  const sharers = permits === 0 && used === 0 ? lock.holders : 0
+  const isShared = permits === 0 && used === 0
+  const sharers = isShared ? lock.holders : 0
+
   return {
     lock: name,
     permits,
@@ -67,16 +78,16 @@ function show(state: ReadonlyLockState, name: string, most: number): LockInfo {
     sharers,
     waiting,
     delayedUntilMs,
-    values: valuesOf(state, name),
-    holders: [...fitting(showRequests(state, state.holders, name, most))],
-    waiters: [...fitting(showRequests(state, state.queues, name, most))],
+    values: collectValues(state, name),
+    holders: [...truncateToPage(showRequests(state, state.holders, name, limit))],
+    waiters: [...truncateToPage(showRequests(state, state.queues, name, limit))],
   }
 }
 
-function valuesOf({ values }: ReadonlyLockState, lock: string): Record<string, string> {
-  const place = lockPrefix(lock)
+function collectValues({ values }: ReadonlyLockState, lock: string): Record<string, string> {
+  const prefix = lockPrefix(lock)
   return Object.fromEntries(
-    [...values.prefix(place)].map(([key, { value }]) => [key.slice(place.length), value]),
+    [...values.prefix(prefix)].map(([key, { value }]) => [key.slice(prefix.length), value]),
   )
 }
 
@@ -97,16 +108,22 @@ function showRequest(
   { session, id, owner, value, wants, tokens, sinceMs }: Request,
   lock: string,
 ): Omit<RequestInfo, 'application'> {
-  const place = wants.findIndex((want) => want.lock === lock)
-  const want = wants[place] as Want
+  const index = wants.findIndex((want) => want.lock === lock)
+  const want = wants[index] as Want
   const count = want.mode === 'permits' ? want.count : 1
-  return { session, id, owner, value, mode: want.mode, count, token: tokens?.[place] ?? null, sinceMs }
+
+  return { session, id, owner, value, mode: want.mode, count, token: tokens?.[index] ?? null, sinceMs }
 }
 
-/** Shows a session with its requests. @throws {Rejection} `session-ended` */
+/**
+ * Returns the view of a session with its requests.
+ *
+ * @throws {Rejection} `session-ended` if the session does not exist
+ */
 export function showSession(state: ReadonlyLockState, name: string): SessionDetails {
-  const session = state.sessions.get(name) ?? noSession()
-  const requests = [...fitting(state.requests.prefix(requestKey(name, ''), { limit: shownMax }))]
+  const session = state.sessions.get(name) ?? rejectEndedSession()
+  const requests = [...truncateToPage(state.requests.prefix(requestKey(name, ''), { limit: detailItemsMax }))]
+
   return {
     session: name,
     ...session,
@@ -116,29 +133,30 @@ export function showSession(state: ReadonlyLockState, name: string): SessionDeta
       owner,
       wants: [...wants],
       value,
-      tokens: tokens && byLock(wants, tokens),
+      tokens: tokens && tokensByLock(wants, tokens),
     })),
   }
 }
 
 /**
- * Shows what became of a request.
+ * Returns a request's status, with its fencing tokens keyed by lock name.
  *
- * @throws {Rejection} `session-ended`: the session has ended, so it holds nothing
+ * @throws {Rejection} `session-ended` if the session does not exist
  */
 export function showStatus(state: ReadonlyLockState, name: RequestName): RequestStatus {
-  if (!state.sessions.has(name.session)) noSession()
+  if (!state.sessions.has(name.session)) rejectEndedSession()
+
   const status = statusOf(state, name)
   if (status.status !== 'granted') return status
+
   const { wants } = state.requests.get(requestKey(name.session, name.id)) as Request
-  return { status: 'granted', tokens: byLock(wants, status.tokens) }
+  return { status: 'granted', tokens: tokensByLock(wants, status.tokens) }
 }
 
-const byLock = (wants: readonly Want[], tokens: readonly number[]): Record<string, number> =>
-  Object.fromEntries(wants.map(({ lock }, place) => [lock, tokens[place] as number]))
+const tokensByLock = (wants: readonly Want[], tokens: readonly number[]): Record<string, number> =>
+  Object.fromEntries(wants.map(({ lock }, index) => [lock, tokens[index] as number]))
 
-/** @throws {Rejection} always: `session-ended` */
-export const noSession = (): never =>
+export const rejectEndedSession = (): never =>
   reject(
     'session-ended',
     'The session does not exist, or it has ended and lost all its locks: open another one',

@@ -1,4 +1,5 @@
-// Operations that show, validate and follow locks.
+// The read-only operations on locks: listing and inspecting them, validating fencing tokens, and watching for
+// changes.
 
 import { pageFields, pageOf } from '@quorate/server'
 import { reportNames, strict } from '@quorate/server/conventions'
@@ -7,7 +8,7 @@ import { lockName } from '../../machine/names.ts'
 import { tokenKey } from '../../machine/state.ts'
 import { define } from '../define.ts'
 import { lockInfo, prefix } from '../schemas.ts'
-import { listLock, readTag, showLock } from '../state-info.ts'
+import { readTag, showLock, summarizeLock } from '../state-info.ts'
 
 export const lockQueries = {
   list: define.query({
@@ -20,7 +21,7 @@ export const lockQueries = {
       call.page(
         page,
         (state) => call.scope('locks').list(state.locks, page),
-        (_, lock, state) => listLock(state, lock),
+        (_, lock, state) => summarizeLock(state, lock),
       ),
   }),
 
@@ -37,8 +38,10 @@ export const lockQueries = {
       .extend({ tag: z.string().describe('Changes with each change of the lock') })
       .meta({ title: 'TaggedLock', description: 'A lock that is shown alone' }),
     async run({ lock, seen }, call) {
-      const shown = await call.read((state) => showLock(state, lock))
-      if (shown.tag !== seen) return shown
+      const current = await call.read((state) => showLock(state, lock))
+      if (current.tag !== seen) return current
+
+      // The client has already seen this version, so long-poll for the next one.
       await call.until(
         (state) => readTag(state, lock),
         (tag) => tag !== seen,
@@ -53,7 +56,7 @@ export const lockQueries = {
     names: ({ lock }) => ({ locks: lock }),
     input: strict({ lock: lockName, token: z.int().min(0) }),
     result: z.boolean(),
-    // A stale result could admit a former holder.
+    // Use `node.read`, which ignores `?stale`, because a stale result could validate a former holder's token.
     run: ({ lock, token }, { node }) => node.read(({ tokens }) => tokens.has(tokenKey(lock, token))),
   }),
 }
@@ -67,15 +70,17 @@ export const lockWatches = {
     result: lockInfo,
     open({ prefix }, call) {
       const scope = call.scope('locks')
-      // A lock's row gets a new revision with each change of its holders, waiters or values.
+
+      // Following `locks` is enough, because a row gets a new revision whenever its holders, waiters or
+      // values change.
       return call.follow(
         ({ locks }) => locks.prefix(prefix),
-        (_, lock, state) => (scope.has(lock) ? listLock(state, lock) : undefined),
+        (_, lock, state) => (scope.has(lock) ? summarizeLock(state, lock) : undefined),
       )
     },
   }),
 
-  // The web page shows one page of the locks, and must not download all of them to learn of a change.
+  // The web UI shows only one page of locks, and should not have to download them all to learn of a change.
   changes: define.watch({
     summary: 'Reports the names of the locks that have changed. After `null`, any lock may have changed',
     role: 'reader',
@@ -84,12 +89,19 @@ export const lockWatches = {
     result: z.array(z.string()).nullable(),
     open({ prefix }, call) {
       const scope = call.scope('locks')
-      function* listNames(changes: Iterable<{ key: string }>): Iterable<string> {
-        for (const { key } of changes) if (scope.has(key)) yield key
+
+      function* listVisibleNames(changes: Iterable<{ key: string }>): Iterable<string> {
+        for (const { key } of changes) {
+          if (scope.has(key)) yield key
+        }
       }
+
       return ({ locks }, since) => {
         const rows = locks.prefix(prefix)
-        return since === null ? [null] : reportNames(listNames(since.changes(rows)))
+
+        // Without an earlier state to compare with, any lock may have changed.
+        if (since === null) return [null]
+        return reportNames(listVisibleNames(since.changes(rows)))
       }
     },
   }),

@@ -1,11 +1,11 @@
-// Operations for operators. Each change leaves an audit record.
+// The operations that let an operator intervene and review earlier interventions. Each command passes the
+// caller's name to the machine, which stores it in an audit record.
 
 import { pageFields, pageOf, query } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { lockName } from '../../machine/names.ts'
-import type { LockNode } from '../define.ts'
-import { define } from '../define.ts'
+import { define, type LockNode } from '../define.ts'
 import { session } from '../schemas.ts'
 
 const auditRecord = z.object({
@@ -62,6 +62,7 @@ export const operatorQueries = {
       call.page(
         page,
         ({ audit }) => audit,
+        // The key is the record's number in hexadecimal: see `ordinal` in state.ts.
         (record, key) => ({ number: Number.parseInt(key, 16), ...record }),
       ),
   }),

@@ -1,19 +1,20 @@
-// Operations by which sessions acquire and release locks.
+// The operations on lock requests: acquiring and releasing locks, publishing values, and polling a request's
+// status. They check that the caller may use the session, and leave all other decisions to the machine.
 
 import type { QueryCall } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
-import type { RequestName } from '../../machine/acquire.ts'
+import type { RequestName, RequestStatus } from '../../machine/acquire.ts'
 import { rejectDeadlock } from '../../machine/deadlock.ts'
 import type { locks } from '../../machine/machine.ts'
 import { lockName } from '../../machine/names.ts'
 import { idLengthMax } from '../../machine/rejections.ts'
-import { requestKey } from '../../machine/state.ts'
+import { type ReadonlyLockState, requestKey } from '../../machine/state.ts'
 import { checkOwner, checkReader, define } from '../define.ts'
 import { holderValue, id, milliseconds, session, tokens, value, want } from '../schemas.ts'
 import { showStatus } from '../state-info.ts'
 
-/** The fields of each command about a lock request. */
+/** The fields that identify a lock request in every command. */
 const requestFields = {
   session,
   id,
@@ -26,8 +27,11 @@ const requestFields = {
     ),
 }
 
-/** The `id` names the request, and the `generation` rejects late copies. */
-const inSession = { role: 'client', names: 'scoped', idempotent: true } as const
+/**
+ * Options for all commands below. They are idempotent because `id` identifies a retried request and
+ * `generation` rejects late duplicates.
+ */
+const commandDefaults = { role: 'client', names: 'scoped', idempotent: true } as const
 
 const requestStatus = z
   .discriminatedUnion('status', [
@@ -42,7 +46,7 @@ const requestStatus = z
 
 export const requestCommands = {
   acquire: define.command({
-    ...inSession,
+    ...commandDefaults,
     summary: 'Requests locks, which are granted in one step. A repeated id continues the existing request',
     names: ({ wants }) => ({ locks: wants.map(({ lock }) => lock) }),
     waits: true,
@@ -70,20 +74,24 @@ export const requestCommands = {
     result: requestStatus,
     async run(input, call) {
       checkOwner(call.identity, input.session)
-      const asked = await call.submit.acquire(input)
-      if (asked.status === 'deadlock') {
-        const { steps, length } = asked.cycle
+      const outcome = await call.submit.acquire(input)
+
+      if (outcome.status === 'deadlock') {
+        // Report only the steps whose locks the caller is allowed to see.
+        const { steps, length } = outcome.cycle
         const scope = call.scope('locks')
         rejectDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
       }
-      if (asked.status === 'waiting') return waitWhile('waiting', input, call)
-      // An operator may have taken the locks away in the same log entry.
-      return asked.status === 'none' ? asked : showStatus(call.node.state, input)
+      if (outcome.status === 'waiting') return waitWhile('waiting', input, call)
+      if (outcome.status === 'none') return outcome
+
+      // Read the status again, because an operator may have revoked the grant in the same log entry.
+      return showStatus(call.node.state, input)
     },
   }),
 
   release: define.command({
-    ...inSession,
+    ...commandDefaults,
     summary: 'Releases what the request holds, or cancels its wait',
     input: strict(requestFields),
     result: z.object({ released: z.boolean() }),
@@ -94,7 +102,7 @@ export const requestCommands = {
   }),
 
   proclaim: define.command({
-    ...inSession,
+    ...commandDefaults,
     summary: 'Changes the string that describes the holder to others',
     input: strict({ ...requestFields, value }),
     result: z.void(),
@@ -105,7 +113,7 @@ export const requestCommands = {
   }),
 
   setValue: define.command({
-    ...inSession,
+    ...commandDefaults,
     summary: 'Sets a named value of a lock that the request holds; `null` removes it',
     names: ({ lock }) => ({ locks: lock }),
     input: strict({ ...requestFields, lock: lockName, name: id, value }),
@@ -136,25 +144,35 @@ export const requestQueries = {
     result: requestStatus,
     async run(input, call) {
       checkReader(call.identity, input.session)
-      // Another node may have received the request. So wait until this replica is up to date, even with
-      // `stale`.
+
+      // The request may have gone through another node, so let this replica catch up even if the query allows
+      // stale reads.
       await call.node.read(() => undefined)
       return waitWhile(input.until === 'lost' ? 'granted' : 'waiting', input, call)
     },
   }),
 }
 
-/**
- * Waits while a request has this status. It must not read the queue, or each new waiter would wake all the
- * others.
- */
+/** Long-polls while a request has the given status, and then returns its current status. */
 async function waitWhile(status: 'waiting' | 'granted', name: RequestName, call: QueryCall<typeof locks>) {
   await call.until(
-    ({ sessions, requests }) => {
-      const request = sessions.has(name.session) ? requests.get(requestKey(name.session, name.id)) : undefined
-      return request !== undefined && (request.tokens === null) === (status === 'waiting')
-    },
+    (state) => readBareStatus(state, name) === status,
     (hasStatus) => !hasStatus,
   )
   return showStatus(call.node.state, name)
+}
+
+/**
+ * Returns a request's status without reading the length of its queues. If a poll depended on that, each new
+ * waiter would wake all the others.
+ */
+function readBareStatus(
+  { sessions, requests }: ReadonlyLockState,
+  name: RequestName,
+): RequestStatus['status'] {
+  if (!sessions.has(name.session)) return 'none'
+
+  const request = requests.get(requestKey(name.session, name.id))
+  if (request === undefined) return 'none'
+  return request.tokens === null ? 'waiting' : 'granted'
 }

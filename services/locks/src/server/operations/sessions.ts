@@ -1,4 +1,5 @@
-// Operations that open, renew, close and show sessions.
+// The operations that open, renew, close and inspect sessions, and the watch that tells a client when it has
+// lost a lock.
 
 import { createHash, randomUUID } from 'node:crypto'
 import { shortSessionWarning } from '@quorate/client/internal/shared'
@@ -6,12 +7,18 @@ import { pageFields, pageOf } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
-import { name } from '../../machine/names.ts'
+import { nameSchema } from '../../machine/names.ts'
 import { applicationLengthMax } from '../../machine/sessions.ts'
 import { countRequests } from '../../machine/state.ts'
 import { checkOwner, checkReader, define, sessionName } from '../define.ts'
 import { application, milliseconds, prefix, session, tokens, value, want } from '../schemas.ts'
 import { showSession } from '../state-info.ts'
+
+const chosenIdLengthMax = 60
+const derivedIdLength = 32
+
+/** Beyond this many losses in one update, the client is told to check its requests instead. */
+const lossesMax = 256
 
 const lease = z.object({
   ttlMs: z.number(),
@@ -37,9 +44,11 @@ const request = z.object({
   tokens: tokens.nullable().describe('Fencing tokens by lock, or `null` while the request waits'),
 })
 
-/** All copies of a request with an idempotency key must submit the same id. */
-const makeId = (key: string | undefined): string =>
-  key === undefined ? randomUUID() : createHash('sha256').update(key).digest('hex').slice(0, 32)
+/** Derives the id from the idempotency key if there is one, because every retry must submit the same id. */
+function generateSessionId(idempotencyKey: string | undefined): string {
+  if (idempotencyKey === undefined) return randomUUID()
+  return createHash('sha256').update(idempotencyKey).digest('hex').slice(0, derivedIdLength)
+}
 
 export const sessionCommands = {
   openSession: define.command({
@@ -47,8 +56,8 @@ export const sessionCommands = {
     role: 'client',
     names: 'scoped',
     input: strict({
-      id: name(60).optional().describe('Default: a random id'),
-      application: name(applicationLengthMax)
+      id: nameSchema(chosenIdLengthMax).optional().describe('Default: a random id'),
+      application: nameSchema(applicationLengthMax)
         .optional()
         .describe('Names the holder to people, such as `backup.sh on web1`'),
       ttlMs: milliseconds
@@ -73,16 +82,17 @@ export const sessionCommands = {
       { id, application = null, ttlMs = null, lockDelayMs },
       { identity, idempotencyKey, node, submit },
     ) {
-      const session = sessionName(identity, id ?? makeId(idempotencyKey))
+      const session = sessionName(identity, id ?? generateSessionId(idempotencyKey))
       const input = { id: session, client: identity.name, application, ttlMs, lockDelayMs, isExact: true }
       const opened = await submit.openSession(input)
+
       const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
-      const outage = { failureDetectionMs, defaultTtlMs }
+      const failoverTimes = { failureDetectionMs, defaultTtlMs }
       return {
         session,
         ...opened,
-        ...outage,
-        warning: shortSessionWarning(outage, opened.ttlMs) ?? undefined,
+        ...failoverTimes,
+        warning: shortSessionWarning(failoverTimes, opened.ttlMs) ?? undefined,
       }
     },
   }),
@@ -96,7 +106,9 @@ export const sessionCommands = {
     result: lease,
     run({ session }, call) {
       checkOwner(call.identity, session)
-      return call.context(session).renew(session, call)
+
+      const renewals = call.context(session)
+      return renewals.renew(session, call)
     },
   }),
 
@@ -124,7 +136,7 @@ export const sessionQueries = {
       call.page(
         page,
         ({ sessions }) => sessions.prefix(page.prefix),
-        (found, session, state) => ({ session, ...found, requests: countRequests(state, session) }),
+        (record, session, state) => ({ session, ...record, requests: countRequests(state, session) }),
       ),
   }),
 
@@ -160,22 +172,30 @@ export const sessionWatches = {
     ]),
     open({ session }, call) {
       checkReader(call.identity, session)
+
       return ({ sessions, ended }, since) => {
-        // Each loss changes the record of the session.
-        for (const table of [sessions, ended]) table.get(session)
-        const losses = []
-        for (const { events } of since?.entries() ?? []) {
-          for (const event of events as readonly LockEvent[]) {
-            if (event.session === session && (event.type === 'lost' || event.type === 'session-ended')) {
-              losses.push(event)
-            }
-          }
-        }
-        return since === null || losses.length > lossesMax ? [{ type: 'check' as const }] : losses
+        // Reading the session's record subscribes the watch to it, and every loss changes that record.
+        sessions.get(session)
+        ended.get(session)
+        if (since === null) return [{ type: 'check' as const }]
+
+        const losses = collectLosses(since.entries(), session)
+        return losses.length > lossesMax ? [{ type: 'check' as const }] : losses
       }
     },
   }),
 }
 
-/** After more losses than this, the client checks its requests instead. */
-const lossesMax = 256
+type Loss = Extract<LockEvent, { type: 'lost' | 'session-ended' }>
+
+function collectLosses(entries: Iterable<{ readonly events: readonly unknown[] }>, session: string): Loss[] {
+  const losses: Loss[] = []
+
+  for (const { events } of entries) {
+    for (const event of events as readonly LockEvent[]) {
+      if (event.session !== session) continue
+      if (event.type === 'lost' || event.type === 'session-ended') losses.push(event)
+    }
+  }
+  return losses
+}
