@@ -10,7 +10,8 @@ import { store } from './machine/machine.ts'
 import type { RangeQuery } from './machine/reads.ts'
 import { defaultSettings } from './machine/settings.ts'
 import { initialState, oneKey } from './machine/state.ts'
-import { type Comparison, inspect, readResult, type TransactionStep } from './machine/transactions.ts'
+import { readResult } from './machine/transaction-results.ts'
+import { type Comparison, evaluateReadOnly, type TransactionStep } from './machine/transactions.ts'
 import { Watches } from './server/watches.ts'
 
 const caller = { name: 'ann', hasShare: true }
@@ -39,7 +40,7 @@ class Stage extends MachineStage<typeof store> {
       failure: [],
       caller,
     }
-    Array.from(readResult(this.state, input, inspect(this.state, input)))
+    Array.from(readResult(this.state, input, evaluateReadOnly(this.state, input)))
   }
 }
 

@@ -1,48 +1,71 @@
-// Compaction sets a mark immediately. A timer then drops what is no longer needed, a part in each log entry.
+// Compaction discards old history in two phases. The *mark* takes effect immediately: it raises
+// `state.compacted`, below which clients can no longer read. The *sweep* follows on a timer, raises
+// `state.intact`, and drops the obsolete changes, a limited number in each log entry.
+//
+// A compaction is triggered by an operator, by the age of the history, or by a jump of the revision.
 
 import { type Context, estimateRowBytes } from '@quorate/core'
 import { scheduleAging } from './changes.ts'
 import { charge, estimatePointerBytes } from './quotas.ts'
 import { touchedBytesMax } from './settings.ts'
-import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
+import {
+  type KeyWrite,
+  type Position,
+  positionAt,
+  reject,
+  revisionAt,
+  type State,
+  type StoreState,
+} from './state.ts'
 
 /**
- * Time from the mark to the sweep, in milliseconds. Nodes read the responses of transactions and the events
- * of watches from the history, a moment after the entry that made them.
+ * Delay between the mark and the sweep. Nodes need the history for a moment after they apply an entry,
+ * because they read transaction responses and watch events from it.
  */
 const sweepDelayMs = 1_000
 
-/** Changes that one log entry sweeps. */
-const sweptPerEntry = 1_000
+const sweptChangesPerEntryMax = 1_000
 
-/** @throws {Rejection} `compacted`, `future-revision` */
-export function checkRevision({ revision, compacted }: StoreState, wanted: number): void {
-  if (wanted > revision) {
-    reject('future-revision', `Revision ${wanted} does not exist yet. The store has revision ${revision}`)
+/**
+ * After a recovery, the store jumps to the group's revision divided by this number. The group's revision has
+ * 16 digits, but Lua's cjson preserves only 14. The quotient fits into 14 digits until the year 2096, and
+ * still grows by 25,000 per second.
+ */
+const revisionDivisor = 40
+
+/**
+ * Checks that clients may read at the requested revision.
+ *
+ * @throws {Rejection} `compacted`, `future-revision`
+ */
+export function checkRevision({ revision, compacted }: StoreState, requested: number): void {
+  if (requested > revision) {
+    reject('future-revision', `Revision ${requested} does not exist yet. The store has revision ${revision}`)
   }
-  if (wanted < compacted) rejectCompacted(wanted, compacted)
+  if (requested < compacted) rejectCompacted(requested, compacted)
 }
 
-function rejectCompacted(wanted: number, compacted: number): never {
-  reject(
-    'compacted',
-    `Revision ${wanted} was compacted. The store keeps the revisions from ${compacted} on`,
-    {
-      compacted,
-    },
-  )
-}
-
-/** @throws {Rejection} `compacted`, `future-revision` */
+/**
+ * Checks that the revision exists and is newer than the last compaction.
+ *
+ * @throws {Rejection} `compacted`, `future-revision`
+ */
 export function checkCompaction(state: StoreState, revision: number): void {
   if (!Number.isSafeInteger(revision)) reject('future-revision', `There is no revision ${revision}`)
   checkRevision(state, revision)
   if (revision === state.compacted) rejectCompacted(revision, revision)
 }
 
-/** Drops the history before a revision. Returns the current revision. */
+function rejectCompacted(requested: number, compacted: number): never {
+  const message = `Revision ${requested} was compacted. The store keeps the revisions from ${compacted} on`
+  reject('compacted', message, { compacted })
+}
+
+/** Discards the history before `revision`, and returns the current revision. */
 export function compact(state: State, { revision }: { readonly revision: number }, ctx: Context): number {
   checkCompaction(state, revision)
+
+  // The sweep's timer needs a little memory, which must not prevent the compaction of a full store.
   ctx.allowGrowth()
   mark(state, revision, ctx)
   return state.revision
@@ -50,93 +73,131 @@ export function compact(state: State, { revision }: { readonly revision: number 
 
 function mark(state: State, revision: number, ctx: Context): void {
   state.compacted = revision
+
+  // A sweep that is under way picks up the new mark when it finishes.
   if (state.isSweeping) return
   state.isSweeping = true
   ctx.schedule('sweep', { afterMs: sweepDelayMs }, 'sweep', revision)
 }
 
-/** Drops the changes that were replaced up to `revision`, and the deletions before it. */
+/**
+ * Drops the changes that were replaced at or before `revision`, and the tombstones before it. This timer
+ * handler reschedules itself until it is done.
+ */
 export function sweep(state: State, revision: number, ctx: Context): void {
   state.intact = Math.max(state.intact, revision)
-  let left = sweptPerEntry
-  // A table hashes each value that it drops.
-  const bytesMin = state.bytes - touchedBytesMax
-  const due = state.changes.range({ from: state.sweepFrom, below: positionAt(revision + 1) })
-  for (const [position, change] of due) {
-    const { key, value, previous } = change
-    if (left-- === 0 || state.bytes < bytesMin) {
+
+  // The work is also limited in bytes, because a table hashes every value that it drops.
+  const pauseBelowBytes = state.bytes - touchedBytesMax
+  let sweptCount = 0
+
+  const unswept = state.changes.range({ from: state.sweepFrom, below: positionAt(revision + 1) })
+  for (const [position, change] of unswept) {
+    if (sweptCount === sweptChangesPerEntryMax || state.bytes < pauseBelowBytes) {
       state.sweepFrom = position
       ctx.schedule('sweep', { afterMs: 0 }, 'sweep', revision)
       return
     }
-    if (previous !== null) drop(state, previous)
-    // A watch may start at the compacted revision, and must then see its deletions.
-    if (value !== null || revisionAt(position) === revision) continue
-    drop(state, position)
-    if (state.deleted.get(key) !== position) continue
-    state.deleted.delete(key)
-    charge(state, change.by, -estimatePointerBytes(position, change))
+    sweptCount += 1
+
+    if (change.previous !== null) dropChange(state, change.previous)
+
+    // A watch may start at the compacted revision itself, and must then see that revision's deletions.
+    const isObsoleteTombstone = change.value === null && revisionAt(position) !== revision
+    if (isObsoleteTombstone) dropTombstone(state, position, change)
   }
+
+  finishSweep(state, revision, ctx)
+}
+
+function finishSweep(state: State, revision: number, ctx: Context): void {
+  // The next sweep revisits this revision for the tombstones that were spared.
   state.sweepFrom = positionAt(revision)
   state.isSweeping = false
-  if (state.compacted > revision) mark(state, state.compacted, ctx)
-  // Only a later revision frees the last tombstones. But while they fill the memory, no put can make one.
-  else if (ctx.isMemoryFull && state.revision === revision && state.deleted.size > 0) {
+
+  if (state.compacted > revision) {
+    mark(state, state.compacted, ctx)
+  } else if (ctx.isMemoryFull && state.revision === revision && state.deleted.size > 0) {
+    // Only the compaction of a later revision can free the last tombstones, but no put can create that
+    // revision while they fill the memory. An empty revision breaks the deadlock.
     skipTo(state, revision + 1, ctx)
   }
 }
 
-function drop(state: State, position: Position): void {
+function dropChange(state: State, position: Position): void {
   const change = state.changes.get(position)
   if (change === undefined) return
+
   state.changes.delete(position)
   charge(state, change.by, -estimateRowBytes(position, change))
 }
 
-/** Compacts up to the last revision that is older than `keepHistoryMs`. */
-export function age(state: State, _: unknown, ctx: Context): void {
-  const beforeMs = ctx.timeOfDay - state.settings.keepHistoryMs
-  let old = state.compacted
-  let young = state.revision + 1
-  while (young - old > 1) {
-    const middle = old + Math.floor((young - old) / 2)
-    // Revision 1 is the empty store, and has no change.
-    const [[, change] = []] = state.changes.range({ from: positionAt(middle), limit: 1 })
-    if (change !== undefined && change.timeMs <= beforeMs) old = middle
-    else young = middle
+function dropTombstone(state: State, position: Position, tombstone: KeyWrite): void {
+  dropChange(state, position)
+
+  const isLatestChange = state.deleted.get(tombstone.key) === position
+  if (isLatestChange) {
+    state.deleted.delete(tombstone.key)
+    charge(state, tombstone.by, -estimatePointerBytes(position, tombstone))
   }
-  if (old > state.compacted) mark(state, old, ctx)
+}
+
+/** Timer handler that compacts up to the last revision that is older than `keepHistoryMs`. */
+export function compactByAge(state: State, _: unknown, ctx: Context): void {
+  const revision = findRevisionAtTime(state, ctx.timeOfDay - state.settings.keepHistoryMs)
+  if (revision > state.compacted) mark(state, revision, ctx)
+
+  // If no history is left, the next change restarts the timer.
   state.isAging = false
   if (state.compacted < state.revision) scheduleAging(state, ctx)
 }
 
-/**
- * The store jumps to this fraction of the group's revision, which has 16 digits. Lua's cjson keeps only 14,
- * and these suffice until the year 2096. The fraction still rises by 25,000 each second.
- */
-const revisionDivisor = 40
+/** Bisects the history for the last revision made by `timeMs`. Returns `state.compacted` if there is none. */
+function findRevisionAtTime(state: StoreState, timeMs: number): number {
+  let low = state.compacted
+  let high = state.revision + 1
+
+  while (high - low > 1) {
+    const middle = low + Math.floor((high - low) / 2)
+
+    // Look for the first change at or after `middle`, because revision 1 is the empty store and has none.
+    const [row] = state.changes.range({ from: positionAt(middle), limit: 1 })
+    const change = row?.[1]
+    if (change !== undefined && change.timeMs <= timeMs) {
+      low = middle
+    } else {
+      high = middle
+    }
+  }
+  return low
+}
 
 /**
- * A forced or restored group may lack its last changes. Clients have seen their revisions, and would keep
- * stale caches if these were used again. So the revision jumps, and all before it counts as compacted: each
- * watch must start over.
+ * Makes the revision jump ahead if the group was forced or restored since the last call.
+ *
+ * Such a group may have lost its latest changes. Clients have already seen the revisions of those changes,
+ * and would keep stale caches if the store reused them. Everything before the jump counts as compacted, which
+ * forces every watch to start over.
  */
-export function noticeNewHistory(state: State, ctx: Context): void {
+export function jumpIfRecovered(state: State, ctx: Context): void {
   const { groupRevision } = state
   state.groupRevision = ctx.revision
   if (groupRevision === null || groupRevision >= ctx.firstRevision) return
-  const fraction = ctx.revision / revisionDivisor
-  // An import can have put the store beyond the fraction. It then rises by as much as the fraction has risen.
-  const revision =
-    fraction > state.revision ? fraction : state.revision + fraction - groupRevision / revisionDivisor
+
+  // An import may have taken the store past the usual target. In that case, the store advances by as much as
+  // the target has advanced since the last call.
+  const target = ctx.revision / revisionDivisor
+  const previousTarget = groupRevision / revisionDivisor
+  const revision = target > state.revision ? target : state.revision + target - previousTarget
   skipTo(state, Math.ceil(revision), ctx)
 }
 
 /**
- * Raises the revision without a change. All revisions before it count as compacted, also for watches that
- * run.
+ * Raises the revision without changing any key. All earlier revisions count as compacted immediately, even
+ * for watches that are already running.
  */
 export function skipTo(state: State, revision: number, ctx: Context): void {
-  state.revision = state.intact = revision
+  state.intact = revision
+  state.revision = revision
   mark(state, revision, ctx)
 }

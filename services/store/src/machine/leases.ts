@@ -1,5 +1,5 @@
-// Leases. When one expires or is revoked, its keys are deleted in one revision. Each lease has a timer with
-// its TTL.
+// Grants, renews, revokes and expires leases. Each lease has a replicated timer that fires when its TTL runs
+// out. When a lease expires or is revoked, all the keys attached to it are deleted in a single revision.
 
 import type { Context } from '@quorate/core'
 import { dropLease, Revision } from './changes.ts'
@@ -15,77 +15,21 @@ import {
   type StoreState,
 } from './state.ts'
 
-/** Keys that expired leases delete in one log entry. The last lease may exceed this. */
-const expiredKeysMax = 1_000
+/** Soft limit on the keys that expiring leases delete in one log entry. A lease is never split to meet it. */
+const expiredKeysPerEntryMax = 1_000
 
-/** Longest TTL, as in etcd: 285 years. */
+/** A generated lease id starts as the group's revision, shifted left by this many bits. */
+const leaseIdShift = 10n
+
+/** The maximum TTL is 285 years, as in etcd. */
 export const ttlMsMax = 9_000_000_000_000
 
-export const mayUse = ({ owner }: Lease, { name, hasShare }: Caller): boolean => !hasShare || owner === name
-
-/**
- * Returns `undefined` also if the lease belongs to another identity, unless the caller may use all leases.
- */
-export function findLease({ leases }: StoreState, id: bigint, caller: Caller): Lease | undefined {
-  const lease = leases.get(leaseKey(id))
-  return lease !== undefined && mayUse(lease, caller) ? lease : undefined
-}
-
-/** @throws {Rejection} `lease-not-found` */
-export const getLease = (state: StoreState, id: bigint, caller: Caller): Lease =>
-  findLease(state, id, caller) ?? reject('lease-not-found', `There is no lease ${leaseKey(id)}`)
-
-export function* listAttached({ attached }: StoreState, id: bigint): Generator<Key> {
-  const prefix = leaseKey(id)
-  for (const [key] of attached.prefix(prefix)) yield key.slice(prefix.length)
-}
-
 export interface GrantInput {
-  /** `null` lets the store choose one. */
+  /** `null` lets the store generate an id. */
   readonly id: bigint | null
+
   readonly ttlMs: number
   readonly caller: Caller
-}
-
-/** The result of a command about a lease. */
-export interface LeaseOutcome extends Pick<Lease, 'id' | 'ttlMs'> {
-  readonly revision: number
-}
-
-export function grant(state: State, input: GrantInput, ctx: Context): LeaseOutcome {
-  const { id, ttlMs } = addLease(state, input, ctx, false)
-  return { id, ttlMs, revision: state.revision }
-}
-
-export function addLease(
-  state: State,
-  { id, ttlMs, caller }: GrantInput,
-  ctx: Context,
-  isImplicit: boolean,
-): Lease {
-  if (id !== null && (id === 0n || BigInt.asIntN(64, id) !== id)) {
-    reject('bad-request', `The id of a lease must be a signed number of 64 bits other than 0 (got ${id})`)
-  }
-  checkRoom(state, caller, ctx.stateBytesMax)
-  if (id !== null && state.leases.has(leaseKey(id))) {
-    reject('lease-exists', `The lease ${leaseKey(id)} exists`)
-  }
-  // The group never uses a revision twice, even after a restore. So an old client cannot renew a new lease.
-  let chosen = id ?? BigInt(ctx.revision) << 10n
-  while (state.leases.has(leaseKey(chosen))) chosen += 1n
-  const lease = { id: chosen, ttlMs, owner: caller.name, isImplicit }
-  charge(state, caller.name, estimateLeaseBytes(lease))
-  return renewLease(state, lease, ctx)
-}
-
-export function renewLease(state: State, lease: Lease, ctx: Context): Lease {
-  const { id, ttlMs } = lease
-  if (!(ttlMs >= 1 && ttlMs <= ttlMsMax)) {
-    reject('bad-request', `The TTL of a lease must be 1 to ${ttlMsMax} ms (got ${ttlMs})`)
-  }
-  if (state.leases.get(leaseKey(id))?.ttlMs !== ttlMs) state.leases.set(leaseKey(id), lease)
-  ctx.schedule(leaseTimer(id), { ttlMs }, 'expire', id)
-  return lease
 }
 
 export interface LeaseInput {
@@ -93,32 +37,132 @@ export interface LeaseInput {
   readonly caller: Caller
 }
 
-export function keepAlive(state: State, { id, caller }: LeaseInput, ctx: Context): LeaseOutcome {
-  const { ttlMs } = renewLease(state, getLease(state, id, caller), ctx)
+/** The result of granting or renewing a lease. */
+export interface LeaseOutcome extends Pick<Lease, 'id' | 'ttlMs'> {
+  readonly revision: number
+}
+
+/** A restricted caller may use only its own leases. */
+export const mayUse = (lease: Lease, caller: Caller): boolean =>
+  !caller.hasShare || lease.owner === caller.name
+
+/** Looks up a lease. A lease that the caller may not use is treated as missing. */
+export function findLease({ leases }: StoreState, id: bigint, caller: Caller): Lease | undefined {
+  const lease = leases.get(leaseKey(id))
+  return lease !== undefined && mayUse(lease, caller) ? lease : undefined
+}
+
+/** @throws {Rejection} `lease-not-found` if the lease does not exist, or the caller may not use it */
+export function requireLease(state: StoreState, id: bigint, caller: Caller): Lease {
+  const lease = findLease(state, id, caller)
+  if (lease === undefined) reject('lease-not-found', `There is no lease ${leaseKey(id)}`)
+  return lease
+}
+
+/** Yields the keys that are attached to a lease. */
+export function* listAttached({ attached }: StoreState, id: bigint): Generator<Key> {
+  const prefix = leaseKey(id)
+  for (const [rowKey] of attached.prefix(prefix)) yield rowKey.slice(prefix.length)
+}
+
+export function grant(state: State, input: GrantInput, ctx: Context): LeaseOutcome {
+  const { id, ttlMs } = addLease(state, input, ctx, 'explicit')
   return { id, ttlMs, revision: state.revision }
 }
 
-/** Returns the revision after the deletion of the lease's keys. */
-export function revoke(state: State, { id, caller }: LeaseInput, ctx: Context): number {
-  end(state, getLease(state, id, caller), caller.name, ctx)
-  return state.revision
+/**
+ * Creates a lease and charges it to the caller.
+ *
+ * @param kind an implicit lease backs a single put with a TTL, and is dropped with its last key
+ */
+export function addLease(
+  state: State,
+  { id, ttlMs, caller }: GrantInput,
+  ctx: Context,
+  kind: 'explicit' | 'implicit',
+): Lease {
+  if (id !== null && !isValidLeaseId(id)) {
+    reject('bad-request', `The id of a lease must be a signed number of 64 bits other than 0 (got ${id})`)
+  }
+  checkRoom(state, caller, ctx.stateBytesMax)
+  if (id !== null && state.leases.has(leaseKey(id))) {
+    reject('lease-exists', `The lease ${leaseKey(id)} exists`)
+  }
+
+  const lease = {
+    id: id ?? generateLeaseId(state, ctx),
+    ttlMs,
+    owner: caller.name,
+    isImplicit: kind === 'implicit',
+  }
+  charge(state, caller.name, estimateLeaseBytes(lease))
+  saveAndScheduleExpiry(state, lease, ctx)
+  return lease
 }
 
-/** Returns the number of deleted keys. */
-function end(state: State, lease: Lease, by: string | null, ctx: Context): number {
-  const revision = new Revision(state, ctx, by)
-  const keys = [...listAttached(state, lease.id)]
-  for (const key of keys) revision.delete(key)
-  dropLease(state, lease, ctx)
-  return keys.length
+const isValidLeaseId = (id: bigint): boolean => id !== 0n && BigInt.asIntN(64, id) === id
+
+/**
+ * Derives an id from the group's revision. The group never reuses a revision, even after a restore, so a
+ * client that remembers an old id cannot renew somebody's new lease by accident.
+ */
+function generateLeaseId(state: StoreState, ctx: Context): bigint {
+  let id = BigInt(ctx.revision) << leaseIdShift
+  while (state.leases.has(leaseKey(id))) id += 1n
+  return id
 }
 
 /**
- * Called by the timer of a lease. If this log entry has deleted too many keys already, a later one continues.
+ * Starts or restarts the timer of a lease. The lease itself is written only if it is new or its TTL changed.
  */
+export function saveAndScheduleExpiry(state: State, lease: Lease, ctx: Context): void {
+  const { id, ttlMs } = lease
+  const isValidTtl = ttlMs >= 1 && ttlMs <= ttlMsMax
+  if (!isValidTtl) reject('bad-request', `The TTL of a lease must be 1 to ${ttlMsMax} ms (got ${ttlMs})`)
+
+  const stored = state.leases.get(leaseKey(id))
+  if (stored?.ttlMs !== ttlMs) state.leases.set(leaseKey(id), lease)
+  ctx.schedule(leaseTimer(id), { ttlMs }, 'expire', id)
+}
+
+export function keepAlive(state: State, { id, caller }: LeaseInput, ctx: Context): LeaseOutcome {
+  const lease = requireLease(state, id, caller)
+  saveAndScheduleExpiry(state, lease, ctx)
+  return { id, ttlMs: lease.ttlMs, revision: state.revision }
+}
+
+/** Deletes a lease and its keys, and returns the resulting revision. */
+export function revoke(state: State, { id, caller }: LeaseInput, ctx: Context): number {
+  const lease = requireLease(state, id, caller)
+  deleteLeaseAndKeys(state, lease, caller.name, ctx)
+  return state.revision
+}
+
+/** Handles a lease's timer. The expiry is postponed if this log entry has already deleted too many keys. */
 export function expire(state: State, id: bigint, ctx: Context): void {
   const { expired, leases } = state
-  if (expired.index !== ctx.index) Object.assign(expired, { index: ctx.index, keys: 0 })
-  if (expired.keys >= expiredKeysMax) ctx.schedule(leaseTimer(id), { afterMs: 0 }, 'expire', id)
-  else expired.keys += end(state, leases.get(leaseKey(id)) as Lease, null, ctx)
+  if (expired.index !== ctx.index) {
+    expired.index = ctx.index
+    expired.keys = 0
+  }
+
+  if (expired.keys >= expiredKeysPerEntryMax) {
+    ctx.schedule(leaseTimer(id), { afterMs: 0 }, 'expire', id)
+    return
+  }
+
+  // The lease must exist, because dropping it would have cancelled this timer.
+  const lease = leases.get(leaseKey(id)) as Lease
+  const deletedCount = deleteLeaseAndKeys(state, lease, null, ctx)
+  expired.keys += deletedCount
+}
+
+/** Returns the number of deleted keys. */
+function deleteLeaseAndKeys(state: State, lease: Lease, author: string | null, ctx: Context): number {
+  const revision = new Revision(state, ctx, author)
+  const keys = [...listAttached(state, lease.id)]
+  for (const key of keys) revision.delete(key)
+
+  dropLease(state, lease, ctx)
+  return keys.length
 }

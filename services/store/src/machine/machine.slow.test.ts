@@ -5,13 +5,13 @@ import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { noticeNewHistory } from './compaction.ts'
+import { jumpIfRecovered } from './compaction.ts'
 import { store } from './machine.ts'
 import { readHistory } from './reads.ts'
 import { defaultSettings, type Settings } from './settings.ts'
 import type { PutInput } from './single-keys.ts'
 import { type Caller, initialState, oneKey, withPrefix } from './state.ts'
-import { type Comparison, only, type TransactionStep } from './transactions.ts'
+import { type Comparison, singleStep, type TransactionStep } from './transactions.ts'
 
 const test = suite('the machine of the store')
 
@@ -41,7 +41,7 @@ class Stage extends MachineStage<typeof store> {
   }
 
   run(operation: TransactionStep, caller = ann) {
-    return this.submit.transact({ ...only(operation), caller })
+    return this.submit.transact({ ...singleStep(operation), caller })
   }
 
   /** Imports keys that were created at revision 2, and last put at `modRevision`. */
@@ -381,7 +381,7 @@ function revisionAfter(timesMs: readonly number[], revision = 1): number {
     groupRevision: 1_000 * Date.UTC(2026, 0),
   }
   for (const timeMs of timesMs) {
-    noticeNewHistory(state, {
+    jumpIfRecovered(state, {
       revision: 1_000 * timeMs,
       firstRevision: 1_000 * timeMs,
       schedule() {},

@@ -1,10 +1,10 @@
-// The replicated machine of the store. This folder makes all decisions about keys and leases. It knows
-// nothing of HTTP, gRPC or permissions.
+// The store's replicated state machine. The code in this folder makes every decision about keys and leases,
+// and knows nothing about HTTP, gRPC or permissions.
 
 import { type Context, defineMachine, type Replica } from '@quorate/core'
 import { scheduleAging } from './changes.ts'
-import { age, compact, noticeNewHistory, sweep } from './compaction.ts'
-import { importKeys } from './import.ts'
+import { compact, compactByAge, jumpIfRecovered, sweep } from './compaction.ts'
+import { importPart } from './import.ts'
 import { expire, grant, keepAlive, revoke } from './leases.ts'
 import { settings } from './settings.ts'
 import { put, remove, renew } from './single-keys.ts'
@@ -12,15 +12,18 @@ import { initialState, rejections, type State } from './state.ts'
 import { deleteFirst, transact } from './transactions.ts'
 
 /**
- * `onMembership` alone would not do: timers fire before it, and a busy group's revision also rises between
- * two views.
+ * Wraps a handler that creates or compacts revisions, so that it first checks whether the group was forced or
+ * restored. Checking in `onMembership` is not enough, because timers fire before that hook, and because a
+ * busy group's revision also advances between membership changes.
  */
-const inHistory =
-  <Input, Result>(run: (state: State, input: Input, ctx: Context) => Result) =>
-  (state: State, input: Input, ctx: Context): Result => {
-    noticeNewHistory(state, ctx)
-    return run(state, input, ctx)
+function withRecoveryCheck<Input, Result>(
+  handler: (state: State, input: Input, ctx: Context) => Result,
+): (state: State, input: Input, ctx: Context) => Result {
+  return (state, input, ctx) => {
+    jumpIfRecovered(state, ctx)
+    return handler(state, input, ctx)
   }
+}
 
 export const store = defineMachine({
   name: 'config-store',
@@ -28,25 +31,30 @@ export const store = defineMachine({
   settings,
   initial: initialState,
   rejections,
-  // Each lease has a timer, and the default quota has room for about a million.
+
+  // Each lease has a timer, and the default quota has room for about a million leases.
   limits: { timersMax: 10_000_000, timersPerEntryMax: 500 },
-  timers: { expire: inHistory(expire), sweep, age },
-  onMembership: (state, _, ctx) => noticeNewHistory(state, ctx),
+  timers: { expire: withRecoveryCheck(expire), sweep, age: compactByAge },
+
+  onMembership: (state, _, ctx) => jumpIfRecovered(state, ctx),
   onSettings(state, _, ctx) {
+    // The timer's delay depends on `keepHistoryMs`, which may have changed.
     if (state.isAging) scheduleAging(state, ctx)
   },
+
   reducers: {
-    transact: inHistory(transact),
-    deleteFirst: inHistory(deleteFirst),
-    put: inHistory(put),
-    delete: inHistory(remove),
+    transact: withRecoveryCheck(transact),
+    deleteFirst: withRecoveryCheck(deleteFirst),
+    put: withRecoveryCheck(put),
+    delete: withRecoveryCheck(remove),
     renew,
     grant,
     keepAlive,
-    revoke: inHistory(revoke),
-    compact: inHistory(compact),
-    import: inHistory(importKeys),
-    /** Raises or ends the alarm of an operator. The alarm of the quota ends only when there is room again. */
+    revoke: withRecoveryCheck(revoke),
+    compact: withRecoveryCheck(compact),
+    import: withRecoveryCheck(importPart),
+
+    /** Raises or clears the manual NOSPACE alarm. An alarm caused by the quota lasts until space is freed. */
     setAlarm(state, isRaised: boolean) {
       state.isAlarmRaised = isRaised === true
     },

@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import { is, throws } from 'uvu/assert'
 import { store } from './machine.ts'
 import { oneKey } from './state.ts'
-import { only } from './transactions.ts'
+import { singleStep } from './transactions.ts'
 
 test('while the memory is full, all renewals and deletions work, but no put does', () => {
   const stage = new MachineStage(store)
@@ -16,17 +16,17 @@ test('while the memory is full, all renewals and deletions work, but no put does
   const { id } = submit.grant({ id: null, ttlMs: 60_000, caller })
   const put = { type: 'put', key: 'd', value, lease: id } as const
   const deletion = { type: 'delete', range: oneKey('b') } as const
-  submit.transact({ ...only(put), caller })
+  submit.transact({ ...singleStep(put), caller })
 
   stage.setMemoryFull(true)
   const isFull = ({ code }: Rejection) => code === 'memory-full'
   throws(() => submit.put({ ...input, key: 'a' }), isFull)
-  throws(() => submit.transact({ ...only(put), success: [deletion, put], caller }), isFull)
+  throws(() => submit.transact({ ...singleStep(put), success: [deletion, put], caller }), isFull)
   submit.renew({ ...input, key: 'a', ttlMs: 1e10 })
   submit.keepAlive({ id, caller })
   submit.$settings({ keepHistoryMs: 1e10 })
   submit.delete({ ...input, key: 'a' })
-  submit.transact({ ...only(deletion), caller })
+  submit.transact({ ...singleStep(deletion), caller })
   submit.revoke({ id, caller })
   submit.deleteFirst({ range: { from: '' }, caller })
   submit.compact({ revision: stage.state.revision })
@@ -38,7 +38,7 @@ test('while the memory is full, a compaction also frees the tombstones of the la
   const caller = { name: 'ann', hasShare: true }
   const value = new Uint8Array(0)
   for (const key of 'abc') {
-    stage.submit.transact({ ...only({ type: 'put', key, value, lease: null }), caller })
+    stage.submit.transact({ ...singleStep({ type: 'put', key, value, lease: null }), caller })
   }
   stage.setMemoryFull(true)
   stage.submit.deleteFirst({ range: { from: '' }, caller })
@@ -57,7 +57,7 @@ test('when the history of one key fills a quota, the error names a setting that 
     const overwriteOften = (): void => {
       for (let count = 0; count < 30; count++) {
         stage.advance(intervalMs)
-        stage.submit.transact({ ...only({ type: 'put', key: 'a', value, lease: null }), caller })
+        stage.submit.transact({ ...singleStep({ type: 'put', key: 'a', value, lease: null }), caller })
       }
     }
 

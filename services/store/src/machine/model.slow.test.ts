@@ -6,9 +6,11 @@ import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { store } from './machine.ts'
 import { estimateLeaseBytes } from './quotas.ts'
-import { type KeyValue, type Pausable, type RangeQuery, ReadBudget, readRange } from './reads.ts'
+import { ReadBudget } from './read-budget.ts'
+import { type KeyValue, type Pausable, type RangeQuery, readRange } from './reads.ts'
 import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
-import { type OperationResult, readResult, type Transaction, type TransactionStep } from './transactions.ts'
+import { type OperationResult, readResult } from './transaction-results.ts'
+import type { Transaction, TransactionStep } from './transactions.ts'
 
 const test = suite('the store against a naive model')
 

@@ -1,8 +1,11 @@
-// Reads of ranges, at the current revision and at past ones. They run on one node, on a state that never
-// changes, and never in a reducer. Each is a generator that pauses after some work, so that the node can
-// serve others meanwhile.
+// Reads keys and ranges, at the current revision or a past one. A point in history is expressed as a position
+// named `before`: a read sees every change that sorts before it, which may be in the middle of a transaction.
+//
+// Range reads never run in a reducer. They run on one node, against an immutable state, and are written as
+// generators that pause regularly so that the node can serve other requests.
 
 import { sizeOfChange } from './changes.ts'
+import { type ReadBudget, rowsPerPause } from './read-budget.ts'
 import {
   contains,
   type Key,
@@ -17,28 +20,19 @@ import {
   unpackValue,
 } from './state.ts'
 
-/** Work that yields whenever its caller may pause, and then returns its result. */
+/** A computation that yields wherever its caller may pause it, and finally returns its result. */
 export type Pausable<Result> = Generator<undefined, Result, void>
 
-/** Rows that a read looks at between two pauses. */
-const rowsPerPause = 500
+/** When sorting by value, comparing this many bytes counts as reading one row. */
+const comparedBytesPerRow = 4_096
 
-/**
- * A request may read each row of the store this often, which suffices for any single range, and these rows
- * besides.
- */
-const passesMax = 5
-const spareRows = 250_000
+/** Maximum number of keys that a read may sort, because a sort cannot pause. */
+const sortedKeysMax = 100_000
 
-/** Comparing this many bytes of two values counts as reading a row. */
-const bytesPerRow = 4_096
+/** A sort with a limit collects this fraction of surplus keys before it trims them. */
+const sortSurplusFraction = 1 / 4
 
-const applied = 'If the request has changes, they were applied'
-
-/** Maximum number of keys that a read sorts. Sorting cannot pause. */
-const sortedMax = 100_000
-
-/** A change with its revision. */
+/** A change with its revision and its unpacked value. */
 export interface Version extends KeyWrite {
   readonly value: Uint8Array | null
   readonly modRevision: number
@@ -52,8 +46,8 @@ export interface KeyValue extends Version {
 export const exists = (version: Version | undefined): version is KeyValue =>
   version !== undefined && version.value !== null
 
-/** Lists the fields, because a spread with further fields takes V8 many times as long. */
 export function toVersion(change: KeyWrite, position: Position): Version {
+  // The fields are copied one by one, because V8 is many times slower at a spread followed by extra fields.
   const { key, createRevision, version, lease, previous, timeMs, by } = change
   const value = unpackValue(change.value)
   return {
@@ -69,174 +63,182 @@ export function toVersion(change: KeyWrite, position: Position): Version {
   }
 }
 
-/** Returns `undefined` if the change was dropped, or if there is no position. */
+/** Returns the change at a position, or `undefined` if there is no position or the change was dropped. */
 export function readVersion(
   { changes }: StoreState,
   position: Position | null | undefined,
 ): Version | undefined {
-  const change = typeof position === 'string' ? changes.get(position) : undefined
-  return change && toVersion(change, position as Position)
+  if (typeof position !== 'string') return undefined
+
+  const change = changes.get(position)
+  return change && toVersion(change, position)
 }
 
-/** Returns the key as it was before a change; `undefined` if it did not exist. */
+/** Returns the key as it was before a change, or `undefined` if it did not exist. */
 export function readPrevious(state: StoreState, { previous }: KeyWrite): KeyValue | undefined {
   const version = readVersion(state, previous)
   return exists(version) ? version : undefined
 }
 
-/** Yields the changes of a key that were not compacted, the newest first. */
+/**
+ * Yields the changes of a key, newest first. Compacted changes are left out even if they are still stored.
+ */
 export function* readHistory(state: StoreState, key: Key): Generator<Version, void> {
   let version = readVersion(state, state.keys.get(key) ?? state.deleted.get(key))
-  while (version !== undefined && (version.value !== null || version.modRevision >= state.compacted)) {
+
+  while (version !== undefined) {
+    const isCompactedDeletion = version.value === null && version.modRevision < state.compacted
+    if (isCompactedDeletion) return
     yield version
+
+    // A compaction keeps the value that was current at its revision, but nothing older.
     if (version.modRevision <= state.compacted) return
     version = readVersion(state, version.previous)
   }
 }
 
+const isAfterAllChanges = (state: StoreState, position: Position): boolean =>
+  position >= positionAt(state.revision + 1)
+
 /**
- * Yields the keys of a range as they were before the change at `before`. Between them, yields `undefined` for
- * each further entry that it looks at.
+ * Yields the keys of a range as they were before the change at `before`. Every other row that the scan visits
+ * is yielded as `undefined`, so that the caller can count the work and pause.
  */
 export function* scan(
   state: StoreState,
   range: KeyRange,
   before: Position,
-  reverse = false,
+  order: 'ascending' | 'descending' = 'ascending',
 ): Generator<KeyValue | undefined, void> {
   const { from, below } = toBounds(range)
-  const bounds = { from, below, reverse }
-  const isPresent = before >= positionAt(state.revision + 1)
-  const keys = state.keys.range(bounds)
-  for (const [, last] of isPresent ? keys : merge(keys, state.deleted.range(bounds), reverse)) {
-    let position: Position | null | undefined = last
+  const bounds = { from, below, reverse: order === 'descending' }
+
+  // A read of the past must also consider the keys that have been deleted since.
+  let rows: Iterable<KeyRow> = state.keys.range(bounds)
+  if (!isAfterAllChanges(state, before)) rows = mergeSorted(rows, state.deleted.range(bounds), bounds)
+
+  for (const [, latestPosition] of rows) {
+    let position: Position | null | undefined = latestPosition
     while (typeof position === 'string' && position >= before) {
       position = state.changes.get(position)?.previous
       yield undefined
     }
+
     const version = readVersion(state, position)
     yield exists(version) ? version : undefined
   }
 }
 
-type Pair = [key: Key, position: Position]
+type KeyRow = [key: Key, position: Position]
 
-function* merge(first: Iterable<Pair>, second: Iterator<Pair, void>, reverse: boolean): Iterable<Pair> {
-  let other = second.next()
-  for (const pair of first) {
-    for (; !other.done && other.value[0] < pair[0] !== reverse; other = second.next()) yield other.value
-    yield pair
+function* mergeSorted(
+  left: Iterable<KeyRow>,
+  right: Iterator<KeyRow, void>,
+  { reverse }: { readonly reverse: boolean },
+): Iterable<KeyRow> {
+  const precedes = (a: KeyRow, b: KeyRow): boolean => (reverse ? a[0] >= b[0] : a[0] < b[0])
+  let nextRight = right.next()
+
+  for (const leftRow of left) {
+    while (!nextRight.done && precedes(nextRight.value, leftRow)) {
+      yield nextRight.value
+      nextRight = right.next()
+    }
+    yield leftRow
   }
-  for (; !other.done; other = second.next()) yield other.value
+
+  while (!nextRight.done) {
+    yield nextRight.value
+    nextRight = right.next()
+  }
 }
 
 /**
- * Counts the keys of a range before a change. The time grows with the later changes or the keys, whichever
- * are fewer.
+ * Counts the keys that a range had before the change at `before`. It either undoes the later changes or scans
+ * the range, whichever involves fewer rows.
  */
-function* count(
+function* countKeys(
   state: StoreState,
-  { from, below }: KeyRange,
+  range: KeyRange,
   before: Position,
   budget: ReadBudget,
 ): Pausable<number> {
-  const range = toBounds({ from, below })
-  let found = state.keys.count(range)
-  if (before >= positionAt(state.revision + 1)) return found
-  if (state.changes.count({ from: before }) <= found + state.deleted.count(range)) {
-    for (const [, { key, version }] of state.changes.range({ from: before })) {
-      if (version <= 1 && contains(range, key)) found += version === 0 ? 1 : -1
-      if (budget.step()) yield
-    }
-    return found
+  const bounds = toBounds(range)
+  let count = state.keys.count(bounds)
+  if (isAfterAllChanges(state, before)) return count
+
+  const laterChanges = state.changes.count({ from: before })
+  const rowsInRange = count + state.deleted.count(bounds)
+  if (laterChanges > rowsInRange) return yield* countByScan(state, bounds, before, budget)
+
+  for (const [, { key, version }] of state.changes.range({ from: before })) {
+    const isDeletion = version === 0
+    const isCreation = version === 1
+    if (isDeletion && contains(bounds, key)) count += 1
+    if (isCreation && contains(bounds, key)) count -= 1
+
+    const shouldPause = budget.step()
+    if (shouldPause) yield
   }
-  found = 0
-  for (const each of scan(state, range, before)) {
-    if (each !== undefined) found += 1
-    if (budget.step()) yield
-  }
-  return found
+  return count
 }
+
+function* countByScan(
+  state: StoreState,
+  range: KeyRange,
+  before: Position,
+  budget: ReadBudget,
+): Pausable<number> {
+  let count = 0
+  for (const entry of scan(state, range, before)) {
+    if (entry !== undefined) count += 1
+
+    const shouldPause = budget.step()
+    if (shouldPause) yield
+  }
+  return count
+}
+
+export type RevisionBounds = readonly [min: number, max: number]
 
 export interface RangeQuery {
   readonly range: KeyRange
+
   /** Default: the current revision. */
   readonly revision?: number | undefined
+
   /** Maximum number of keys in the response. Default: all. */
   readonly limit?: number | undefined
-  /** Keys that are equal in this stay in ascending order. Default: `key`. */
+
+  /** Ties stay in ascending key order. Default: `key`. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined
+
   readonly isDescending?: boolean | undefined
-  /** Leaves out keys beyond these bounds, which are included. */
+
+  /** Selects only the keys whose revisions are within these inclusive bounds. */
   readonly filter?:
-    | { readonly [Field in 'createRevision' | 'modRevision']: readonly [min: number, max: number] }
+    | { readonly createRevision: RevisionBounds; readonly modRevision: RevisionBounds }
     | undefined
-  /** Default: the response has keys and values. */
+
+  /** Default: the response contains both keys and values. */
   readonly only?: 'keys' | 'count' | undefined
 }
 
 export interface RangeResult {
   readonly keys: readonly KeyValue[]
-  /** True if `limit` has left out keys. */
+
+  /** True if keys were left out because of `limit`, or because the response was full. */
   readonly hasMore: boolean
-  /** Number of keys in the range, whatever `limit` and `filter` say. */
+
+  /** Number of keys in the range, regardless of `limit` and `filter`. */
   readonly count: number
 }
 
-/** The rows that the ranges of one request may still read, and the bytes that its response may still take. */
-export class ReadBudget {
-  readonly #bytesMax: number
-  readonly #rowsMax: number
-  #bytes = 0
-  #rows = 0
-  #pauseAtRows = rowsPerPause
-
-  /** @param bytesMax a limit of this node, which applies besides that of the store */
-  constructor({ settings, changes }: StoreState, bytesMax = Number.POSITIVE_INFINITY) {
-    this.#bytesMax = Math.min(settings.responseBytesMax, bytesMax)
-    this.#rowsMax = spareRows + passesMax * changes.size
-  }
-
-  /** @throws {Rejection} `too-large` */
-  countRows(rows: number): void {
-    this.#rows += rows
-    if (this.#rows > this.#rowsMax) {
-      reject(
-        'too-large',
-        `One request may read at most ${this.#rowsMax} rows. Use fewer or smaller ranges. ${applied}`,
-      )
-    }
-  }
-
-  /** Counts one row. Returns true if the read should pause. @throws {Rejection} `too-large` */
-  step(): boolean {
-    this.countRows(1)
-    if (this.#rows < this.#pauseAtRows) return false
-    this.#pauseAtRows = this.#rows + rowsPerPause
-    return true
-  }
-
-  /** Returns false, and takes nothing, if the key does not fit. The first key always fits. */
-  tryTake(found: KeyWrite, withValue = true): boolean {
-    const bytes = sizeOfChange(withValue ? found : { key: found.key, value: null })
-    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false
-    this.#bytes += bytes
-    return true
-  }
-
-  /** @throws {Rejection} `too-large` */
-  take(found: KeyValue, withValue = true): KeyValue {
-    if (this.tryTake(found, withValue)) return found
-    const advice = `Ask for fewer keys, or set a limit. ${applied}`
-    return reject('too-large', `The response would have more than ${this.#bytesMax} bytes. ${advice}`)
-  }
-}
-
 /**
- * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted. A
- * page in the order of the keys ends early if the response is full.
+ * Reads a range as it was before the change at `before`, which must not be compacted. A *page*, which is a
+ * query in key order with a limit, is cut short when the response is full. Any other query is then rejected.
  *
- * @throws {Rejection} `too-large`: the budget is used up, or there are too many keys to sort
+ * @throws {Rejection} `too-large` if the budget runs out, or there are too many keys to sort
  */
 export function* readRange(
   state: StoreState,
@@ -244,64 +246,84 @@ export function* readRange(
   before: Position,
   budget: ReadBudget,
 ): Pausable<RangeResult> {
-  const total = yield* count(state, query.range, before, budget)
-  if (query.only === 'count' || total === 0) return { keys: [], hasMore: false, count: total }
-  const { range, limit, sortBy = 'key', isDescending = false, filter } = query
-  const withValue = query.only !== 'keys'
-  const found =
+  const { range, limit, sortBy = 'key', isDescending, filter, only } = query
+  const count = yield* countKeys(state, range, before, budget)
+  if (only === 'count' || count === 0) return { keys: [], hasMore: false, count }
+
+  const keyOrder = isDescending ? 'descending' : 'ascending'
+  const entries =
     sortBy === 'key'
-      ? scan(state, range, before, isDescending)
-      : yield* sort(scan(state, range, before), query, compareBy(sortBy, isDescending, budget), budget)
+      ? scan(state, range, before, keyOrder)
+      : yield* sortEntries(scan(state, range, before), sortBy, query, budget)
+  const isPage = limit !== undefined && sortBy === 'key'
+
   const keys: KeyValue[] = []
-  for (const each of found) {
-    if (budget.step()) yield
-    if (each === undefined || !passes(each, filter)) continue
-    const mayEnd = limit !== undefined && sortBy === 'key' && keys.length > 0
-    if (keys.length === limit || (mayEnd && !budget.tryTake(each, withValue))) {
-      return { keys, hasMore: true, count: total }
-    }
-    keys.push(mayEnd ? each : budget.take(each, withValue))
+  for (const entry of entries) {
+    const shouldPause = budget.step()
+    if (shouldPause) yield
+
+    if (!isMatch(entry, filter)) continue
+    if (keys.length === limit) return { keys, hasMore: true, count }
+
+    const bytes = sizeInResponse(entry, query)
+    if (isPage && keys.length > 0 && !budget.hasRoomFor(bytes)) return { keys, hasMore: true, count }
+    budget.chargeBytes(bytes)
+    keys.push(entry)
   }
-  return { keys, hasMore: false, count: total }
+  return { keys, hasMore: false, count }
 }
 
-/** Returns the first keys in this order: one more than the limit. */
-function* sort(
-  found: Iterable<KeyValue | undefined>,
-  { limit = Number.POSITIVE_INFINITY, filter }: RangeQuery,
-  order: (a: KeyValue, b: KeyValue) => number,
+function sizeInResponse(entry: KeyValue, { only }: RangeQuery): number {
+  return sizeOfChange(only === 'keys' ? { key: entry.key, value: null } : entry)
+}
+
+/**
+ * Sorts the entries that match the query's filter. Entries beyond the limit may be discarded, except for the
+ * first of them, which tells the caller that there are more.
+ */
+function* sortEntries(
+  entries: Iterable<KeyValue | undefined>,
+  field: Exclude<RangeQuery['sortBy'], 'key' | undefined>,
+  { limit = Number.POSITIVE_INFINITY, filter, isDescending }: RangeQuery,
   budget: ReadBudget,
 ): Pausable<KeyValue[]> {
-  const keys: KeyValue[] = []
-  for (const each of found) {
-    if (each !== undefined && passes(each, filter)) keys.push(each)
-    if (keys.length > limit + Math.max(limit / 4, rowsPerPause)) keys.sort(order).length = limit + 1
-    if (keys.length > sortedMax) {
-      reject(
-        'too-large',
-        `At most ${sortedMax} keys can be sorted by anything but their names. Set a lower limit`,
-      )
-    }
-    if (budget.step()) yield
-  }
-  return keys.sort(order)
-}
-
-const passes = (each: KeyValue, filter: RangeQuery['filter']): boolean =>
-  filter === undefined ||
-  (['createRevision', 'modRevision'] as const).every(
-    (field) => each[field] >= filter[field][0] && each[field] <= filter[field][1],
-  )
-
-function compareBy(
-  field: Exclude<RangeQuery['sortBy'], 'key' | undefined>,
-  isDescending: boolean,
-  budget: ReadBudget,
-) {
   const sign = isDescending ? -1 : 1
-  return (a: KeyValue, b: KeyValue): number => {
+  const compare = (a: KeyValue, b: KeyValue): number => {
     if (field !== 'value') return sign * (a[field] - b[field])
-    budget.countRows(Math.floor(Math.min(a.value.length, b.value.length) / bytesPerRow))
+
+    const comparedBytes = Math.min(a.value.length, b.value.length)
+    budget.chargeRows(Math.floor(comparedBytes / comparedBytesPerRow))
     return sign * Buffer.compare(a.value, b.value)
   }
+
+  const trimThreshold = limit + Math.max(limit * sortSurplusFraction, rowsPerPause)
+  const matches: KeyValue[] = []
+  for (const entry of entries) {
+    if (isMatch(entry, filter)) matches.push(entry)
+
+    if (matches.length > trimThreshold) {
+      matches.sort(compare)
+      matches.length = limit + 1
+    }
+    if (matches.length > sortedKeysMax) {
+      reject(
+        'too-large',
+        `At most ${sortedKeysMax} keys can be sorted by anything but their names. Set a lower limit`,
+      )
+    }
+
+    const shouldPause = budget.step()
+    if (shouldPause) yield
+  }
+  return matches.sort(compare)
 }
+
+function isMatch(entry: KeyValue | undefined, filter: RangeQuery['filter']): entry is KeyValue {
+  if (entry === undefined) return false
+  if (filter === undefined) return true
+  return (
+    isWithin(entry.createRevision, filter.createRevision) && isWithin(entry.modRevision, filter.modRevision)
+  )
+}
+
+const isWithin = (revision: number, [min, max]: RevisionBounds): boolean => revision >= min && revision <= max

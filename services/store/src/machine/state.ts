@@ -1,115 +1,142 @@
-// The state of the store: a multi-version map with the model of etcd v3
+// The replicated state of the store: a multi-version map that follows the data model of etcd v3
 // (https://etcd.io/docs/v3.5/learning/data_model/).
 //
-// Each change is stored once, in `changes`, at its position. Watches read this table in order. `keys` and
-// `deleted` point to the last change of each key, and each change points to the one before it. Reads of the
-// past follow these.
+// A *change* is a put or a deletion of one key, and a *revision* consists of the changes of one transaction.
+// Every change is stored once, in the `changes` table, under a *position* that sorts in the order of history.
+// Watches simply read this table from front to back.
+//
+// The `keys` and `deleted` tables point to the latest change of each key, and each change points to its
+// predecessor. A read at a past revision follows this chain backwards.
 
 import { type ReadonlyState, Rejection, Table, type WithSettings } from '@quorate/core'
 import type { settings } from './settings.ts'
 
-/**
- * The bytes of a key, with one character for each (Latin-1). Such strings have the same order as the bytes.
- */
+/** The bytes of a key as a Latin-1 string, which has one character per byte and sorts like the bytes. */
 export type Key = string
 
-/** Returns the key with these bytes, or with this text in UTF-8. */
-export const encodeKey = (key: string | Uint8Array): Key =>
-  (typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.buffer, key.byteOffset, key.length)).toString(
-    'latin1',
-  )
+/** Converts bytes to a key. A string is first encoded as UTF-8. */
+export function encodeKey(key: string | Uint8Array): Key {
+  const bytes =
+    typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.buffer, key.byteOffset, key.length)
+  return bytes.toString('latin1')
+}
 
-/** The reverse of `encodeKey`. */
+/** The inverse of `encodeKey`. */
 export const keyBytes = (key: Key): Buffer => Buffer.from(key, 'latin1')
 
-/** The keys from `from`, included, to `below`, excluded. Without `below`, the range has no end. */
+/** Returns the smallest key that sorts after `key`. */
+export const keyAfter = (key: Key): Key => `${key}\0`
+
+/** Sorts after every key, because no key contains a character above U+00FF. */
+export const aboveAllKeys = '\u0100'
+
+/** The half-open range `[from, below)`. It has no upper bound if `below` is missing. */
 export interface KeyRange {
   readonly from: Key
   readonly below?: Key | undefined
 }
 
-/** Returns a range in the form that tables accept. No key has a character above U+00FF. */
-export const toBounds = ({
-  from,
-  below = '\u0100',
-}: KeyRange): { readonly from: Key; readonly below: Key } => ({ from, below })
+/** Converts a range to the form that tables accept. */
+export function toBounds({ from, below = aboveAllKeys }: KeyRange): {
+  readonly from: Key
+  readonly below: Key
+} {
+  return { from, below }
+}
 
-export const oneKey = (key: Key): KeyRange => ({ from: key, below: `${key}\0` })
+/** Returns the range that contains only `key`. */
+export const oneKey = (key: Key): KeyRange => ({ from: key, below: keyAfter(key) })
 
 export const isOneKey = ({ from, below }: KeyRange): boolean =>
-  below?.length === from.length + 1 && below === `${from}\0`
+  below?.length === from.length + 1 && below === keyAfter(from)
 
-/** Returns the range of all keys that start with a prefix. */
+/** Returns the range of all keys that start with `prefix`. */
 export function withPrefix(prefix: Key): KeyRange {
-  let end = prefix.length
-  // A regular expression would need quadratic time.
-  while (prefix[end - 1] === '\xff') end -= 1
-  const stem = prefix.slice(0, end)
-  const next = String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1)
-  return { from: prefix, below: stem === '' ? undefined : stem.slice(0, -1) + next }
+  // The upper bound is the prefix with its last byte incremented, so trailing 0xff bytes have to go first.
+  // Trimming them with a regular expression would take quadratic time.
+  let lastIndex = prefix.length - 1
+  while (prefix[lastIndex] === '\xff') lastIndex -= 1
+  if (lastIndex < 0) return { from: prefix, below: undefined }
+
+  const incremented = String.fromCharCode(prefix.charCodeAt(lastIndex) + 1)
+  return { from: prefix, below: prefix.slice(0, lastIndex) + incremented }
 }
 
 export const contains = ({ from, below }: KeyRange, key: Key): boolean =>
   key >= from && (below === undefined || key < below)
 
-/** A revision, and the number of a change within it. Positions have the same order as their changes. */
+/** A revision followed by the index of a change within it, both padded so that they sort numerically. */
 export type Position = string
 
+export const positionRadix = 36
 const revisionDigits = 11
+const changeDigits = 4
 
-export const positionAt = (revision: number, change = 0): Position =>
-  revision.toString(36).padStart(revisionDigits, '0') + change.toString(36).padStart(4, '0')
+export const positionAt = (revision: number, changeIndex = 0): Position =>
+  revision.toString(positionRadix).padStart(revisionDigits, '0') +
+  changeIndex.toString(positionRadix).padStart(changeDigits, '0')
 
 export const revisionAt = (position: Position): number =>
-  Number.parseInt(position.slice(0, revisionDigits), 36)
+  Number.parseInt(position.slice(0, revisionDigits), positionRadix)
 
-/** The identity for which a command is submitted. */
+/** The identity on whose behalf a command is submitted. */
 export interface Caller {
   readonly name: string
-  /** True if it may use only a share of the quota, and only its own leases. */
+
+  /** True if the caller is limited to a share of the quota, and to its own leases. */
   readonly hasShare: boolean
 }
 
-/** Longer values stay bytes, which are outside of the heap. */
+/** Maximum size of a value that is stored as a string. Longer values remain byte arrays, outside the heap. */
 export const shortValueBytesMax = 512
 
-/** Turns a short value into a string like that of a key. As bytes, it would need about 350 more. */
+/** Converts a short value to a Latin-1 string, which saves about 350 bytes compared with a byte array. */
 export const packValue = (value: Uint8Array): Uint8Array | string =>
   value.length <= shortValueBytesMax ? encodeKey(value) : value
 
-/** The reverse of `packValue`. */
+/** The inverse of `packValue`. */
 export const unpackValue = <Other>(value: string | Other): Uint8Array | Other =>
   typeof value === 'string' ? keyBytes(value) : value
 
-/** A put or a deletion. */
+/** A stored change: either a put or a deletion. */
 export interface KeyWrite {
   readonly key: Key
-  /** From `packValue`; `null` for a deletion. */
+
+  /** The result of `packValue`; `null` for a deletion. */
   readonly value: Uint8Array | string | null
+
   /** Revision at which the key was created; 0 for a deletion. */
   readonly createRevision: number
+
   /** Number of puts since the key was created; 0 for a deletion. */
   readonly version: number
+
   readonly lease: bigint | null
-  /** The key's change before this one; `null` if there was none. A compaction may have dropped it. */
+
+  /** Position of the key's previous change, which a compaction may have dropped; `null` if there was none. */
   readonly previous: Position | null
+
   /** Time of day in milliseconds since 1970. */
   readonly timeMs: number
-  /** Name of the identity that made the change; `null` if a lease has expired. */
+
+  /** Name of the identity that made the change; `null` if it was caused by the expiry of a lease. */
   readonly by: string | null
 }
 
 export interface Lease {
-  /** A signed number of 64 bits other than 0. */
+  /** A non-zero, signed 64-bit integer. */
   readonly id: bigint
+
   readonly ttlMs: number
-  /** Name of the identity that received it. */
+
+  /** Name of the identity to which the lease was granted. */
   readonly owner: string
-  /** True if the lease was made for one put with a TTL. It then ends when it has no key any more. */
+
+  /** True if the lease was created for a single put with a TTL. Such a lease is dropped with its last key. */
   readonly isImplicit: boolean
 }
 
-/** Returns the key of a lease in `leases`. */
+/** Returns a lease's key in the `leases` table: its id as 16 hex digits. */
 export const leaseKey = (id: bigint): string => BigInt.asUintN(64, id).toString(16).padStart(16, '0')
 
 /** Returns the key of the timer that expires a lease. */
@@ -118,36 +145,55 @@ export const leaseTimer = (id: bigint): string => `lease ${leaseKey(id)}`
 export function initialState() {
   return {
     /**
-     * Rises by one with each transaction that changes something. It jumps at an import, a force and a
-     * restore.
+     * Increases by one with each transaction that changes something, and jumps ahead after an import, a force
+     * or a restore.
      */
     revision: 1,
-    /** Clients can no longer ask for revisions below this one. */
+
+    /** The oldest revision that clients may ask for. */
     compacted: 0,
-    /** All revisions from this one on are still complete. It follows `compacted` after a moment. */
+
+    /** The oldest revision that is still fully stored. It trails `compacted` briefly: see compaction.ts. */
     intact: 0,
-    /** Position from which the next sweep continues. */
+
+    /** Position at which the next sweep of compacted changes resumes. */
     sweepFrom: positionAt(0),
+
+    /** True while the timer of a sweep is scheduled. */
     isSweeping: false,
+
     /** True while the timer that compacts by age is scheduled. */
     isAging: false,
-    /** The group's own revision (`ctx.revision`) when the store last looked; `null` before that. */
+
+    /**
+     * The group's revision (`ctx.revision`) at the last call of `jumpIfRecovered`; `null` before the first.
+     */
     groupRevision: null as number | null,
-    /** Number of keys that expired leases have deleted in the log entry with this index. */
+
+    /** Number of keys that were deleted by expiring leases in the log entry with this index. */
     expired: { index: 0, keys: 0 },
-    /** Estimated memory of the keys, their history and the leases, in bytes. */
+
+    /** Estimated memory used by the keys, their history and the leases. */
     bytes: 0,
-    /** True if an operator has raised the alarm, although the quota may not be reached. */
+
+    /** True if an operator has raised the NOSPACE alarm by hand, regardless of the quota. */
     isAlarmRaised: false,
+
+    /** The history, by position. */
     changes: new Table<KeyWrite>(),
-    /** The last change of each key that exists. */
+
+    /** The latest change of each existing key. */
     keys: new Table<Position>(),
-    /** The last change of each deleted key, until it is compacted. */
+
+    /** The latest change of each deleted key, until it is compacted. */
     deleted: new Table<Position>(),
+
     leases: new Table<Lease>(),
-    /** Has an entry for each key with a lease. Its key is `leaseKey` and then the key. */
+
+    /** The keys that are attached to leases, as a set of `leaseKey(id) + key`. */
     attached: new Table<null>(),
-    /** The part of `bytes` that each identity has written. */
+
+    /** The part of `bytes` that is charged to each identity. */
     accounts: new Table<number>(),
   }
 }
@@ -170,11 +216,11 @@ export const rejections = [
   'no-lease',
   /** The lease does not exist, or has expired. */
   'lease-not-found',
-  /** A lease with this id exists already. */
+  /** A lease with this id already exists. */
   'lease-exists',
-  /** The quota of the store or of the client is reached. */
+  /** The store or the client has reached its quota. */
   'full',
-  /** The request concerns more keys than `keysPerRequestMax`, or is too much work in another way. */
+  /** The request touches more keys than `keysPerRequestMax`, or is too expensive in some other way. */
   'too-large',
 ] as const
 
@@ -184,5 +230,5 @@ export function reject(code: RejectionCode, message: string, data?: object): nev
   throw new Rejection(code, message, data)
 }
 
-/** Returns the text of a key for a message. */
-export const showKey = (key: Key): string => `'${keyBytes(key).toString()}'`
+/** Formats a key for an error message. */
+export const quoteKey = (key: Key): string => `'${keyBytes(key).toString()}'`

@@ -1,25 +1,17 @@
-// Transactions: comparisons choose a branch, whose operations then run in one revision.
+// Transactions as in etcd: a list of comparisons selects one of two branches, whose steps then run in a
+// single revision. A step is a put, a deletion, a range read or a nested transaction.
 //
-// The reducer reads no range, and returns no value: it only says which branches ran, and how many keys each
-// operation changed. The node that responds to the client reads the rest from the history. So a large range
-// stalls no other replica, and values do not pile up in the replicated outcomes of commands.
+// The reducer neither reads ranges nor returns values. Its *outcome* only says which branches ran and how
+// many keys each step changed, and the node that responds to the client reads the rest from the history (see
+// transaction-results.ts). This way, a large range does not stall the other replicas, and values do not pile
+// up in the replicated outcomes of commands.
 
 import type { Context } from '@quorate/core'
 import { findKey, Revision } from './changes.ts'
 import { checkRevision } from './compaction.ts'
-import { getLease } from './leases.ts'
+import { requireLease } from './leases.ts'
 import { checkRoom, roomAdvice } from './quotas.ts'
-import {
-  type KeyValue,
-  type Pausable,
-  type RangeQuery,
-  type RangeResult,
-  ReadBudget,
-  readPrevious,
-  readRange,
-  readVersion,
-  type Version,
-} from './reads.ts'
+import { type RangeQuery, readVersion, type Version } from './reads.ts'
 import { touchedBytesMax } from './settings.ts'
 import {
   type Caller,
@@ -28,16 +20,18 @@ import {
   type KeyRange,
   type KeyWrite,
   oneKey,
-  positionAt,
+  quoteKey,
   reject,
   type State,
   type StoreState,
-  showKey,
   toBounds,
   unpackValue,
 } from './state.ts'
 
-/** Holds if it holds for each key of the range. In an empty range, numbers count as 0, and no value holds. */
+/**
+ * A condition that every key in a range must meet. If the range is empty, numeric fields count as 0, and any
+ * comparison of values fails.
+ */
 export type Comparison = { readonly range: KeyRange; readonly is: '=' | '!=' | '<' | '>' } & (
   | { readonly field: 'version' | 'createRevision' | 'modRevision'; readonly than: number }
   | { readonly field: 'lease'; readonly than: bigint }
@@ -47,10 +41,13 @@ export type Comparison = { readonly range: KeyRange; readonly is: '=' | '!=' | '
 export interface Put {
   readonly type: 'put'
   readonly key: Key
-  /** With `keep` here or in `lease`, the key must exist. */
+
+  /** Both this field and `lease` can be `keep`, which preserves the current one. The key must then exist. */
   readonly value: Uint8Array | 'keep'
+
   readonly lease: bigint | null | 'keep'
-  /** True: the result has the key as it was before. */
+
+  /** Whether the result should include the key's previous version. */
   readonly withPrevious?: boolean
 }
 
@@ -63,160 +60,82 @@ export type TransactionStep =
 export interface Transaction {
   /** All comparisons see the state before the outermost transaction. */
   readonly comparisons: readonly Comparison[]
-  /** Runs if all comparisons hold. Each operation sees the changes of those before it. */
+
+  /** Runs if all comparisons hold. Each step sees the changes made by earlier steps. */
   readonly success: readonly TransactionStep[]
+
   readonly failure: readonly TransactionStep[]
-}
-
-/**
- * The branch that ran. For each of its operations: the number of changed keys, or the branch of a nested
- * transaction.
- */
-export interface Branch {
-  readonly succeeded: boolean
-  readonly operations: readonly (number | Branch)[]
-}
-
-export interface TransactionOutcome extends Branch {
-  /** Revision before the transaction. */
-  readonly base: number
-}
-
-export const only = (operation: TransactionStep): Transaction => ({
-  comparisons: [],
-  success: [operation],
-  failure: [],
-})
-
-/** Yields a transaction and all that are nested in it, in both branches. */
-export function* nested(transaction: Transaction): Generator<Transaction> {
-  yield transaction
-  for (const each of [...transaction.success, ...transaction.failure]) {
-    if (each.type === 'transaction') yield* nested(each)
-  }
-}
-
-type Step = Exclude<TransactionStep, Transaction>
-
-interface Plan {
-  readonly succeeded: boolean
-  readonly steps: readonly (Step | Plan)[]
-}
-
-const flatten = ({ steps }: Plan): Step[] =>
-  steps.flatMap((step) => ('steps' in step ? flatten(step) : [step]))
-
-/** Chooses the branches, and checks that their operations can run. Changes nothing. */
-function prepare(
-  state: StoreState,
-  transaction: Transaction,
-  caller: Caller,
-  stateBytesMax = Number.POSITIVE_INFINITY,
-): Plan {
-  const most = state.settings.keysPerRequestMax
-  let touchedKeys = 0
-  let touchedBytes = 0
-  const touch = (range: KeyRange, bytesPerKey: number): void => {
-    const keys = isOneKey(range) ? 1 : state.keys.count(toBounds(range))
-    touchedKeys += keys
-    touchedBytes += keys * bytesPerKey
-    if (touchedKeys > most) {
-      reject('too-large', `One request may compare and change at most ${most} keys. Use smaller ranges`)
-    }
-    if (touchedBytes > touchedBytesMax) {
-      reject(
-        'too-large',
-        `One request may compare and keep at most ${touchedBytesMax} bytes of values. Use fewer keys`,
-      )
-    }
-  }
-  const choose = ({ comparisons, success, failure }: Transaction): Plan => {
-    for (const { range, field, than } of comparisons) touch(range, field === 'value' ? than.length : 0)
-    const succeeded = comparisons.every((comparison) => holds(state, comparison))
-    const steps = (succeeded ? success : failure).map((each) =>
-      each.type === 'transaction' ? choose(each) : each,
-    )
-    return { succeeded, steps }
-  }
-  const plan = choose(transaction)
-  const steps = flatten(plan)
-  if (steps.some(({ type }) => type === 'put')) checkRoom(state, caller, stateBytesMax)
-  for (const step of steps) if (step.type === 'put') checkPut(state, step, caller)
-  for (const step of steps) {
-    if (step.type === 'put') touch(oneKey(step.key), countKeptBytes(state, step))
-    if (step.type === 'delete') touch(step.range, 0)
-    if (step.type === 'range' && step.revision !== undefined) checkRevision(state, step.revision)
-  }
-  return plan
-}
-
-/** Returns the length of the stored value that a put copies into its new version. */
-export const countKeptBytes = (state: StoreState, { key, value }: Put): number =>
-  value === 'keep' ? (findKey(state, key)?.value?.length ?? 0) : 0
-
-const missing = { version: 0, createRevision: 0, modRevision: 0, lease: null, value: null }
-
-function holds(state: StoreState, comparison: Comparison): boolean {
-  const { from, below } = toBounds(comparison.range)
-  let isEmpty = true
-  for (const [, position] of state.keys.range({ from, below })) {
-    if (!compare(readVersion(state, position) as Version, comparison)) return false
-    isEmpty = false
-  }
-  return !isEmpty || compare(missing, comparison)
-}
-
-function compare(found: Pick<Version, Comparison['field']>, { field, is, than }: Comparison): boolean {
-  if (field === 'value' && found.value === null) return false
-  const [left, right] =
-    field === 'value' ? [Buffer.compare(found.value as Uint8Array, than), 0] : [found[field] ?? 0n, than]
-  return { '=': left === right, '!=': left !== right, '<': left < right, '>': left > right }[is]
-}
-
-function checkPut(state: StoreState, { key, value, lease }: Put, caller: Caller): void {
-  if ((value === 'keep' || lease === 'keep') && !state.keys.has(key)) {
-    reject('not-found', `There is no key ${showKey(key)}`)
-  }
-  if (lease !== 'keep' && lease !== null) getLease(state, lease, caller)
 }
 
 export interface TransactionInput extends Transaction {
   readonly caller: Caller
 }
 
+/** The outcome of the branch that ran. */
+export interface Branch {
+  readonly succeeded: boolean
+
+  /** For each step, the number of keys that it changed, or the outcome of the nested transaction. */
+  readonly operations: readonly (number | Branch)[]
+}
+
+export interface TransactionOutcome extends Branch {
+  /** The store's revision before the transaction. */
+  readonly base: number
+}
+
+/** Any step other than a nested transaction. */
+export type LeafStep = Exclude<TransactionStep, Transaction>
+
+/** A transaction whose comparisons have been evaluated, leaving only the steps that will run. */
+interface Plan {
+  readonly succeeded: boolean
+  readonly steps: readonly (LeafStep | Plan)[]
+}
+
+/** Stands in for the key when a comparison's range is empty. */
+const missingKey = { version: 0, createRevision: 0, modRevision: 0, lease: null, value: null }
+
+/** Returns a transaction that runs one step unconditionally. */
+export function singleStep(step: TransactionStep): Transaction {
+  return { comparisons: [], success: [step], failure: [] }
+}
+
+/** Yields a transaction and, recursively, the transactions in both of its branches. */
+export function* walkTransactions(transaction: Transaction): Generator<Transaction> {
+  yield transaction
+  for (const step of [...transaction.success, ...transaction.failure]) {
+    if (step.type === 'transaction') yield* walkTransactions(step)
+  }
+}
+
 export function transact(state: State, input: TransactionInput, ctx: Context): TransactionOutcome {
+  const { caller } = input
   const base = state.revision
-  const plan = prepare(state, input, input.caller, ctx.stateBytesMax)
-  // A deletion allows growth, which must not let a put slip through.
-  if (ctx.isMemoryFull && flatten(plan).some(({ type }) => type === 'put')) {
+  const plan = prepare(state, input, ctx.stateBytesMax)
+
+  // A deletion exempts the whole command from the group's memory limit, which must not let a put slip
+  // through.
+  if (ctx.isMemoryFull && listLeafSteps(plan).some(isPut)) {
     throw ctx.rejection(
       'memory-full',
       `The memory of the group is full. ${roomAdvice}. If the command has an idempotency key, a retry needs a new one`,
     )
   }
-  const revision = new Revision(state, ctx, input.caller.name)
-  const perform = (step: Step): number => {
-    if (step.type === 'range') return 0
-    if (step.type === 'delete') {
-      const keys = [...state.keys.range(toBounds(step.range))]
-      for (const [key] of keys) revision.delete(key)
-      return keys.length
-    }
-    const { key, value, lease } = step
-    // An earlier operation may have deleted the key, or with it an implicit lease.
-    checkPut(state, step, input.caller)
-    const old = findKey(state, key) as KeyWrite
-    revision.put(
-      key,
-      value === 'keep' ? (unpackValue(old.value) as Uint8Array) : value,
-      lease === 'keep' ? old.lease : lease,
-    )
-    return 1
-  }
-  return { base, ...run(plan, perform) }
+
+  const revision = new Revision(state, ctx, caller.name)
+  const branch = runPlan(plan, (step) => applyStep(state, revision, step, caller))
+  return { base, ...branch }
 }
 
-/** Deletes the first keys of a range, as many as one request may change. */
+/** Makes the same choices and checks as `transact`, but applies no puts or deletions. */
+export function evaluateReadOnly(state: StoreState, input: TransactionInput): TransactionOutcome {
+  const base = state.revision
+  const branch = runPlan(prepare(state, input), () => 0)
+  return { base, ...branch }
+}
+
+/** Deletes the first keys of a range, up to the number that one request may change. */
 export function deleteFirst(
   state: State,
   { range, caller }: { readonly range: KeyRange; readonly caller: Caller },
@@ -224,91 +143,154 @@ export function deleteFirst(
 ): { deleted: number; remaining: number } {
   const revision = new Revision(state, ctx, caller.name)
   const { from, below } = toBounds(range)
-  const keys = [...state.keys.range({ from, below, limit: state.settings.keysPerRequestMax })]
-  for (const [key] of keys) revision.delete(key)
-  return { deleted: keys.length, remaining: state.keys.count({ from, below }) }
+
+  const rows = [...state.keys.range({ from, below, limit: state.settings.keysPerRequestMax })]
+  for (const [key] of rows) revision.delete(key)
+
+  return { deleted: rows.length, remaining: state.keys.count({ from, below }) }
 }
 
-/** Like `transact`, for a transaction without puts and deletions. */
-export const inspect = (state: StoreState, input: TransactionInput): TransactionOutcome => ({
-  base: state.revision,
-  ...run(prepare(state, input, input.caller), () => 0),
-})
+/** Chooses the branches and checks that their steps can run, without changing the state. */
+function prepare(state: StoreState, input: TransactionInput, stateBytesMax = Number.POSITIVE_INFINITY): Plan {
+  const budget = new WorkBudget(state)
+  const plan = chooseBranches(state, input, budget)
+  const steps = listLeafSteps(plan)
 
-const run = ({ succeeded, steps }: Plan, perform: (step: Step) => number): Branch => ({
-  succeeded,
-  operations: steps.map((step) => ('steps' in step ? run(step, perform) : perform(step))),
-})
+  if (steps.some(isPut)) checkRoom(state, input.caller, stateBytesMax)
+  for (const step of steps) {
+    if (isPut(step)) checkPut(state, step, input.caller)
+  }
 
-/** `revision` is that of the store after the operation. */
-export type OperationResult = { readonly revision: number } & (
-  | { readonly type: 'put'; readonly previous: KeyValue | undefined }
-  | { readonly type: 'delete'; readonly count: number; readonly previous: readonly KeyValue[] }
-  | ({ readonly type: 'range' } & RangeResult)
-  | ({ readonly type: 'transaction' } & TransactionResult)
-)
-
-export interface TransactionResult {
-  readonly revision: number
-  readonly succeeded: boolean
-  /** One for each operation of the branch that ran. */
-  readonly results: readonly OperationResult[]
+  for (const step of steps) {
+    if (step.type === 'put') budget.charge(oneKey(step.key), countKeptBytes(state, step))
+    if (step.type === 'delete') budget.charge(step.range)
+    if (step.type === 'range' && step.revision !== undefined) checkRevision(state, step.revision)
+  }
+  return plan
 }
 
-/**
- * Returns the whole response to a transaction, from the state after it or a later one.
- *
- * @returns `null` if a compaction has dropped what the response needs
- */
-export function* readResult(
+function chooseBranches(
   state: StoreState,
-  transaction: Transaction,
-  outcome: TransactionOutcome,
-  responseBytesMax?: number,
-): Pausable<TransactionResult | null> {
-  const { base } = outcome
-  const budget = new ReadBudget(state, responseBytesMax)
-  // The response to a plain put or deletion needs no history.
-  let changed = 0
-  let oldest = Number.POSITIVE_INFINITY
-  const revision = (): number => (changed === 0 ? base : base + 1)
-  function* readChanged(count: number, withPrevious = false): Iterable<KeyValue> {
-    const from = positionAt(base + 1, changed)
-    changed += count
-    if (withPrevious) oldest = Math.min(oldest, base)
-    for (const [, change] of withPrevious ? state.changes.range({ from, limit: count }) : []) {
-      const previous = readPrevious(state, change)
-      if (previous !== undefined) yield budget.take(previous)
-    }
+  { comparisons, success, failure }: Transaction,
+  budget: WorkBudget,
+): Plan {
+  for (const { range, field, than } of comparisons) {
+    budget.charge(range, field === 'value' ? than.length : 0)
   }
-  function* readStep(step: Step, count: number): Pausable<OperationResult> {
-    if (step.type !== 'range') {
-      const previous = [...readChanged(count, step.withPrevious)]
-      if (step.type === 'put') return { type: 'put', previous: previous[0], revision: revision() }
-      return { type: 'delete', count, previous, revision: revision() }
-    }
-    oldest = Math.min(oldest, step.revision ?? base)
-    const before = step.revision === undefined ? positionAt(base + 1, changed) : positionAt(step.revision + 1)
-    const result = yield* readRange(state, step, before, budget)
-    return { type: 'range', ...result, revision: revision() }
+
+  const succeeded = comparisons.every((comparison) => holdsForRange(state, comparison))
+  const branch = succeeded ? success : failure
+  const steps = branch.map((step) =>
+    step.type === 'transaction' ? chooseBranches(state, step, budget) : step,
+  )
+  return { succeeded, steps }
+}
+
+function holdsForRange(state: StoreState, comparison: Comparison): boolean {
+  let isEmpty = true
+  for (const [, position] of state.keys.range(toBounds(comparison.range))) {
+    const version = readVersion(state, position) as Version
+    if (!holdsForKey(version, comparison)) return false
+    isEmpty = false
   }
-  function* readBranch(
-    { success, failure }: Transaction,
-    { succeeded, operations }: Branch,
-  ): Pausable<TransactionResult> {
-    const results: OperationResult[] = []
-    for (const [place, each] of (succeeded ? success : failure).entries()) {
-      if (place > 0) yield
-      const done = operations[place]
-      results.push(
-        each.type === 'transaction'
-          ? { type: 'transaction', ...(yield* readBranch(each, done as Branch)) }
-          : yield* readStep(each, done as number),
+  return !isEmpty || holdsForKey(missingKey, comparison)
+}
+
+function holdsForKey(version: Pick<Version, Comparison['field']>, { field, is, than }: Comparison): boolean {
+  // Only `lease` can be null here. A key without a lease is compared as if its lease id were 0.
+  if (field !== 'value') return compare(version[field] ?? 0n, is, than)
+
+  if (version.value === null) return false
+  return compare(Buffer.compare(version.value, than), is, 0)
+}
+
+function compare(left: number | bigint, operator: Comparison['is'], right: number | bigint): boolean {
+  switch (operator) {
+    case '=':
+      return left === right
+    case '!=':
+      return left !== right
+    case '<':
+      return left < right
+    case '>':
+      return left > right
+  }
+}
+
+const isPut = (step: LeafStep): step is Put => step.type === 'put'
+
+function listLeafSteps({ steps }: Plan): LeafStep[] {
+  return steps.flatMap((step) => ('steps' in step ? listLeafSteps(step) : [step]))
+}
+
+function checkPut(state: StoreState, { key, value, lease }: Put, caller: Caller): void {
+  const needsExistingKey = value === 'keep' || lease === 'keep'
+  if (needsExistingKey && !state.keys.has(key)) reject('not-found', `There is no key ${quoteKey(key)}`)
+
+  if (lease !== 'keep' && lease !== null) requireLease(state, lease, caller)
+}
+
+/** Returns the size of the stored value that a put copies into the key's new version. */
+export function countKeptBytes(state: StoreState, { key, value }: Put): number {
+  if (value !== 'keep') return 0
+  return findKey(state, key)?.value?.length ?? 0
+}
+
+function runPlan({ succeeded, steps }: Plan, runStep: (step: LeafStep) => number): Branch {
+  const operations = steps.map((step) => ('steps' in step ? runPlan(step, runStep) : runStep(step)))
+  return { succeeded, operations }
+}
+
+/** Returns the number of changed keys. */
+function applyStep(state: State, revision: Revision, step: LeafStep, caller: Caller): number {
+  if (step.type === 'range') return 0
+
+  if (step.type === 'delete') {
+    const rows = [...state.keys.range(toBounds(step.range))]
+    for (const [key] of rows) revision.delete(key)
+    return rows.length
+  }
+
+  // Check again, because an earlier step may have deleted the key, or an implicit lease along with its key.
+  checkPut(state, step, caller)
+
+  // `current` is used only with `keep`, in which case the key is known to exist.
+  const current = findKey(state, step.key) as KeyWrite
+  const value = step.value === 'keep' ? (unpackValue(current.value) as Uint8Array) : step.value
+  const lease = step.lease === 'keep' ? current.lease : step.lease
+  revision.put(step.key, value, lease)
+  return 1
+}
+
+/** Limits the keys and value bytes that a transaction touches, because every replica has to do that work. */
+class WorkBudget {
+  readonly #state: StoreState
+  readonly #keysMax: number
+  #keys = 0
+  #bytes = 0
+
+  constructor(state: StoreState) {
+    this.#state = state
+    this.#keysMax = state.settings.keysPerRequestMax
+  }
+
+  /** @throws {Rejection} `too-large` */
+  charge(range: KeyRange, bytesPerKey = 0): void {
+    const keyCount = isOneKey(range) ? 1 : this.#state.keys.count(toBounds(range))
+    this.#keys += keyCount
+    this.#bytes += keyCount * bytesPerKey
+
+    if (this.#keys > this.#keysMax) {
+      reject(
+        'too-large',
+        `One request may compare and change at most ${this.#keysMax} keys. Use smaller ranges`,
       )
     }
-    return { revision: revision(), succeeded, results }
+    if (this.#bytes > touchedBytesMax) {
+      reject(
+        'too-large',
+        `One request may compare and keep at most ${touchedBytesMax} bytes of values. Use fewer keys`,
+      )
+    }
   }
-  const result = yield* readBranch(transaction, outcome)
-  // The state is older than the transaction if this replica has just started over.
-  return oldest < state.intact || state.revision < result.revision ? null : result
 }
