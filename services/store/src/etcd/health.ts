@@ -1,5 +1,7 @@
-// What etcd serves for probes and load balancers: https://etcd.io/docs/v3.5/op-guide/monitoring/#health-check
-// `/readyz` and `/metrics` are the node's own routes.
+// etcd's health checks for probes and load balancers. `/readyz` itself and `/metrics` are not defined here,
+// because the node has its own routes at those paths.
+//
+// https://etcd.io/docs/v3.5/op-guide/monitoring/#health-check
 
 import { QuorateError } from '@quorate/core'
 import { allow, type Routes } from '@quorate/server/http'
@@ -10,67 +12,83 @@ import { etcdError } from './errors.ts'
 import { etcdVersion } from './maintenance.ts'
 import type { Methods } from './messages.ts'
 
-const serving = 1
+/** `SERVING` in gRPC's health checking protocol. */
+const servingStatus = 1
 
-/** As in etcd, this only shows that the process responds. */
+/** As in etcd, the gRPC health check only proves that the process is responsive. */
 export const healthMethods: Methods = {
   Check: {
     role: null,
     respond({ service }: { readonly service: string }) {
       if (service !== '') throw new RpcError('notFound', 'unknown service')
-      return { status: serving }
+      return { status: servingStatus }
     },
   },
 }
 
-interface Query {
+interface HealthQuery {
   readonly exclude?: string | string[]
   readonly serializable?: string
   readonly verbose?: string
 }
 
-const isExcluded = ({ exclude }: Query, name: string): boolean => [exclude].flat().includes(name)
+/**
+ * Only `linearizable_read` can fail here. A node that responds at all can read its local state, and it
+ * replaces that state if it diverges from the other nodes.
+ */
+const checksByPath = {
+  '/livez': 'serializable_read',
+  '/livez/serializable_read': 'serializable_read',
+  '/readyz/serializable_read': 'serializable_read',
+  '/readyz/data_corruption': 'data_corruption',
+  '/readyz/linearizable_read': 'linearizable_read',
+}
 
-export function healthRoutes(app: Routes, node: StoreNode): void {
-  // etcd's documentation describes these routes, so the OpenAPI document leaves them out.
-  const options = () => ({ schema: { hide: true }, ...allow(null) })
+/** The routes need no credentials. They are hidden from our OpenAPI document, because etcd documents them. */
+const routeOptions = () => ({ schema: { hide: true }, ...allow(null) })
+
+export function addHealthRoutes(app: Routes, node: StoreNode): void {
   const [major, minor] = etcdVersion.split('.')
-  app.get('/version', options(), () => ({ etcdserver: etcdVersion, etcdcluster: `${major}.${minor}.0` }))
+  app.get('/version', routeOptions(), () => ({ etcdserver: etcdVersion, etcdcluster: `${major}.${minor}.0` }))
 
-  app.get('/health', options(), async (request, reply) => {
-    const reason = await findProblem(node, request.query as Query)
-    return reply.code(reason === '' ? 200 : 503).send({ health: `${reason === ''}`, reason })
+  app.get('/health', routeOptions(), async (request, reply) => {
+    const reason = await findProblem(node, request.query as HealthQuery)
+    if (reason !== null) return reply.code(503).send({ health: 'false', reason })
+    return reply.code(200).send({ health: 'true', reason: '' })
   })
 
-  // A node that responds can read its own state, and it replaces a state that differs from the others'.
-  const checks = {
-    '/livez': 'serializable_read',
-    '/livez/serializable_read': 'serializable_read',
-    '/readyz/serializable_read': 'serializable_read',
-    '/readyz/data_corruption': 'data_corruption',
-    '/readyz/linearizable_read': 'linearizable_read',
-  }
-  for (const [path, check] of Object.entries(checks)) {
-    app.get(path, options(), async (request, reply) => {
-      const query = request.query as Query
-      if (check === 'linearizable_read' && !(await canRead(node))) {
-        return reply.code(503).send(`[-]${check} failed: ${etcdError('noLeader').message}\n`)
-      }
-      const isListed = query.verbose !== undefined && !(path === '/livez' && isExcluded(query, check))
-      return `${isListed ? `[+]${check} ok\n` : ''}ok\n`
+  for (const [path, check] of Object.entries(checksByPath)) {
+    app.get(path, routeOptions(), async (request, reply) => {
+      const hasPassed = check !== 'linearizable_read' || (await probeMajority(node))
+      if (!hasPassed) return reply.code(503).send(`[-]${check} failed: ${etcdError('noLeader').message}\n`)
+
+      // `exclude` has no effect on the path of an individual check.
+      const query = request.query as HealthQuery
+      const isOmitted = path === '/livez' && isExcluded(query, check)
+      if (query.verbose === undefined || isOmitted) return 'ok\n'
+      return `[+]${check} ok\nok\n`
     })
   }
 }
 
-/** Returns etcd's reason why a node is not healthy; an empty string if it is. */
-async function findProblem(node: StoreNode, query: Query): Promise<string> {
-  if (!node.isReadable) return 'RAFT NO LEADER'
-  if (hasNoSpace(node) && !isExcluded(query, 'NOSPACE')) return 'ALARM NOSPACE'
-  return query.serializable === 'true' || (await canRead(node)) ? '' : 'RAFT NO LEADER'
+function isExcluded({ exclude }: HealthQuery, name: string): boolean {
+  return Array.isArray(exclude) ? exclude.includes(name) : exclude === name
 }
 
-async function canRead(node: StoreNode): Promise<boolean> {
+/** Returns why the node is unhealthy, in etcd's words, or `null` if it is healthy. */
+async function findProblem(node: StoreNode, query: HealthQuery): Promise<string | null> {
+  if (!node.isReadable) return 'RAFT NO LEADER'
+  if (hasNoSpace(node) && !isExcluded(query, 'NOSPACE')) return 'ALARM NOSPACE'
+  if (query.serializable === 'true') return null
+
+  const hasMajority = await probeMajority(node)
+  return hasMajority ? null : 'RAFT NO LEADER'
+}
+
+/** Returns whether this node belongs to a majority that responds. */
+async function probeMajority(node: StoreNode): Promise<boolean> {
   if (!node.replica.status.primary) return false
+
   try {
     await node.probe()
     return true

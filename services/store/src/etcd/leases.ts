@@ -1,117 +1,157 @@
-// The service Lease. etcd counts TTLs in seconds.
+// etcd's Lease service. etcd expresses TTLs in seconds, whereas the store uses milliseconds.
 
 import { Rejection } from '@quorate/core'
 import type { Identity } from '@quorate/server'
 import { mayUse, ttlMsMax } from '../machine/leases.ts'
 import type { Pausable } from '../machine/reads.ts'
 import { keyBytes, type StoreState } from '../machine/state.ts'
-import { callerOf } from '../server/key-scope.ts'
+import { toCaller } from '../server/key-scope.ts'
 import { etcdError } from './errors.ts'
-import { type Etcd, type Int64, type Methods, toBigInt, toLease, toNumber } from './messages.ts'
-import { Reader, Wakeup } from './waiting.ts'
+import { type Etcd, type Int64, type Methods, toBigInt, toLeaseId, toNumber } from './messages.ts'
+import { RequestReader, Wakeup } from './waiting.ts'
 
-/** Shortest TTL in seconds, as in etcd with its default timeouts. */
-const ttlMin = 2
+const msPerSecond = 1_000
+
+/** Shorter TTLs are raised to this minimum, as in etcd with its default timeouts. */
+const ttlSecondsMin = 2
+
+/** The TTL that etcd reports for a lease that does not exist. */
+const missingLeaseTtl = -1
+
+/** Maximum number of concurrent renewals on one stream. */
+const renewalsInFlightMax = 64
+
+const listedLeasesPerPause = 1_000
 
 interface LeaseRequest {
   readonly ID: Int64
 }
 
-export function leaseMethods({ store, header }: Etcd): Methods {
-  const { node } = store
+interface GrantRequest extends LeaseRequest {
+  readonly TTL: Int64
+}
 
-  /**
-   * A lease that does not exist gets a response without a TTL, so that the stream continues for the others.
-   */
-  async function keepAlive(identity: Identity, id: bigint): Promise<object> {
-    try {
-      const { revision, ttlMs } = await store.keepAlive(identity, id)
-      return { header: header(revision), ID: `${id}`, TTL: Math.ceil(ttlMs / 1_000) }
-    } catch (error) {
-      if (!(error instanceof Rejection && error.code === 'lease-not-found')) throw error
-      return { header: header(node.state.revision), ID: `${id}` }
+interface TimeToLiveRequest extends LeaseRequest {
+  readonly keys: boolean
+}
+
+export const leaseMethods = (etcd: Etcd): Methods => ({
+  LeaseGrant: {
+    role: 'client',
+    async respond(request: GrantRequest, call) {
+      const ttlSeconds = Math.max(ttlSecondsMin, toNumber(request.TTL))
+      const ttlMs = ttlSeconds * msPerSecond
+      if (ttlMs > ttlMsMax) throw etcdError('ttlTooLarge')
+
+      const { id, revision } = await etcd.store.grant(call, { id: toLeaseId(request.ID), ttlMs })
+      return { header: etcd.header(revision), ID: `${id}`, TTL: ttlSeconds }
+    },
+  },
+
+  LeaseRevoke: {
+    role: 'client',
+    async respond({ ID }: LeaseRequest, call) {
+      const revision = await etcd.store.revoke(call, toBigInt(ID))
+      return { header: etcd.header(revision) }
+    },
+  },
+
+  LeaseKeepAlive: {
+    role: 'client',
+    async *stream(requests: AsyncIterable<LeaseRequest>, call) {
+      const renew = ({ ID }: LeaseRequest) => keepAlive(etcd, call.identity, toBigInt(ID))
+      yield* pipelineRenewals(requests, renew, new Wakeup(call))
+    },
+  },
+
+  // The next two responses can be long, so the methods return a function that builds them on demand.
+  LeaseTimeToLive: {
+    role: 'reader',
+    respond(request: TimeToLiveRequest, { identity }) {
+      return () => etcd.store.node.read((state) => readTimeToLive(etcd, state, identity, request))
+    },
+  },
+
+  LeaseLeases: {
+    role: 'reader',
+    respond(_, { identity }) {
+      const { store } = etcd
+      return () => store.node.read((state) => store.runPausable(listLeases(etcd, state, identity)))
+    },
+  },
+})
+
+/**
+ * Runs renewals concurrently, and yields their responses in the order of the requests. A client renews all
+ * its leases over one stream, and handling a few hundred of them one by one would take too long.
+ */
+async function* pipelineRenewals(
+  requests: AsyncIterable<LeaseRequest>,
+  renew: (request: LeaseRequest) => Promise<object>,
+  wakeup: Wakeup,
+): AsyncIterable<object> {
+  const inFlight: Promise<object>[] = []
+  const reader = new RequestReader(requests, wakeup, renewalsInFlightMax)
+
+  while (inFlight.length > 0 || !reader.isExhausted) {
+    const request = inFlight.length < renewalsInFlightMax ? reader.poll() : undefined
+
+    if (request !== undefined) {
+      const response = renew(request)
+      // Avoid an unhandled rejection. The error is thrown below, once this response is first in line.
+      response.catch(() => {})
+      inFlight.push(response)
+    } else if (inFlight.length > 0) {
+      yield await (inFlight.shift() as Promise<object>)
+    } else {
+      await wakeup.wait()
     }
-  }
-
-  function* list(state: StoreState, identity: Identity): Pausable<object> {
-    const leases: object[] = []
-    const caller = callerOf(identity)
-    let steps = 0
-    for (const [, lease] of state.leases) {
-      if (mayUse(lease, caller)) leases.push({ ID: `${lease.id}` })
-      if (++steps % 1_000 === 0) yield
-    }
-    return { header: header(state.revision), leases }
-  }
-
-  return {
-    LeaseGrant: {
-      role: 'client',
-      async respond(request: LeaseRequest & { readonly TTL: Int64 }, call) {
-        const ttlMs = Math.max(ttlMin, toNumber(request.TTL)) * 1_000
-        if (ttlMs > ttlMsMax) throw etcdError('ttlTooLarge')
-        const { id, revision } = await store.grant(call, { id: toLease(request.ID), ttlMs })
-        return { header: header(revision), ID: `${id}`, TTL: ttlMs / 1_000 }
-      },
-    },
-    LeaseRevoke: {
-      role: 'client',
-      respond: async ({ ID }: LeaseRequest, call) => ({
-        header: header(await store.revoke(call, toBigInt(ID))),
-      }),
-    },
-    LeaseKeepAlive: {
-      role: 'client',
-      // A client renews all its leases on one stream. One after the other, a few hundred would need too long.
-      async *stream(requests: AsyncIterable<LeaseRequest>, call) {
-        const renew = ({ ID }: LeaseRequest) => keepAlive(call.identity, toBigInt(ID))
-        yield* inOrder(requests, renew, new Wakeup(call))
-      },
-    },
-    LeaseTimeToLive: {
-      role: 'reader',
-      respond:
-        ({ ID, keys: withKeys }: LeaseRequest & { readonly keys: boolean }, { identity }) =>
-        () =>
-          node.read((state) => {
-            const id = toBigInt(ID)
-            const lease = store.describeLease(state, identity, id, withKeys)
-            const known = { header: header(state.revision), ID: `${id}` }
-            if (lease === null) return { ...known, TTL: -1 }
-            const TTL = Math.floor(lease.remainingMs / 1_000)
-            const grantedTTL = Math.ceil(lease.ttlMs / 1_000)
-            return { ...known, TTL, grantedTTL, keys: lease.keys.map(keyBytes) }
-          }),
-    },
-    LeaseLeases: {
-      role: 'reader',
-      respond:
-        (_, { identity }) =>
-        () =>
-          node.read((state) => store.finish(list(state, identity))),
-    },
   }
 }
 
-/** Renewals of one stream that may be in flight. */
-const renewalsMax = 64
+async function keepAlive({ store, header }: Etcd, identity: Identity, id: bigint): Promise<object> {
+  try {
+    const { revision, ttlMs } = await store.keepAlive(identity, id)
+    return { header: header(revision), ID: `${id}`, TTL: Math.ceil(ttlMs / msPerSecond) }
+  } catch (error) {
+    const isMissing = error instanceof Rejection && error.code === 'lease-not-found'
+    if (!isMissing) throw error
 
-/** Handles several requests at the same time, and yields the responses in their order. */
-async function* inOrder<Request>(
-  requests: AsyncIterable<Request>,
-  respond: (request: Request) => Promise<object>,
-  wakeup: Wakeup,
-): AsyncIterable<object> {
-  const open: Promise<object>[] = []
-  const reader = new Reader(requests, wakeup, renewalsMax)
-  while (open.length > 0 || !reader.isOver) {
-    const request = open.length < renewalsMax ? reader.take() : undefined
-    if (request !== undefined) {
-      const responded = respond(request)
-      // The error is thrown below, when this response is next.
-      responded.catch(() => {})
-      open.push(responded)
-    } else if (open.length > 0) yield await (open.shift() as Promise<object>)
-    else await wakeup.wait()
+    // Respond without a TTL instead of failing, so that the stream stays open for the client's other leases.
+    return { header: header(store.node.state.revision), ID: `${id}` }
   }
+}
+
+function readTimeToLive(
+  etcd: Etcd,
+  state: StoreState,
+  identity: Identity,
+  request: TimeToLiveRequest,
+): object {
+  const id = toBigInt(request.ID)
+  const lease = etcd.store.describeLease(state, identity, id, { withKeys: request.keys })
+  const header = etcd.header(state.revision)
+  if (lease === null) return { header, ID: `${id}`, TTL: missingLeaseTtl }
+
+  return {
+    header,
+    ID: `${id}`,
+    TTL: Math.floor(lease.remainingMs / msPerSecond),
+    grantedTTL: Math.ceil(lease.ttlMs / msPerSecond),
+    keys: lease.keys.map(keyBytes),
+  }
+}
+
+function* listLeases(etcd: Etcd, state: StoreState, identity: Identity): Pausable<object> {
+  const caller = toCaller(identity)
+  const leases: object[] = []
+  let visitedCount = 0
+
+  for (const [, lease] of state.leases) {
+    if (mayUse(lease, caller)) leases.push({ ID: `${lease.id}` })
+
+    visitedCount += 1
+    if (visitedCount % listedLeasesPerPause === 0) yield
+  }
+  return { header: etcd.header(state.revision), leases }
 }

@@ -1,4 +1,6 @@
-// The services Cluster, Maintenance and Auth, as far as they have a meaning here.
+// The methods of etcd's Cluster, Maintenance and Auth services that make sense for Quorate. Some of them
+// report Raft concepts, such as the leader and the term, for which we supply stand-ins that satisfy etcd's
+// tools.
 
 import { createHash } from 'node:crypto'
 import type { ReplicaStatus } from '@quorate/core'
@@ -9,165 +11,222 @@ import { type Pausable, scan } from '../machine/reads.ts'
 import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'
 import { hasNoSpace } from '../server/problems.ts'
 import { etcdError } from './errors.ts'
-import { type Etcd, type Int64, type Methods, toNumber } from './messages.ts'
+import {
+  type Etcd,
+  type EtcdCall,
+  type Int64,
+  type Method,
+  type Methods,
+  raftTerm,
+  toNumber,
+} from './messages.ts'
 import { encodeSnapshot } from './snapshot.ts'
 
-/** The release of etcd whose behaviour the store has. Kubernetes and Patroni choose their features by it. */
+/**
+ * The etcd release that the store emulates. Kubernetes and Patroni use it to decide which features to enable.
+ */
 export const etcdVersion = '3.5.16'
 
-export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
-  MemberList: {
-    // As in etcd. Patroni asks for the members before it authenticates.
-    role: null,
-    async respond({ linearizable }: { readonly linearizable: boolean }) {
-      if (linearizable) await node.barrier()
-      const members = node.status.nodes.map(({ node: ID, name, url, role }) => {
-        // A node that only applications on its own host can reach advertises no URL.
-        const reached = url ?? (ID === node.nodeid ? node.pageUrl : null)
-        return { ID, name, clientURLs: reached === null ? [] : [reached], isLearner: role !== 'voter' }
-      })
-      return { header: header(0), members }
-    },
-  },
-})
-
-/** Snapshots that one operator may read from a node concurrently. Each keeps a past state in memory. */
+/** Maximum number of concurrent snapshots per operator and node. Each one pins an old state in memory. */
 const snapshotsMax = 4
 
-const alarms = { none: 0, noSpace: 1 }
-const actions = { list: 0, raise: 1 }
+/** Hashing pauses after this many bytes, where each row counts as its value plus a fixed overhead. */
+const hashedBytesPerPause = 500_000
+const hashOverheadBytesPerRow = 1_000
+
+const alarmTypes = { none: 0, noSpace: 1 }
+const alarmActions = { list: 0, raise: 1 }
+
+// etcd's placeholders for missing values.
+const noLeader = 0
+const neverCompacted = -1
 
 interface AlarmRequest {
   readonly action: number
   readonly alarm: number
 }
 
-const changesAlarm = ({ action, alarm }: AlarmRequest): boolean =>
-  action !== actions.list && alarm !== alarms.none
+export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
+  MemberList: {
+    // As in etcd, this needs no credentials. Patroni lists the members before it authenticates.
+    role: null,
+    async respond({ linearizable }: { readonly linearizable: boolean }) {
+      if (linearizable) await node.barrier()
 
-export function maintenanceMethods({ store, header }: Etcd): Methods {
-  const { node } = store
-  const snapshots = new Quota(
-    () => snapshotsMax,
-    (name, most) => new RequestError(429, 'too-many-backups', `${name} already reads ${most} snapshots`),
-  )
-  const hash = (wanted: number) =>
-    node.readMaybeStale(true, async (state) => {
-      if (wanted > 0) checkRevision(state, wanted)
-      const found = await store.finish(hashKeys(state, wanted > 0 ? wanted : state.revision))
-      return { header: header(state.revision), hash: found, compact_revision: state.compacted || -1 }
-    })
-  return {
-    Alarm: {
-      role: 'reader',
-      roleOf: (request: AlarmRequest) => (changesAlarm(request) ? 'operator' : 'reader'),
-      audit: ({ action }: AlarmRequest) => ({ isRaised: action === actions.raise }),
-      async respond(request: AlarmRequest, { submit }) {
-        const { action, alarm } = request
-        // `etcdctl endpoint health` lists the alarms, and must notice a hung Corosync.
-        const [wasFull] = await Promise.all([node.read(() => hasNoSpace(node)), node.probe()])
-        const isChange = changesAlarm(request)
-        if (isChange && alarm !== alarms.noSpace) {
-          throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
-        }
-        const isRaised = action === actions.raise
-        if (isChange) await submit.setAlarm(isRaised)
-        const isListed = isChange ? wasFull || isRaised : wasFull && action === actions.list
-        const isWanted = alarm === alarms.none || alarm === alarms.noSpace
-        const listed = isListed && isWanted ? [{ memberID: node.nodeid, alarm: alarms.noSpace }] : []
-        return { header: header(node.state.revision), alarms: listed }
-      },
+      const members = node.status.nodes.map(({ node: nodeid, name, url, role }) => {
+        // A node that is reachable only from its own host advertises no URL, but we know our own.
+        const needsLocalUrl = url === null && nodeid === node.nodeid
+        const clientUrl = needsLocalUrl ? node.pageUrl : url
+        const clientURLs = clientUrl === null ? [] : [clientUrl]
+        return { ID: nodeid, name, clientURLs, isLearner: role !== 'voter' }
+      })
+      return { header: header(0), members }
     },
-    Status: {
-      role: 'reader',
-      respond() {
-        const { state, replica, hasMajority } = node
-        const { committed, applied, role } = replica.status
-        const errors = [
-          ...(hasMajority ? [] : [etcdError('noLeader').message]),
-          ...(hasNoSpace(node) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
-        ]
-        return {
-          ...{
-            header: header(state.revision),
-            version: etcdVersion,
-            dbSize: state.bytes,
-            dbSizeInUse: state.bytes,
-          },
-          ...{
-            raftIndex: committed,
-            raftAppliedIndex: applied,
-            raftTerm: 1,
-            errors,
-            isLearner: role !== 'voter',
-          },
-          leader: hasMajority ? chooseLeader(replica.status) : 0,
-        }
-      },
-    },
-    Defragment: { role: 'reader', respond: () => ({ header: header(node.state.revision) }) },
-    Hash: { role: 'operator', respond: () => hash(0) },
-    HashKV: {
-      role: 'operator',
-      respond: ({ revision }: { readonly revision: Int64 }) => hash(toNumber(revision)),
-    },
-    Snapshot: {
-      role: 'operator',
-      audit: () => ({}),
-      async *stream(_, call) {
-        const giveBack = snapshots.take(call.identity.name)
-        try {
-          const state = await node.read((state) => state)
-          call.keepState()
-          for await (const blob of node.yielding(encodeSnapshot(state))) if (blob) yield { blob }
-        } finally {
-          giveBack()
-        }
-      },
-    },
-  }
-}
+  },
+})
 
-/**
- * Every node accepts writes, but tools expect one leader. All members of a view choose the same: the leader
- * of the background work if it is present, and otherwise the first present voter.
- */
-function chooseLeader({ leader, voters, members }: ReplicaStatus): number {
-  const present = members.map(({ nodeid }) => nodeid)
-  return [leader?.nodeid ?? 0, ...voters.nodeids, ...present].find((each) => present.includes(each)) ?? 0
-}
+export const maintenanceMethods = (etcd: Etcd): Methods => ({
+  Alarm: {
+    role: 'reader',
+    roleOf: (request: AlarmRequest) => (changesAlarm(request) ? 'operator' : 'reader'),
+    audit: ({ action }: AlarmRequest) => ({ isRaised: action === alarmActions.raise }),
+    respond: (request: AlarmRequest, call) => handleAlarm(etcd, request, call),
+  },
 
-/**
- * Returns 32 bits that are equal on all nodes for the same revision. They differ from those of a real etcd.
- */
-function* hashKeys(state: StoreState, revision: number): Pausable<number> {
-  const hash = createHash('sha256')
-  let cost = 0
-  for (const found of scan(state, { from: '' }, positionAt(revision + 1))) {
-    if (found !== undefined) {
-      hash
-        .update(`${[found.key.length, found.value.length, found.modRevision]}`)
-        .update(keyBytes(found.key))
-        .update(found.value)
-    }
-    cost += 1_000 + (found?.value.length ?? 0)
-    if (cost < 500_000) continue
-    cost = 0
-    yield
-  }
-  return hash.digest().readUInt32BE()
-}
+  Status: { role: 'reader', respond: () => readStatus(etcd) },
+
+  // The store lives in memory, so there is nothing to defragment.
+  Defragment: { role: 'reader', respond: () => ({ header: etcd.header(etcd.store.node.state.revision) }) },
+
+  Hash: { role: 'operator', respond: () => readHash(etcd) },
+
+  HashKV: {
+    role: 'operator',
+    respond: ({ revision }: { readonly revision: Int64 }) => readHash(etcd, toNumber(revision)),
+  },
+
+  Snapshot: snapshotMethod(etcd),
+})
 
 export const authMethods = ({ store: { node }, header }: Etcd): Methods => ({
   Authenticate: {
     role: null,
-    /** The password is an access token. The client gets it back, and sends it with each call. */
+    /**
+     * The password is one of our access tokens. We hand it back, and the client then sends it with each call.
+     */
     async respond({ name, password: token }: { readonly name: string; readonly password: string }) {
       const isValid = (): boolean => node.identities.findName(token) === name
-      // Another node may have created the token a moment ago.
+
+      // Catch up before rejecting the token, which may have been created on another node a moment ago.
       if (!isValid()) await node.barrier()
       if (!isValid()) throw etcdError('authenticationFailed')
+
       return { header: header(node.state.revision), token }
     },
   },
 })
+
+function changesAlarm({ action, alarm }: AlarmRequest): boolean {
+  return action !== alarmActions.list && alarm !== alarmTypes.none
+}
+
+/** Lists, raises or clears the NOSPACE alarm. The response to a change lists the alarm that it affected. */
+async function handleAlarm(
+  { store: { node }, header }: Etcd,
+  request: AlarmRequest,
+  { submit }: EtcdCall,
+): Promise<object> {
+  const { action, alarm } = request
+
+  // We also probe the group, because `etcdctl endpoint health` lists the alarms and must notice a hung
+  // Corosync.
+  const [wasFull] = await Promise.all([node.read(() => hasNoSpace(node)), node.probe()])
+
+  let listsNoSpace: boolean
+  if (changesAlarm(request)) {
+    if (alarm !== alarmTypes.noSpace) throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
+
+    const isRaised = action === alarmActions.raise
+    await submit.setAlarm(isRaised)
+    listsNoSpace = wasFull || isRaised
+  } else {
+    const matchesType = alarm === alarmTypes.none || alarm === alarmTypes.noSpace
+    listsNoSpace = wasFull && action === alarmActions.list && matchesType
+  }
+
+  const alarms = listsNoSpace ? [{ memberID: node.nodeid, alarm: alarmTypes.noSpace }] : []
+  return { header: header(node.state.revision), alarms }
+}
+
+function readStatus({ store: { node }, header }: Etcd): object {
+  const { state, replica, hasMajority } = node
+  const { committed, applied, role } = replica.status
+
+  const errors: string[] = []
+  if (!hasMajority) errors.push(etcdError('noLeader').message)
+  if (hasNoSpace(node)) errors.push(`memberID:${node.nodeid} alarm:NOSPACE `)
+
+  return {
+    header: header(state.revision),
+    version: etcdVersion,
+    dbSize: state.bytes,
+    dbSizeInUse: state.bytes,
+    raftIndex: committed,
+    raftAppliedIndex: applied,
+    raftTerm,
+    errors,
+    isLearner: role !== 'voter',
+    leader: hasMajority ? chooseLeader(replica.status) : noLeader,
+  }
+}
+
+/**
+ * Every node accepts writes, but tools expect exactly one leader. All connected nodes name the same one: the
+ * node that leads the background work if it is present, and otherwise the first voter that is.
+ */
+function chooseLeader({ leader, voters, members }: ReplicaStatus): number {
+  const present = members.map(({ nodeid }) => nodeid)
+  const candidates = [leader?.nodeid ?? noLeader, ...voters.nodeids, ...present]
+  return candidates.find((nodeid) => present.includes(nodeid)) ?? noLeader
+}
+
+/** Hashes this node's local state at the requested revision, or at the current one if none is given. */
+function readHash({ store, header }: Etcd, requestedRevision = 0): Promise<object> {
+  const allowStale = true
+
+  return store.node.readMaybeStale(allowStale, async (state) => {
+    if (requestedRevision > 0) checkRevision(state, requestedRevision)
+    const revision = requestedRevision > 0 ? requestedRevision : state.revision
+
+    const hash = await store.runPausable(hashKeys(state, revision))
+    return { header: header(state.revision), hash, compact_revision: state.compacted || neverCompacted }
+  })
+}
+
+/**
+ * Returns a 32-bit hash on which all nodes agree for a given revision. It does not match that of a real etcd.
+ */
+function* hashKeys(state: StoreState, revision: number): Pausable<number> {
+  const hash = createHash('sha256')
+  let bytesSincePause = 0
+
+  for (const entry of scan(state, { from: '' }, positionAt(revision + 1))) {
+    if (entry !== undefined) {
+      const { key, value, modRevision } = entry
+      hash.update(`${key.length},${value.length},${modRevision}`).update(keyBytes(key)).update(value)
+      bytesSincePause += value.length
+    }
+
+    bytesSincePause += hashOverheadBytesPerRow
+    if (bytesSincePause >= hashedBytesPerPause) {
+      bytesSincePause = 0
+      yield
+    }
+  }
+  return hash.digest().readUInt32BE()
+}
+
+function snapshotMethod({ store: { node } }: Etcd): Method {
+  const quota = new Quota(
+    () => snapshotsMax,
+    (name, limit) => new RequestError(429, 'too-many-backups', `${name} already reads ${limit} snapshots`),
+  )
+
+  return {
+    role: 'operator',
+    audit: () => ({}),
+    async *stream(_, call) {
+      const releaseQuota = quota.take(call.identity.name)
+      try {
+        const state = await node.read((current) => current)
+        call.keepState()
+
+        for await (const blob of node.yielding(encodeSnapshot(state))) {
+          if (blob !== undefined) yield { blob }
+        }
+      } finally {
+        releaseQuota()
+      }
+    },
+  }
+}

@@ -1,4 +1,5 @@
-// The values in etcd's messages, and what all its methods share.
+// Shared by all etcd services: conversions between protobuf fields and the store's types, and the types with
+// which a service defines its methods.
 
 import type { RpcCall, RpcRule, StreamItem } from '@quorate/server/internal'
 import protobuf, { type Field, type Type } from 'protobufjs'
@@ -8,21 +9,25 @@ import { keyBytesMax } from '../machine/settings.ts'
 import { encodeKey, type KeyRange, keyBytes, oneKey } from '../machine/state.ts'
 import type { KeyValueStore } from '../server/key-value-store.ts'
 
-/** A number of 64 bits in a request, as its two halves. */
+/** Quorate has no Raft terms, so it always reports the same one. */
+export const raftTerm = 1
+
+/** A 64-bit integer in a request, which protobufjs decodes as two signed 32-bit halves. */
 export interface Int64 {
   readonly low: number
   readonly high: number
 }
 
-/** Bytes in a request. protobufjs has an empty array for a field that is missing. */
+/** A bytes field in a request. protobufjs represents a missing field as an empty array. */
 export type Bytes = Uint8Array | readonly never[]
 
-/** Beyond 2^53, the result is rounded. No revision is that high. */
+/** Values beyond 2^53 are rounded, but no revision gets that high. */
 export const toNumber = ({ low, high }: Int64): number => high * 2 ** 32 + (low >>> 0)
 
 export const toBigInt = ({ low, high }: Int64): bigint => (BigInt(high | 0) << 32n) + BigInt(low >>> 0)
 
-export const toLease = (id: Int64): bigint | null => toBigInt(id) || null
+/** In etcd, the id 0 means "no lease". */
+export const toLeaseId = (id: Int64): bigint | null => toBigInt(id) || null
 
 const noBytes = new Uint8Array()
 
@@ -36,78 +41,98 @@ export interface RangeFields {
 }
 
 /**
- * No key is longer than `keyBytesMax`. So the bytes after the next one select nothing, and would only take
- * memory.
+ * Truncates the bound of a range to one byte more than the longest possible key. Further bytes cannot affect
+ * which keys are selected, and would only use memory.
  */
 const toBound = (bytes: Bytes): string => encodeKey(toBytes(bytes).subarray(0, keyBytesMax + 1))
 
-/** Without an end, the range is one key. The end `\0` stands for no end. */
+/** In etcd, an empty `range_end` selects a single key, and `\0` selects all keys from `key` on. */
 export function toRange({ key, range_end }: RangeFields): KeyRange {
   const from = toBound(key)
   const below = toBound(range_end)
-  return below === '' ? oneKey(from) : { from, below: below === '\0' ? undefined : below }
+
+  if (below === '') return oneKey(from)
+  if (below === '\0') return { from, below: undefined }
+  return { from, below }
 }
 
-/** Returns the message `KeyValue`. A deletion has only its key and revision. */
-export const showKeyValue = (found: Version, withValue = true): object => ({
-  key: keyBytes(found.key),
-  create_revision: found.createRevision,
-  mod_revision: found.modRevision,
-  version: found.version,
-  value: withValue ? found.value : null,
-  lease: found.lease?.toString(),
-})
+/** Builds a `KeyValue` message. For a deletion, only the key and the revision are set. */
+export function formatKeyValue(
+  entry: Version,
+  options?: { readonly omitValue: boolean | undefined },
+): object {
+  return {
+    key: keyBytes(entry.key),
+    create_revision: entry.createRevision,
+    mod_revision: entry.modRevision,
+    version: entry.version,
+    value: options?.omitValue ? null : entry.value,
+    lease: entry.lease?.toString(),
+  }
+}
 
 /** Returns whether a field has its default value, which neither gRPC nor the gateway sends. */
-export const isDefault = ({ long }: Field, value: unknown): boolean =>
-  !value || (long && value === '0') || (value as ArrayLike<unknown>).length === 0
+export function isDefault(field: Field, value: unknown): boolean {
+  if (!value) return true
+
+  // Our responses may hold a 64-bit integer as a string.
+  if (field.long && value === '0') return true
+  return (value as ArrayLike<unknown>).length === 0
+}
 
 /**
- * Clears the default values in a response. protobufjs would send them, and Go tells empty bytes from missing
- * ones.
+ * Clears the default values of a response in place. protobufjs would otherwise send them, and Go clients
+ * distinguish an empty byte string from a missing one.
  */
-export function omitDefaults(type: Type, message: object): object {
+export function clearDefaults(type: Type, message: object): object {
   const fields = message as Record<string, unknown>
+
   for (const field of type.fieldsArray) {
     const { name, resolvedType, repeated } = field
     const value = fields[name]
     if (value === undefined || value === null) continue
-    if (isDefault(field, value)) fields[name] = undefined
-    else if (resolvedType instanceof protobuf.Type) {
-      for (const each of (repeated ? value : [value]) as object[]) omitDefaults(resolvedType, each)
+
+    if (isDefault(field, value)) {
+      fields[name] = undefined
+    } else if (resolvedType instanceof protobuf.Type) {
+      const children = (repeated ? value : [value]) as object[]
+      for (const child of children) clearDefaults(resolvedType, child)
     }
   }
   return message
 }
 
-/** The store, as etcd's methods use it. */
+/** The context that every etcd service receives. */
 export interface Etcd {
   readonly store: KeyValueStore
+
   /**
-   * This node's limit for a response, which follows from its heap. It applies besides the store's setting.
+   * This node's limit for a response, derived from its heap. It applies in addition to the store's setting.
    */
   readonly responseBytesMax: number
-  /** Returns the message `ResponseHeader`. */
+
+  /** Builds a `ResponseHeader` message. */
   header(revision: number): object
 }
 
 export type EtcdCall = RpcCall<typeof store>
 
+interface UnaryHandler {
+  respond(request: never, call: EtcdCall): object | Promise<object>
+
+  /** True if the method may block indefinitely. */
+  readonly waits?: boolean
+}
+
+interface StreamHandler {
+  stream(requests: AsyncIterable<never>, call: EtcdCall): AsyncIterable<StreamItem>
+}
+
 /**
- * The methods of one service, by name. `respond` takes one request, and `stream` may take and give several
- * messages. If a response may be long, they return or yield a function that builds it: see `RpcMethod`.
+ * An access rule and a handler. The request type is `never` so that each handler can declare its own. If a
+ * response may be long, the handler returns or yields a function that builds it: see `RpcMethod`.
  */
-export type Methods = Readonly<
-  Record<
-    string,
-    RpcRule &
-      (
-        | {
-            respond(request: never, call: EtcdCall): object | Promise<object>
-            /** True if the response can take any time. */
-            readonly waits?: boolean
-          }
-        | { stream(requests: AsyncIterable<never>, call: EtcdCall): AsyncIterable<StreamItem> }
-      )
-  >
->
+export type Method = RpcRule & (UnaryHandler | StreamHandler)
+
+/** The methods of one service, by name. */
+export type Methods = Readonly<Record<string, Method>>

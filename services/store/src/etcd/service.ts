@@ -1,18 +1,20 @@
-// etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
+// Serves the etcd v3 API on a node. It pairs each method in protocol.ts with its implementation, and offers
+// the resulting table both over gRPC and through the JSON gateway.
 
 import { cliName } from '@quorate/server/conventions'
 import type { Routes } from '@quorate/server/http'
 import { RpcError, type RpcMethod } from '@quorate/server/internal'
 import protobuf, { type Type } from 'protobufjs'
-import type { KeyValueStore, StoreHost } from '../server/key-value-store.ts'
+import type { StoreHost, StoreNode } from '../server/key-value-store.ts'
 import { electionMethods, lockMethods } from './concurrency.ts'
-import { checkLeader, etcdError, explain } from './errors.ts'
-import { gatewayRoutes } from './gateway.ts'
-import { healthMethods, healthRoutes } from './health.ts'
-import { countOperationsMax, kvMethods } from './kv.ts'
+import { checkLeader, etcdError, toRpcError } from './errors.ts'
+import { addGatewayRoutes } from './gateway.ts'
+import { addHealthRoutes, healthMethods } from './health.ts'
+import { kvMethods } from './kv.ts'
+import { totalOperationsMax } from './kv-requests.ts'
 import { leaseMethods } from './leases.ts'
 import { authMethods, clusterMethods, maintenanceMethods } from './maintenance.ts'
-import { type Etcd, type Methods, omitDefaults } from './messages.ts'
+import { clearDefaults, type Etcd, type Method, type Methods, raftTerm } from './messages.ts'
 import { readEtcdProtocol } from './protocol.ts'
 import { watchMethods } from './watch.ts'
 
@@ -29,109 +31,141 @@ const services: Readonly<Record<string, (etcd: Etcd) => Methods>> = {
 }
 
 export type EtcdMethod = RpcMethod & {
-  /** Such as `KV`. */
+  /** Name of the service without its package, such as `KV`. */
   readonly service: string
+
   readonly name: string
   readonly input: Type
   readonly output: Type
 }
 
-/** Up to this many bytes beyond its limit, a request gets etcd's own error, and not that of gRPC. */
-const overheadBytes = 512 * 1024
+/**
+ * A request that exceeds the limit by at most this much gets etcd's own error rather than gRPC's generic one.
+ */
+const grpcOverheadBytes = 512 * 1024
 
 /**
- * Limit for the requests of public methods, and of those that wait. A client can make the node keep a
- * thousand.
+ * Size limit for requests to methods that need no credentials or that stay open, because one client can make
+ * the node hold a thousand such requests.
  */
 const shortRequestBytesMax = 16 * 1024
 
+/** A generous estimate of the protobuf tags and lengths in one operation of a transaction. */
+const varintsPerOperation = 16
+
+const quotedPathLengthMax = 200
+
 export async function serveEtcd(app: Routes, host: StoreHost): Promise<void> {
   const { node, context: store, rpc } = host
-  const requestBytesMax = (): number => node.state.settings.requestBytesMax
-  const etcd = { store, responseBytesMax: rpc.responseBytesMax, header: makeHeaders(store) }
-  const methods = new Map<string, EtcdMethod>()
-  for (const [fullName, define] of Object.entries(services)) {
-    const { name: service, methodsArray } = readEtcdProtocol().lookupService(fullName)
-    const defined = define(etcd)
-    for (const { name, resolvedRequestType, resolvedResponseType } of methodsArray) {
-      const input = resolvedRequestType as Type
-      const output = resolvedResponseType as Type
-      const method = defined[name] as Methods[string]
-      const isShort = 'stream' in method || method.role === null || method.waits
-      methods.set(`/${fullName}/${name}`, {
-        ...method,
-        ...(isShort && { requestBytesMax: shortRequestBytesMax }),
-        ...{ service, name, input, output },
-        decode(bytes) {
-          if (bytes.length > requestBytesMax()) throw etcdError('requestTooLarge')
-          if (bytes.length <= shortRequestBytesMax) return input.decode(bytes) as never
-          return input.decode(
-            readAtMost(bytes, stepsPerOperation * countOperationsMax(node.state.settings)),
-          ) as never
-        },
-        encode: (response) => output.encode(omitDefaults(output, response)).finish(),
-      })
-    }
-  }
+  const etcd = { store, responseBytesMax: rpc.responseBytesMax, header: createHeaderBuilder(store.node) }
+  const methods = buildMethodTable(etcd, node)
+
   rpc.served = {
     node,
     find(path, metadata) {
       checkLeader(node, metadata)
       return methods.get(path) ?? rejectUnknown(path)
     },
-    requestBytesMax: () => requestBytesMax() + overheadBytes,
-    explain,
+    requestBytesMax: () => node.state.settings.requestBytesMax + grpcOverheadBytes,
+    explain: toRpcError,
   }
-  healthRoutes(app, node)
-  await app.register(async (gateway: Routes) => gatewayRoutes(gateway, host, methods.values(), rejectUnknown))
+
+  addHealthRoutes(app, node)
+  await app.register(async (gateway: Routes) =>
+    addGatewayRoutes(gateway, host, methods.values(), rejectUnknown),
+  )
 }
 
-/** Tags and lengths of one operation in a transaction, with room to spare. */
-const stepsPerOperation = 16
+/** Returns all methods by their gRPC path, such as `/etcdserverpb.KV/Put`. */
+function buildMethodTable(etcd: Etcd, node: StoreNode): Map<string, EtcdMethod> {
+  const table = new Map<string, EtcdMethod>()
 
-/**
- * Returns a reader that fails after so many tags and lengths. A megabyte of empty messages would stall the
- * node.
- */
-function readAtMost(bytes: Uint8Array, steps: number): protobuf.Reader {
+  for (const [fullName, createMethods] of Object.entries(services)) {
+    const service = readEtcdProtocol().lookupService(fullName)
+    const methods = createMethods(etcd)
+
+    for (const definition of service.methodsArray) {
+      const method = methods[definition.name] as Method
+      table.set(`/${fullName}/${definition.name}`, bindMethod(node, service.name, definition, method))
+    }
+  }
+  return table
+}
+
+/** Adds the message types, the codecs and the size limit to a method's implementation. */
+function bindMethod(
+  node: StoreNode,
+  service: string,
+  definition: protobuf.Method,
+  method: Method,
+): EtcdMethod {
+  const input = definition.resolvedRequestType as Type
+  const output = definition.resolvedResponseType as Type
+  const bound: EtcdMethod = {
+    ...method,
+    service,
+    name: definition.name,
+    input,
+    output,
+    decode: (bytes) => decodeRequest(node, input, bytes) as never,
+    encode: (response) => output.encode(clearDefaults(output, response)).finish(),
+  }
+
+  const staysOpen = 'stream' in method || method.waits
+  const isPublic = method.role === null
+  return staysOpen || isPublic ? { ...bound, requestBytesMax: shortRequestBytesMax } : bound
+}
+
+function decodeRequest(node: StoreNode, type: Type, bytes: Uint8Array): unknown {
+  const { settings } = node.state
+  if (bytes.length > settings.requestBytesMax) throw etcdError('requestTooLarge')
+  if (bytes.length <= shortRequestBytesMax) return type.decode(bytes)
+
+  // A size limit is not enough, because decoding a megabyte of empty messages would stall the node.
+  const varintsMax = varintsPerOperation * totalOperationsMax(settings)
+  return type.decode(createLimitedReader(bytes, varintsMax))
+}
+
+/** Returns a reader that throws after `varintsMax` tags and lengths, which protobufjs reads with `uint32`. */
+function createLimitedReader(bytes: Uint8Array, varintsMax: number): protobuf.Reader {
   const reader = protobuf.Reader.create(bytes)
-  const read = reader.uint32.bind(reader)
-  let left = steps
+  const readUint32 = reader.uint32.bind(reader)
+  let varintsLeft = varintsMax
+
   reader.uint32 = () => {
-    if (left-- === 0) throw etcdError('tooManyOperations')
-    return read()
+    if (varintsLeft === 0) throw etcdError('tooManyOperations')
+    varintsLeft -= 1
+    return readUint32()
   }
   return reader
 }
 
-/**
- * The id of the cluster changes when the group is forced or restored. There are no terms, so each has the
- * same.
- */
-function makeHeaders({ node: { replica, nodeid } }: KeyValueStore): Etcd['header'] {
-  const readId = (): number => Number.parseInt(replica.history.id || '1', 36)
-  let id = readId()
+function createHeaderBuilder({ replica, nodeid }: StoreNode): Etcd['header'] {
+  // The cluster id comes from the base-36 id of the group's history, which changes after a force or a
+  // restore.
+  const readClusterId = (): number => Number.parseInt(replica.history.id || '1', 36)
+
+  let clusterId = readClusterId()
   replica.on('quorum', () => {
-    id = readId()
+    clusterId = readClusterId()
   })
-  return (revision) => ({ cluster_id: id, member_id: nodeid, revision, raft_term: 1 })
+
+  return (revision) => ({ cluster_id: clusterId, member_id: nodeid, revision, raft_term: raftTerm })
 }
 
-const listAlternatives = (): readonly (readonly [RegExp, string])[] => [
-  [/auth/i, `Manage identities with "${cliName()} token" and "${cliName()} tls client"`],
-  [
-    /member/i,
-    `The members are the nodes of corosync.conf. See "${cliName()} members" and "${cliName()} force"`,
-  ],
-  [/leader/i, `Every node accepts writes. To take work off a node, use "${cliName()} node drain"`],
-  [/downgrade/i, `Install the older package instead, and check "${cliName()} members"`],
-]
-
 function rejectUnknown(path: string): never {
-  const [, advice = `See "${cliName()} --help"`] =
-    listAlternatives().find(([pattern]) => pattern.test(path)) ?? []
-  throw new RpcError(
-    'unimplemented',
-    `This is Quorate, which does not implement ${path.slice(0, 200)}. ${advice}`,
-  )
+  const problem = `This is Quorate, which does not implement ${path.slice(0, quotedPathLengthMax)}`
+  throw new RpcError('unimplemented', `${problem}. ${suggestAlternative(path)}`)
+}
+
+function suggestAlternative(path: string): string {
+  if (/auth/i.test(path)) return `Manage identities with "${cliName()} token" and "${cliName()} tls client"`
+  if (/member/i.test(path)) {
+    return `The members are the nodes of corosync.conf. See "${cliName()} members" and "${cliName()} force"`
+  }
+  if (/leader/i.test(path)) {
+    return `Every node accepts writes. To take work off a node, use "${cliName()} node drain"`
+  }
+  if (/downgrade/i.test(path)) return `Install the older package instead, and check "${cliName()} members"`
+  return `See "${cliName()} --help"`
 }

@@ -1,91 +1,122 @@
-// The keys and leases of the store as a snapshot of etcd, for `etcdutl snapshot restore`. Only a snapshot can
-// give etcd keys with their revisions: a put would renumber them, and etcd's locks order their waiters by
-// `create_revision`. Layout:
-// https://etcd.io/docs/v3.5/learning/persistent-storage-files/#bbolt-btree-membersnapdb
+// Exports the store's keys and leases as an etcd snapshot, which `etcdutl snapshot restore` can load.
+//
+// A snapshot is the only way to give etcd keys with their original revisions. Putting them one by one would
+// renumber them, which matters because etcd's locks order their waiters by `create_revision`.
+//
+// File layout: https://etcd.io/docs/v3.5/learning/persistent-storage-files/#bbolt-btree-membersnapdb
 
 import { createHash } from 'node:crypto'
 import protobuf from 'protobufjs'
 import { toVersion } from '../machine/reads.ts'
 import { revisionAt, type StoreState } from '../machine/state.ts'
 import { type Entry, encodeBolt } from './bolt.ts'
-import { omitDefaults, showKeyValue } from './messages.ts'
+import { clearDefaults, formatKeyValue } from './messages.ts'
 import { readEtcdProtocol } from './protocol.ts'
 
-/** Clients accept messages of 4 MiB by default. */
-const blobBytes = 1024 * 1024
+/** Size of the chunks in which the file is sent. By default, clients accept messages of up to 4 MiB. */
+const chunkBytes = 1024 * 1024
 
-/** Replaced changes that are skipped between two pauses. */
-const skippedPerPause = 500
+const changesPerPause = 500
 
-/**
- * Yields the parts of the file, and `undefined` whenever the node may pause. The file ends with its SHA-256.
- */
+/** The protobuf tags of the first two fields in etcd's `Lease` message. */
+const leaseTags = { id: 0x08, ttl: 0x10 }
+
+/** etcd marks a deletion by appending this to its revision. */
+const tombstoneMarker = Buffer.from('t')
+
+/** Yields the file in chunks, and `undefined` wherever the node may pause. The file ends with its SHA-256. */
 export function* encodeSnapshot(state: StoreState): Generator<Buffer | undefined, void> {
-  // The snapshot has no history. A client that has seen its revision continues with the next, and all others
-  // start over.
-  const compacted = encodeRevision(state.revision + 1, 0)
-  const file = encodeBolt({
+  const pages = encodeBolt({
     key: () => listKeys(state),
     lease: () => listLeases(state),
     members: () => [],
     members_removed: () => [],
-    meta: () => ['finishedCompactRev', 'scheduledCompactRev'].map((name) => [Buffer.from(name), compacted]),
+    meta: () => listMetadata(state),
   })
+
   const hash = createHash('sha256')
-  let pages = [] as Buffer[]
-  let bytes = 0
-  for (const page of file) {
+  let pending: Buffer[] = []
+  let pendingBytes = 0
+
+  for (const page of pages) {
     if (page !== undefined) {
       hash.update(page)
-      pages.push(page)
-      bytes += page.length
+      pending.push(page)
+      pendingBytes += page.length
     }
-    if (bytes < blobBytes) {
+    if (pendingBytes < chunkBytes) {
       yield
       continue
     }
-    const all = Buffer.concat(pages)
-    ;[pages, bytes] = [[], 0]
-    for (let start = 0; start < all.length; start += blobBytes) yield all.subarray(start, start + blobBytes)
+
+    const data = Buffer.concat(pending)
+    pending = []
+    pendingBytes = 0
+
+    // A page that holds a large value can span several chunks.
+    for (let start = 0; start < data.length; start += chunkBytes) {
+      yield data.subarray(start, start + chunkBytes)
+    }
   }
-  yield Buffer.concat([...pages, hash.digest()])
+
+  yield Buffer.concat([...pending, hash.digest()])
 }
 
+/** Yields the current version of each key. etcd indexes them by revision, so we walk the history in order. */
 function* listKeys(state: StoreState): Iterable<Entry | undefined> {
   const type = readEtcdProtocol().lookupType('KeyValue')
-  let steps = 0
+
+  // This also serves as the sub-revision, whose only purpose is to order the changes within a revision.
+  let changeIndex = 0
+
   for (const [position, change] of state.changes) {
-    if (state.keys.get(change.key) === position) {
-      const message = omitDefaults(type, showKeyValue(toVersion(change, position)))
-      // The second number only orders the changes of one revision.
-      yield [encodeRevision(revisionAt(position), steps), type.encode(message).finish()]
+    const isCurrent = state.keys.get(change.key) === position
+    if (isCurrent) {
+      const message = clearDefaults(type, formatKeyValue(toVersion(change, position)))
+      yield [encodeRevision(revisionAt(position), changeIndex), type.encode(message).finish()]
     }
-    if (++steps % skippedPerPause === 0) yield
+
+    changeIndex += 1
+    if (changeIndex % changesPerPause === 0) yield
   }
-  // `snapshot status` and `--bump-revision` take the revision from the last entry. This one deletes a key
-  // that never existed.
-  const tombstone = Buffer.concat([encodeRevision(state.revision, steps), Buffer.from('t')])
+
+  // `snapshot status` and `--bump-revision` take the revision from the last entry, so we finish with an entry
+  // at the current revision. It deletes a key that never existed.
+  const tombstone = Buffer.concat([encodeRevision(state.revision, changeIndex), tombstoneMarker])
   yield [tombstone, type.encode({ key: Buffer.from('\0quorate snapshot') }).finish()]
 }
 
-/** Each lease starts its whole TTL again, as it does when etcd elects a leader. */
+/** Each lease restarts with its full TTL, just as it does when etcd elects a new leader. */
 function* listLeases({ leases }: StoreState): Iterable<Entry> {
-  const tags = { id: 0x08, ttl: 0x10 }
-  for (const [key, { id, ttlMs }] of leases) {
-    const writer = protobuf.Writer.create().uint32(tags.id).int64(`${id}`)
-    yield [
-      Buffer.from(key, 'hex'),
-      writer
-        .uint32(tags.ttl)
-        .int64(Math.ceil(ttlMs / 1_000))
-        .finish(),
-    ]
+  for (const [hexId, { id, ttlMs }] of leases) {
+    const ttlSeconds = Math.ceil(ttlMs / 1_000)
+
+    const writer = protobuf.Writer.create()
+    writer.uint32(leaseTags.id).int64(`${id}`)
+    writer.uint32(leaseTags.ttl).int64(ttlSeconds)
+    yield [Buffer.from(hexId, 'hex'), writer.finish()]
   }
 }
 
+/**
+ * Marks the whole history as compacted, since the snapshot does not contain it. A client that has seen the
+ * current revision can resume with the next one, and all other clients have to start over.
+ */
+function listMetadata(state: StoreState): Entry[] {
+  const compacted = encodeRevision(state.revision + 1, 0)
+  return [
+    [Buffer.from('finishedCompactRev'), compacted],
+    [Buffer.from('scheduledCompactRev'), compacted],
+  ]
+}
+
+/** Encodes a revision as etcd does: two big-endian 64-bit integers, separated by an underscore. */
 function encodeRevision(main: number, sub: number): Buffer {
-  const bytes = Buffer.alloc(17, '_')
+  const integerBytes = 8
+  const subOffset = integerBytes + 1
+
+  const bytes = Buffer.alloc(subOffset + integerBytes, '_')
   bytes.writeBigUInt64BE(BigInt(main))
-  bytes.writeBigUInt64BE(BigInt(sub), 9)
+  bytes.writeBigUInt64BE(BigInt(sub), subOffset)
   return bytes
 }

@@ -1,86 +1,107 @@
-// Helpers for calls that wait for several things: for requests, for changes of keys, and for their end.
+// Lets a long-running call wait for several things at the same time: new requests, changes to keys, and its
+// own cancellation. Every source notifies the same `Wakeup`, and the call then polls them to see what
+// happened.
 
 import type { RpcCall } from '@quorate/server/internal'
 
 /**
- * Wakes a call that waits, once, and in its client's turn. If it does not wait at present, its next wait ends
- * immediately.
+ * A wake-up signal for a single waiter. A notification that arrives while the call is busy is not lost, but
+ * makes the next `wait` return immediately. Several notifications count as one.
  */
 export class Wakeup {
   readonly #call: Pick<RpcCall, 'inTurn'>
   readonly #signal: AbortSignal
-  #hasRung = false
-  #wake: (() => void) | null = null
+  #isNotified = false
 
-  /** @throws the errors of `call.hold` */
+  /** Resolves the pending `wait`; `null` while the call is not waiting. */
+  #resume: (() => void) | null = null
+
+  /** Registers the call as one of its client's streams, and throws if `call.hold` denies that. */
   constructor(call: Pick<RpcCall, 'hold' | 'inTurn'>) {
     this.#call = call
     this.#signal = call.hold()
-    this.#signal.addEventListener('abort', this.ring, { once: true })
+    this.#signal.addEventListener('abort', this.notify, { once: true })
   }
 
-  readonly ring = (): void => {
-    const wake = this.#wake
-    this.#hasRung = true
-    this.#wake = null
-    if (wake !== null) void this.#call.inTurn(wake)
+  readonly notify = (): void => {
+    const resume = this.#resume
+    this.#isNotified = true
+    this.#resume = null
+
+    // Resume through the server's scheduler, which shares the node's time fairly between clients.
+    if (resume !== null) void this.#call.inTurn(resume)
   }
 
-  /** @throws the reason of the call's signal, once it has fired */
+  /** @throws the abort reason if the call was cancelled */
   async wait(): Promise<void> {
-    if (!this.#hasRung && !this.#signal.aborted) {
+    if (!this.#isNotified && !this.#signal.aborted) {
       await new Promise<void>((resolve) => {
-        this.#wake = resolve
+        this.#resume = resolve
       })
     }
-    this.#hasRung = false
+
+    this.#isNotified = false
     this.#signal.throwIfAborted()
   }
 }
 
-/** Reads the requests of a stream in the background, and rings when there is one, or when they have ended. */
-export class Reader<Request> {
+/**
+ * Reads a stream's requests into a small buffer in the background, starting with the first `poll`. It
+ * notifies the `Wakeup` of each request, and when the stream ends or fails.
+ */
+export class RequestReader<Request> {
   readonly #requests: AsyncIterator<Request>
   readonly #wakeup: Wakeup
-  readonly #aheadMax: number
-  readonly #ready: Request[] = []
-  #status: 'paused' | 'reading' | 'ended' | { readonly error: unknown } = 'paused'
+  readonly #bufferedMax: number
+  readonly #buffer: Request[] = []
+  #status: 'paused' | 'reading' | 'ended' | 'failed' = 'paused'
+  #error: unknown
 
-  /** @param aheadMax how many requests it keeps. They do not count in the node's memory for calls */
-  constructor(requests: AsyncIterable<Request>, wakeup: Wakeup, aheadMax: number) {
-    this.#aheadMax = aheadMax
+  /**
+   * @param bufferedMax keep this low, because buffered requests do not count toward the node's memory limit
+   */
+  constructor(requests: AsyncIterable<Request>, wakeup: Wakeup, bufferedMax: number) {
     this.#requests = requests[Symbol.asyncIterator]()
     this.#wakeup = wakeup
+    this.#bufferedMax = bufferedMax
   }
 
-  get isOver(): boolean {
-    return this.#status === 'ended' && this.#ready.length === 0
+  /** True once the stream has ended and `poll` has returned all its requests. */
+  get isExhausted(): boolean {
+    return this.#status === 'ended' && this.#buffer.length === 0
   }
 
   /**
-   * Returns the next request; `undefined` if none has arrived.
+   * Removes and returns the next request, or returns `undefined` if none has arrived.
    *
-   * @throws the error of a request that is not valid
+   * @throws the error of the stream, for example after an invalid request
    */
-  take(): Request | undefined {
-    if (typeof this.#status === 'object') throw this.#status.error
-    const request = this.#ready.shift()
-    if (this.#status === 'paused') void this.#read()
+  poll(): Request | undefined {
+    if (this.#status === 'failed') throw this.#error
+
+    const request = this.#buffer.shift()
+    if (this.#status === 'paused') void this.#fillBuffer()
     return request
   }
 
-  async #read(): Promise<void> {
+  async #fillBuffer(): Promise<void> {
     this.#status = 'reading'
+
     try {
       while (this.#status === 'reading') {
         const { done, value } = await this.#requests.next()
-        if (done) this.#status = 'ended'
-        else if (this.#ready.push(value) >= this.#aheadMax) this.#status = 'paused'
-        this.#wakeup.ring()
+        if (done) {
+          this.#status = 'ended'
+        } else {
+          this.#buffer.push(value)
+          if (this.#buffer.length >= this.#bufferedMax) this.#status = 'paused'
+        }
+        this.#wakeup.notify()
       }
     } catch (error) {
-      this.#status = { error }
-      this.#wakeup.ring()
+      this.#status = 'failed'
+      this.#error = error
+      this.#wakeup.notify()
     }
   }
 }

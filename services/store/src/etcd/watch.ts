@@ -1,23 +1,25 @@
-// The service Watch. One stream carries many watches. The stream makes a response only when its client can
-// take one, so a slow client holds its watches back instead of filling the node's memory. While it pauses, it
-// keeps only their positions.
+// etcd's Watch service. One stream multiplexes many *watchers*, each of which wraps a watch of the store.
+//
+// The stream builds a response only when its client is ready to receive one. A slow client therefore holds
+// back its watchers instead of filling the node's memory, which keeps nothing but their positions.
 
 import { RequestError } from '@quorate/server'
-import { Quota, type RpcCall, type RpcError, rpcCodes, type StreamItem } from '@quorate/server/internal'
+import { Quota, type RpcCall, rpcCodes, type StreamItem } from '@quorate/server/internal'
+import type { KeyRange } from '../machine/state.ts'
 import { KeyScope } from '../server/key-scope.ts'
 import type { KeyEvent, Watch } from '../server/watches.ts'
-import { etcdError, explain } from './errors.ts'
+import { etcdError, toRpcError } from './errors.ts'
 import {
   type Etcd,
+  formatKeyValue,
   type Int64,
   type Methods,
   type RangeFields,
-  showKeyValue,
   toBigInt,
   toNumber,
   toRange,
 } from './messages.ts'
-import { Reader, Wakeup } from './waiting.ts'
+import { RequestReader, Wakeup } from './waiting.ts'
 
 interface CreateRequest extends RangeFields {
   readonly start_revision: Int64
@@ -37,32 +39,44 @@ interface WatchRequest {
 interface Watcher {
   readonly id: bigint
   readonly watch: Watch
-  /** First revision that it reports. */
+
+  /** First revision to report. */
   readonly from: number
+
   readonly wantsProgress: boolean
+
+  /** True if the client accepts a large revision in several responses, called fragments. */
   readonly mayFragment: boolean
-  readonly giveBack: () => void
-  /** True if it has reported nothing since the last interval of progress started. */
+
+  /** Releases the quota and the memory that are reserved for the watcher. */
+  readonly release: () => void
+
+  /** True if the watcher has sent no events during the current progress interval. */
   isQuiet: boolean
 }
 
-const filters = { noPut: 0, noDelete: 1 }
+const filterTypes = { noPut: 0, noDelete: 1 }
+const eventTypes = { put: 0, delete: 1 }
 
-/** The id in a response that concerns no single watch. */
-const noWatch = -1
+/** The id in a response that does not refer to a particular watcher. */
+const noWatchId = -1
 
-/** Time between two notices of progress for a quiet watch that has asked for them, in milliseconds. */
-const progressMs = 5_000
+/** How often a quiet watcher is notified of progress, if it has asked for that. */
+const progressIntervalMs = 5_000
 
-/** Estimated memory of a watcher, apart from the copies of its range. */
-const watcherBytes = 2_000
+/** The memory of a watcher is estimated as a fixed amount plus several copies of its range. */
+const watcherBaseBytes = 2_000
+const rangeCopiesPerWatcher = 4
+
+const bufferedRequestsMax = 1
 
 export function watchMethods(etcd: Etcd): Methods {
   const quota = new Quota(
     () => etcd.store.node.limits.pollsPerClientMax,
-    (client, most) =>
-      new RequestError(429, 'too-many-watches', `'${client}' already has ${most} watches here`),
+    (client, limit) =>
+      new RequestError(429, 'too-many-watches', `'${client}' already has ${limit} watches here`),
   )
+
   return {
     Watch: {
       role: 'reader',
@@ -78,16 +92,22 @@ class WatchStream {
   readonly #call: RpcCall
   readonly #wakeup: Wakeup
   readonly #watchers = new Map<bigint, Watcher>()
-  /** Watchers that may have events. They take turns. */
-  readonly #due = new Set<Watcher>()
+
+  /** The watchers that may have events. The set's insertion order makes it a round-robin queue. */
+  readonly #ready = new Set<Watcher>()
+
   /**
-   * True after a fragment. Clients expect its rest next, so the first due watcher continues, and nothing
-   * comes between.
+   * True between the fragments of one revision. Clients expect them back to back, so their watcher stays at
+   * the head of `#ready`, and no other response may come in between.
    */
-  #isFragmented = false
+  #isBetweenFragments = false
+
   #nextId = 0n
-  #owesProgress = false
-  #isIntervalOver = false
+
+  /** True while the client is waiting for the response to a progress request. */
+  #isProgressRequested = false
+
+  #hasIntervalElapsed = false
 
   constructor(etcd: Etcd, quota: Quota, call: RpcCall) {
     this.#etcd = etcd
@@ -96,183 +116,239 @@ class WatchStream {
     this.#wakeup = new Wakeup(call)
   }
 
-  /** Continues after the last request, until the call ends. */
+  /** Yields responses until the call is cancelled, even if the client has stopped sending requests. */
   async *run(requests: AsyncIterable<WatchRequest>): AsyncIterable<StreamItem> {
-    const reader = new Reader(requests, this.#wakeup, 1)
+    const reader = new RequestReader(requests, this.#wakeup, bufferedRequestsMax)
     const timer = setInterval(() => {
-      this.#isIntervalOver = true
-      this.#wakeup.ring()
-    }, progressMs)
+      this.#hasIntervalElapsed = true
+      this.#wakeup.notify()
+    }, progressIntervalMs)
+
     try {
       for (;;) {
-        const request = reader.take()
-        if (request !== undefined) yield* this.#handle(request)
-        const isDue = this.#due.size > 0
-        if (isDue) {
-          do yield this.#report
-          while (this.#isFragmented)
+        const request = reader.poll()
+        if (request !== undefined) yield* this.#handleRequest(request)
+
+        // We yield the function itself, which the server calls before it resumes this generator.
+        const hasReadyWatcher = this.#ready.size > 0
+        if (hasReadyWatcher) {
+          do {
+            yield this.#serveNextWatcher
+          } while (this.#isBetweenFragments)
         }
-        // `yield*` would await each step of this generator, even the last, empty one.
+
+        // `yield*` would await every step of this synchronous generator, even when it yields nothing.
         for (const response of this.#reportProgress()) yield response
-        if (request === undefined && !isDue) await this.#wakeup.wait()
+
+        if (request === undefined && !hasReadyWatcher) await this.#wakeup.wait()
       }
     } finally {
       clearInterval(timer)
-      for (const watcher of this.#watchers.values()) this.#remove(watcher)
+      for (const watcher of this.#watchers.values()) this.#removeWatcher(watcher)
     }
   }
 
-  async *#handle({ create_request: create, cancel_request: cancel, progress_request }: WatchRequest) {
-    if (progress_request) this.#owesProgress = this.#watchers.size > 0
-    if (create) yield await this.#create(create).catch((error) => this.#rejectAtLimit(error))
-    const watcher = cancel && this.#watchers.get(toBigInt(cancel.watch_id))
-    if (!watcher) return
-    this.#remove(watcher)
-    yield this.#response(watcher.id, { canceled: true })
+  async *#handleRequest({
+    create_request,
+    cancel_request,
+    progress_request,
+  }: WatchRequest): AsyncIterable<object> {
+    if (progress_request) this.#isProgressRequested = this.#watchers.size > 0
+
+    if (create_request) {
+      yield await this.#handleCreate(create_request).catch((error) => this.#rejectOrRethrow(error))
+    }
+
+    if (cancel_request) {
+      const watcher = this.#watchers.get(toBigInt(cancel_request.watch_id))
+      if (watcher === undefined) return
+
+      this.#removeWatcher(watcher)
+      yield this.#response(watcher.id, { canceled: true })
+    }
   }
 
-  async #create(request: CreateRequest): Promise<object> {
-    const { store } = this.#etcd
+  async #handleCreate(request: CreateRequest): Promise<object> {
     const { identity } = this.#call
-    // Without this, a client that comes from another node could be told of an older revision than it has
-    // seen.
-    await store.node.barrier()
-    const range = toRange({
-      key: request.key.length === 0 ? Uint8Array.of(0) : request.key,
-      range_end: request.range_end,
-    })
-    if (!new KeyScope(identity).covers(range)) return this.#reject(describe(etcdError('permissionDenied')))
+
+    // Catch up first, or a client that fails over from another node could see the revision go backwards.
+    await this.#etcd.store.node.barrier()
+
+    // An empty key stands for the smallest possible key.
+    const key = request.key.length === 0 ? Uint8Array.of(0) : request.key
+    const range = toRange({ key, range_end: request.range_end })
+    if (!new KeyScope(identity).covers(range)) return this.#rejection(permissionDeniedReason())
     if (range.below !== undefined && range.from >= range.below) {
-      return this.#reject('mvcc: watcher range is empty')
+      return this.#rejection('mvcc: watcher range is empty')
     }
-    const id = toBigInt(request.watch_id) || this.#chooseId()
-    if (this.#watchers.has(id)) return this.#reject('mvcc: duplicate watch ID provided on the WatchStream')
-    const giveBack = this.#count(watcherBytes + 4 * JSON.stringify(range).length)
-    const from = toNumber(request.start_revision) || store.watches.state.revision + 1
-    const skips = {
-      puts: request.filters.includes(filters.noPut),
-      deletions: request.filters.includes(filters.noDelete),
-    }
-    const wake = (): void => {
-      this.#due.add(watcher)
-      this.#wakeup.ring()
-    }
-    const watcher: Watcher = {
-      ...{
-        id,
-        from,
-        giveBack,
-        isQuiet: true,
-        wantsProgress: request.progress_notify,
-        mayFragment: request.fragment,
-      },
-      watch: store.watches.open({ ranges: [range], from, withPrevious: request.prev_kv, skips, wake }),
-    }
-    this.#watchers.set(id, watcher)
-    wake()
+
+    const requestedId = toBigInt(request.watch_id)
+    const id = requestedId === 0n ? this.#allocateId() : requestedId
+    if (this.#watchers.has(id)) return this.#rejection('mvcc: duplicate watch ID provided on the WatchStream')
+
+    this.#addWatcher(id, range, request)
     return this.#response(id, { created: true })
   }
 
-  /** Counts a watcher against the client's limits, until the returned function is called. */
-  #count(bytes: number): () => void {
-    const giveBack = this.#quota.take(this.#call.identity.name)
+  /**
+   * If the client has hit a limit, only its new watcher is rejected. Any other error closes the stream, so
+   * that the client tries another node.
+   */
+  #rejectOrRethrow(error: unknown): object {
+    const rpcError = toRpcError(error, {})
+    if (rpcError?.code !== rpcCodes.resourceExhausted) throw error
+    return this.#rejection(`${rpcError.message}: ${(error as Error).message}`)
+  }
+
+  #allocateId(): bigint {
+    let id = this.#nextId
+    while (this.#watchers.has(id)) id += 1n
+    this.#nextId = id + 1n
+    return id
+  }
+
+  #addWatcher(id: bigint, range: KeyRange, request: CreateRequest): void {
+    const { watches } = this.#etcd.store
+    const release = this.#reserve(watcherBaseBytes + rangeCopiesPerWatcher * JSON.stringify(range).length)
+
+    const startRevision = toNumber(request.start_revision)
+    const from = startRevision === 0 ? watches.state.revision + 1 : startRevision
+    const skips = {
+      puts: request.filters.includes(filterTypes.noPut),
+      deletions: request.filters.includes(filterTypes.noDelete),
+    }
+    const wake = (): void => {
+      this.#ready.add(watcher)
+      this.#wakeup.notify()
+    }
+
+    const watcher: Watcher = {
+      id,
+      watch: watches.open({ ranges: [range], from, withPrevious: request.prev_kv, skips, wake }),
+      from,
+      wantsProgress: request.progress_notify,
+      mayFragment: request.fragment,
+      release,
+      isQuiet: true,
+    }
+    this.#watchers.set(id, watcher)
+
+    // A new watch must be read once before it starts to wake us.
+    wake()
+  }
+
+  #removeWatcher(watcher: Watcher): void {
+    watcher.watch.close()
+    watcher.release()
+    this.#watchers.delete(watcher.id)
+    this.#ready.delete(watcher)
+  }
+
+  /** Counts a watcher against the client's limits until the returned function is called. */
+  #reserve(bytes: number): () => void {
+    const releaseQuota = this.#quota.take(this.#call.identity.name)
     try {
-      const release = this.#call.reserve(bytes)
+      const releaseMemory = this.#call.reserve(bytes)
       return () => {
-        release()
-        giveBack()
+        releaseMemory()
+        releaseQuota()
       }
     } catch (error) {
-      giveBack()
+      releaseQuota()
       throw error
     }
   }
 
-  #reject(reason: string): object {
-    return this.#response(noWatch, { created: true, canceled: true, cancel_reason: reason })
-  }
-
-  /**
-   * A limit rejects only the new watch. Other errors end the stream, so that its client tries another node.
-   */
-  #rejectAtLimit(error: unknown): object {
-    const explained = explain(error, {})
-    if (explained?.code !== rpcCodes.resourceExhausted) throw error
-    return this.#reject(`${explained.message}: ${(error as Error).message}`)
-  }
-
-  #chooseId(): bigint {
-    while (this.#watchers.has(this.#nextId)) this.#nextId += 1n
-    return this.#nextId++
-  }
-
-  /** Returns the next response of the first due watcher, if it has one. */
-  readonly #report = (): object | null => {
-    const watcher = this.#due.values().next().value as Watcher
+  /** Advances the watcher at the head of `#ready`, and returns its response if it has one. */
+  readonly #serveNextWatcher = (): object | null => {
+    const watcher = this.#ready.values().next().value as Watcher
     const { id, watch, mayFragment } = watcher
     const { settings } = this.#etcd.store.watches.state
     const responseBytesMax = Math.min(settings.responseBytesMax, this.#etcd.responseBytesMax)
-    const news = watch.next(mayFragment ? settings.requestBytesMax : responseBytesMax)
-    this.#isFragmented = mayFragment && news?.type === 'events' && news.isFragment
-    if (!this.#isFragmented) this.#due.delete(watcher)
-    if (news === null) return null
-    if (news.type === 'compacted') {
-      this.#remove(watcher)
+
+    // As in etcd, the size limit for requests also determines the size of fragments.
+    const update = watch.next(mayFragment ? settings.requestBytesMax : responseBytesMax)
+    this.#isBetweenFragments = mayFragment && update?.type === 'events' && update.isFragment
+    if (!this.#isBetweenFragments) this.#ready.delete(watcher)
+    if (update === null) return null
+
+    if (update.type === 'compacted') {
+      this.#removeWatcher(watcher)
       return {
         header: this.#etcd.header(0),
         watch_id: `${id}`,
         canceled: true,
-        compact_revision: news.compacted,
+        compact_revision: update.compacted,
       }
     }
-    if (news.isFragment && !mayFragment) {
-      this.#remove(watcher)
+
+    if (update.isFragment && !mayFragment) {
+      this.#removeWatcher(watcher)
       const reason = `One revision has more than ${responseBytesMax} bytes of events. Watch with fragments`
       return this.#response(id, { canceled: true, cancel_reason: reason })
     }
-    if (watch.progress === null) this.#due.add(watcher)
+
+    if (!isCaughtUp(watcher)) this.#ready.add(watcher)
     watcher.isQuiet = false
-    return this.#response(id, { events: news.events.map(showEvent), fragment: news.isFragment })
+    return this.#response(id, { events: update.events.map(formatEvent), fragment: update.isFragment })
   };
 
-  /** A notice of progress promises that all events up to its revision were sent. So it waits for them. */
+  /**
+   * Yields the progress notifications that are due. A notification promises that all events up to its
+   * revision have been sent, so it is withheld while a watcher that it covers is behind.
+   */
   *#reportProgress(): Iterable<object> {
-    const isUpToDate = ({ watch, from }: Watcher): boolean =>
-      (watch.progress ?? Number.NEGATIVE_INFINITY) >= from - 1
-    // As in etcd 3.5, a watch that starts in the future does not delay the response for the whole stream.
-    const isIdle = ({ watch }: Watcher): boolean => watch.progress !== null
-    if (this.#owesProgress && this.#due.size === 0 && [...this.#watchers.values()].every(isIdle)) {
-      this.#owesProgress = false
-      yield this.#response(noWatch, {})
+    if (this.#isProgressRequested && this.#areAllCaughtUp()) {
+      this.#isProgressRequested = false
+      yield this.#response(noWatchId, {})
     }
-    if (!this.#isIntervalOver) return
-    this.#isIntervalOver = false
+
+    if (!this.#hasIntervalElapsed) return
+    this.#hasIntervalElapsed = false
+
     for (const watcher of this.#watchers.values()) {
-      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher)) {
-        yield this.#response(watcher.id, {})
-      }
+      if (needsPeriodicProgress(watcher)) yield this.#response(watcher.id, {})
       watcher.isQuiet = true
     }
+  }
+
+  /**
+   * As in etcd 3.5, a watcher that starts in the future does not hold up the progress of the whole stream.
+   */
+  #areAllCaughtUp(): boolean {
+    return this.#ready.size === 0 && [...this.#watchers.values()].every(isCaughtUp)
+  }
+
+  /** etcd reports a rejected watcher as both created and cancelled. */
+  #rejection(reason: string): object {
+    return this.#response(noWatchId, { created: true, canceled: true, cancel_reason: reason })
   }
 
   #response(id: bigint | number, fields: object): object {
     const { header, store } = this.#etcd
     return Object.assign(fields, { header: header(store.watches.state.revision), watch_id: `${id}` })
   }
-
-  #remove(watcher: Watcher): void {
-    watcher.watch.close()
-    watcher.giveBack()
-    this.#watchers.delete(watcher.id)
-    this.#due.delete(watcher)
-  }
 }
 
-/** Formats an error as etcd's client in Go does, which compares this text. */
-const describe = ({ message }: RpcError): string => `rpc error: code = PermissionDenied desc = ${message}`
+const isCaughtUp = ({ watch }: Watcher): boolean => watch.progress !== null
 
-const showEvent = (event: KeyEvent): object => ({
-  type: event.value === null ? 1 : 0,
-  kv: showKeyValue(event),
-  prev_kv: event.before && showKeyValue(event.before),
-})
+function needsPeriodicProgress({ watch, from, wantsProgress, isQuiet }: Watcher): boolean {
+  if (!wantsProgress || !isQuiet) return false
+
+  // A watcher that starts in the future is not notified until its first revision is the next one.
+  const { progress } = watch
+  return progress !== null && progress >= from - 1
+}
+
+/** etcd's Go client compares the reason with exactly this string. */
+function permissionDeniedReason(): string {
+  return `rpc error: code = PermissionDenied desc = ${etcdError('permissionDenied').message}`
+}
+
+function formatEvent(event: KeyEvent): object {
+  return {
+    type: event.value === null ? eventTypes.delete : eventTypes.put,
+    kv: formatKeyValue(event),
+    prev_kv: event.before && formatKeyValue(event.before),
+  }
+}
