@@ -1,5 +1,6 @@
-// Adds a bug to the store of one `quorate serve` process, which loads this module before the CLI. An
-// environment variable names the bug. The nemesis must notice it (docs/internals/nemesis.md).
+// Injects a bug into the store, to prove that the nemesis, our fault-injection test, would detect it
+// (docs/internals/nemesis.md). A `quorate serve` process loads this module before the CLI, and an environment
+// variable selects the bug.
 
 import { KeyValueStore } from '../src/server/key-value-store.ts'
 import { Watches } from '../src/server/watches.ts'
@@ -10,16 +11,16 @@ const { transact } = KeyValueStore.prototype
 const { open } = Watches.prototype
 
 export const seededFaults = {
-  /** A read of present keys does not ask the group. */
+  /** Reads at the current revision use the local state without consulting the group. */
   'stale-reads'(): void {
     KeyValueStore.prototype.transact = function (call, transaction, options) {
-      const stale = transaction.success.every((each) => each.type === 'range' && each.revision === undefined)
+      const stale = transaction.success.every((step) => step.type === 'range' && step.revision === undefined)
       return transact.call(this, call, transaction, { ...options, stale })
     }
   },
+
   /**
-   * A watch wakes a moment after a change, which is allowed. But its notices of progress do not wait for
-   * that.
+   * Progress notifications overtake events. Delaying the wake-up is legal, and only serves to expose the bug.
    */
   'early-progress'(): void {
     Watches.prototype.open = function (options) {
@@ -27,7 +28,8 @@ export const seededFaults = {
       return Object.defineProperty(watch, 'progress', { get: () => this.state.revision })
     }
   },
-  /** A watch from a revision that does not exist yet starts with the current one. */
+
+  /** A watch from a revision that does not exist yet starts at the current revision instead. */
   'early-resume'(): void {
     Watches.prototype.open = function (options) {
       return open.call(this, { ...options, from: Math.min(options.from, this.state.revision) })

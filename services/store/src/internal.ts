@@ -1,4 +1,4 @@
-// Exports of `@quorate/store/internal`: what only our own packages need. Any release may change them.
+// `@quorate/store/internal` is meant only for our own packages. Its exports may change in any release.
 
 export { readEtcdProtocol } from './etcd/protocol.ts'
 export type { StoreReplica } from './machine/machine.ts'

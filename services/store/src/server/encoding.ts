@@ -1,23 +1,45 @@
-// Keys and values in JSON. Most are text, and appear as it is.
+// Converts keys and values between the store's bytes and JSON. Most of them are valid UTF-8 and appear as
+// plain strings. Anything else is sent as base64.
 
 import { isUtf8 } from 'node:buffer'
 import type { KeyContent, KeyName } from '@quorate/client'
 import { encodeKey, type Key, keyBytes } from '../machine/state.ts'
 
-/** Returns a key as it appears in JSON. */
-export function showName(key: Key): KeyName {
-  if (!/[\x80-\xff]/.test(key)) return { key }
-  const bytes = keyBytes(key)
-  return { key: bytes.toString(), ...(!isUtf8(bytes) && { keyBase64: bytes.toString('base64') }) }
+export interface DecodedContent {
+  readonly key: Key
+  readonly value: Buffer
 }
 
-/** Returns a value as it appears in JSON. */
+const nonAsciiByte = /[\x80-\xff]/
+
+/**
+ * Returns the JSON fields for a key. If it is not valid UTF-8, `key` contains replacement characters, and
+ * `keyBase64` holds the exact bytes.
+ */
+export function showName(key: Key): KeyName {
+  // Keys are stored as Latin-1 strings, so an ASCII key needs no conversion.
+  if (!nonAsciiByte.test(key)) return { key }
+
+  const bytes = keyBytes(key)
+  if (isUtf8(bytes)) return { key: bytes.toString() }
+  return { key: bytes.toString(), keyBase64: bytes.toString('base64') }
+}
+
+/** Returns the JSON fields for a value. */
 export function showValue(value: Uint8Array): Pick<KeyContent, 'value' | 'encoding'> {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
-  return isUtf8(bytes) ? { value: bytes.toString() } : { value: bytes.toString('base64'), encoding: 'base64' }
+  if (isUtf8(bytes)) return { value: bytes.toString() }
+  return { value: bytes.toString('base64'), encoding: 'base64' }
 }
 
-export const readContent = ({ key, keyBase64, value, encoding }: KeyContent) => ({
-  key: encodeKey(keyBase64 === undefined ? key : Buffer.from(keyBase64, 'base64')),
-  value: Buffer.from(value, encoding),
-})
+/** The inverse of `showName` and `showValue`. */
+export function decodeContent({ key, keyBase64, value, encoding }: KeyContent): DecodedContent {
+  const exactKey = keyBase64 === undefined ? key : Buffer.from(keyBase64, 'base64')
+  return { key: encodeKey(exactKey), value: Buffer.from(value, encoding) }
+}
+
+/** Encodes a key for use in a pagination cursor. */
+export const keyToCursor = (key: Key): string => keyBytes(key).toString('base64url')
+
+/** The inverse of `keyToCursor`. */
+export const cursorToKey = (cursor: string): Key => Buffer.from(cursor, 'base64url').toString('latin1')

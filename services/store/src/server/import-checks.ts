@@ -1,4 +1,5 @@
-// An import takes many commands. These checks tell before the first one whether the last one would succeed.
+// Pre-flight checks for imports. An import consists of many commands and is not atomic, so these checks
+// predict, before the first command is submitted, whether the last one would still succeed.
 
 import { estimateRowBytes } from '@quorate/core'
 import { checkAttached } from '../machine/changes.ts'
@@ -27,18 +28,33 @@ import {
 } from '../machine/state.ts'
 import type { StoreNode } from './key-value-store.ts'
 
+/** The amount of data that an import would add. */
 export interface Growth {
   readonly keys: number
   readonly leases: number
-  /** Size of the keys and their values. */
+
+  /** Total size of the keys and their values. */
   readonly bytes: number
-  /** Size of the keys alone. */
+
+  /** Total size of the keys alone. */
   readonly keyBytes: number
-  /** These keys are first deleted, and the whole history is dropped. `null`: everything stays. */
+
+  /**
+   * A range that the import deletes first, along with the store's whole history; `null` if it deletes
+   * nothing.
+   */
   readonly replaced: KeyRange | null
 }
 
-/** @throws {Rejection} `full`: the growth would exceed a quota, or the memory of the group */
+/**
+ * A placeholder as long as the position of an imported key. It also covers an ordinary put, which has a
+ * shorter position but may point to an earlier change as well.
+ */
+const samplePosition = '0'.repeat(32)
+
+const sampleLeaseId = 1n
+
+/** @throws {Rejection} `full` if the growth would exceed a quota or the group's memory limit */
 export function* checkGrowth(
   node: StoreNode,
   state: StoreState,
@@ -46,67 +62,79 @@ export function* checkGrowth(
   { name, hasShare }: Caller,
 ): Pausable<void> {
   checkAlarm(state)
-  const { leases, replaced } = growth
-  const needed = estimateGrowth(growth, name)
-  const kept = replaced === null ? state.bytes : yield* measureKept(state, replaced)
-  const { memory } = node.replica.status
-  const check = ({ bytesMax, setting }: Quota, used: number): void => {
-    if (needed <= bytesMax - used) return
-    const what = leases === 0 ? 'keys' : 'keys and leases'
-    const problem = `The ${what} need ${needed} bytes, but the setting ${setting} leaves room for ${Math.max(0, bytesMax - used)}`
-    reject('full', `${problem}. Raise it, or make room${replaced === null ? `. ${roomAdvice}` : ''}`)
+
+  const neededBytes = estimateGrowth(growth, name)
+  const checkLimit = ({ bytesMax, setting }: Quota, usedBytes: number): void => {
+    const freeBytes = bytesMax - usedBytes
+    if (neededBytes > freeBytes) reject('full', describeShortage(growth, setting, neededBytes, freeBytes))
   }
-  check(findQuota(state.settings, memory.bytesMax), kept)
-  if (hasShare) check(findShare(state.settings, memory.bytesMax), state.accounts.get(name) ?? 0)
-  const keptMemory = Math.max(0, memory.bytes - (state.bytes - kept))
-  check({ bytesMax: memory.bytesMax, setting: 'limits.stateBytesMax' }, keptMemory)
+
+  const keptBytes = growth.replaced === null ? state.bytes : yield* measureKept(state, growth.replaced)
+  const { memory } = node.replica.status
+  checkLimit(findQuota(state.settings, memory.bytesMax), keptBytes)
+  if (hasShare) checkLimit(findShare(state.settings, memory.bytesMax), state.accounts.get(name) ?? 0)
+
+  const releasedBytes = state.bytes - keptBytes
+  const groupBytes = Math.max(0, memory.bytes - releasedBytes)
+  checkLimit({ bytesMax: memory.bytesMax, setting: 'limits.stateBytesMax' }, groupBytes)
+}
+
+function describeShortage(growth: Growth, setting: string, neededBytes: number, freeBytes: number): string {
+  const subject = growth.leases === 0 ? 'keys' : 'keys and leases'
+  const problem = `The ${subject} need ${neededBytes} bytes, but the setting ${setting} leaves room for ${Math.max(0, freeBytes)}`
+  const message = `${problem}. Raise it, or make room`
+
+  // Advice about compaction is of no use if the import drops the history anyway.
+  if (growth.replaced !== null) return message
+  return `${message}. ${roomAdvice}`
 }
 
 /**
- * Returns an upper bound. It assumes that as many values as possible are long, and that all keys are leased
- * if one is.
+ * Returns an upper bound for the memory that an import needs. It assumes that as many values as possible are
+ * too long to be stored as strings, and that if any key has a lease, they all do.
  */
 function estimateGrowth({ keys, leases, bytes, keyBytes }: Growth, author: string): number {
-  const lease = leases === 0 ? null : 1n
-  const put = {
+  const hasLeases = leases > 0
+
+  // `bytes` counts each key once, but the key is repeated in every row that points to its change.
+  const pointerRowsPerKey = hasLeases ? 2 : 1
+  const contentBytes = bytes + pointerRowsPerKey * keyBytes
+
+  const emptyPut = {
     key: '',
     createRevision: 0,
     version: 0,
-    lease,
+    lease: hasLeases ? sampleLeaseId : null,
     previous: null,
     timeMs: 0,
     by: author,
   }
-  const estimate = (value: KeyWrite['value']): number => estimateKeyBytes(importedPosition, { ...put, value })
-  const longValues = Math.min(keys, Math.floor(Math.max(0, bytes - keyBytes) / shortValueBytesMax))
-  // `bytes` has each key once. But the rows that point to its change have it, too.
-  const contents = bytes + (lease === null ? 1 : 2) * keyBytes
-  const leaseBytes = estimateLeaseBytes({ id: 1n, ttlMs: 0, owner: author, isImplicit: false })
-  return (
-    contents +
-    longValues * estimate(new Uint8Array(0)) +
-    (keys - longValues) * estimate('') +
-    leases * leaseBytes
-  )
+  const longOverhead = estimateKeyBytes(samplePosition, { ...emptyPut, value: new Uint8Array(0) })
+  const shortOverhead = estimateKeyBytes(samplePosition, { ...emptyPut, value: '' })
+  const bytesPerLease = estimateLeaseBytes({ id: sampleLeaseId, ttlMs: 0, owner: author, isImplicit: false })
+
+  const valueBytes = Math.max(0, bytes - keyBytes)
+  const longValues = Math.min(keys, Math.floor(valueBytes / shortValueBytesMax))
+  const shortValues = keys - longValues
+  return contentBytes + longValues * longOverhead + shortValues * shortOverhead + leases * bytesPerLease
 }
 
-/**
- * As long as the position of an imported key. A put has a shorter one, but may also point to an earlier
- * change.
- */
-const importedPosition = '0'.repeat(32)
+function estimateKeyBytes(position: Position, change: KeyWrite): number {
+  return estimateRowBytes(position, change) + estimatePointerBytes(position, change)
+}
 
-const estimateKeyBytes = (position: Position, change: KeyWrite): number =>
-  estimateRowBytes(position, change) + estimatePointerBytes(position, change)
-
-/** Returns the size of the store without its history, and without a range of keys. */
-function* measureKept({ keys, changes, leases }: StoreState, { from, below }: KeyRange): Pausable<number> {
+/** Returns the size that the store would have without its history and without the keys in `replaced`. */
+function* measureKept({ keys, changes, leases }: StoreState, replaced: KeyRange): Pausable<number> {
   let bytes = 0
   for (const [, lease] of leases) {
     bytes += estimateLeaseBytes(lease)
     yield
   }
-  for (const range of [{ below: from }, ...(below === undefined ? [] : [{ from: below }])]) {
+
+  const keptRanges: { from?: string; below?: string }[] = [{ below: replaced.from }]
+  if (replaced.below !== undefined) keptRanges.push({ from: replaced.below })
+
+  for (const range of keptRanges) {
     for (const [, position] of keys.range(range)) {
       bytes += estimateKeyBytes(position, changes.get(position) as KeyWrite)
       yield
@@ -116,9 +144,9 @@ function* measureKept({ keys, changes, leases }: StoreState, { from, below }: Ke
 }
 
 /**
- * Checks leases for an import that first deletes the keys in `replaced`.
+ * Checks the leases of an import that first deletes the keys in `replaced`.
  *
- * @param leases each with the number of keys that the whole import attaches to it
+ * @param leases the id of each lease, and the number of keys that the whole import attaches to it
  * @throws {Rejection} `lease-exists`, `too-large`
  */
 export function* checkLeases(
@@ -127,11 +155,12 @@ export function* checkLeases(
   owner: string,
   replaced: KeyRange,
 ): Pausable<void> {
-  for (const { id, keys } of leases) {
-    const kept = [...listAttached(state, id)].filter((key) => !contains(replaced, key)).length
-    const old = state.leases.get(leaseKey(id))
-    if (old !== undefined && kept > 0) checkSameOwner(old, owner)
-    checkAttached(state, id, kept + keys)
+  for (const { id, keys: importedCount } of leases) {
+    const keptCount = [...listAttached(state, id)].filter((key) => !contains(replaced, key)).length
+    const existing = state.leases.get(leaseKey(id))
+
+    if (existing !== undefined && keptCount > 0) checkSameOwner(existing, owner)
+    checkAttached(state, id, keptCount + importedCount)
     yield
   }
 }

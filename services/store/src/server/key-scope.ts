@@ -1,4 +1,5 @@
-// The keys that an identity may use, as ranges of bytes.
+// Access control for keys. An identity can be restricted to a list of prefixes, and its *scope* is the set of
+// key ranges that these prefixes cover.
 
 import { type Identity, RequestError, Scope } from '@quorate/server'
 import { hasShare } from '@quorate/server/conventions'
@@ -8,22 +9,24 @@ import {
   encodeKey,
   type Key,
   type KeyRange,
-  showKey,
+  quoteKey,
   withPrefix,
 } from '../machine/state.ts'
 
-export const callerOf = (identity: Identity): Caller => ({
+/** Reduces an identity to the facts that the replicated machine needs. */
+export const toCaller = (identity: Identity): Caller => ({
   name: identity.name,
   hasShare: hasShare(identity),
 })
 
 export class KeyScope {
-  readonly #name: string
-  /** Sorted, and without overlaps. */
+  readonly #identityName: string
+
+  /** The permitted ranges, which are sorted and do not overlap. */
   readonly #ranges: readonly KeyRange[]
 
   constructor(identity: Identity) {
-    this.#name = identity.name
+    this.#identityName = identity.name
     this.#ranges = new Scope(identity, 'keys').prefixes.map(encodeKey).sort().map(withPrefix)
   }
 
@@ -31,27 +34,28 @@ export class KeyScope {
     return this.#ranges.some((range) => contains(range, key))
   }
 
-  /** Returns whether the range lies within one prefix. It does not matter which keys exist. */
-  covers({ from, below }: KeyRange): boolean {
-    const endsInTime = (own: KeyRange): boolean =>
-      own.below === undefined || (below !== undefined && below <= own.below)
-    return this.#ranges.some((own) => contains(own, from) && endsInTime(own))
+  /** Returns whether a range lies entirely within one permitted prefix, regardless of which keys exist. */
+  covers(range: KeyRange): boolean {
+    return this.#ranges.some((permitted) => containsRange(permitted, range))
   }
 
-  /** @throws {RequestError} `forbidden`: see `covers` */
+  /** @throws {RequestError} `forbidden` unless the scope covers the range */
   check(range: KeyRange): void {
     if (this.covers(range)) return
-    throw new RequestError(
-      403,
-      'forbidden',
-      `'${this.#name}' may not use all keys of the range from ${showKey(range.from)}`,
-    )
+
+    const message = `'${this.#identityName}' may not use all keys of the range from ${quoteKey(range.from)}`
+    throw new RequestError(403, 'forbidden', message)
   }
 
-  /** Returns the permitted parts of the keys with a prefix, in order. */
+  /** Returns the intersection of the scope with a prefix, as sorted ranges. */
   narrow(prefix: Key): readonly KeyRange[] {
-    return this.has(prefix)
-      ? [withPrefix(prefix)]
-      : this.#ranges.filter(({ from }) => from.startsWith(prefix))
+    if (this.has(prefix)) return [withPrefix(prefix)]
+    return this.#ranges.filter(({ from }) => from.startsWith(prefix))
   }
+}
+
+function containsRange(outer: KeyRange, inner: KeyRange): boolean {
+  if (!contains(outer, inner.from)) return false
+  if (outer.below === undefined) return true
+  return inner.below !== undefined && inner.below <= outer.below
 }

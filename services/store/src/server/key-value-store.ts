@@ -1,5 +1,5 @@
-// The store as all interfaces of a node use it. It checks the names of keys, decides what needs the log, and
-// reads the responses.
+// A node's front end to the store, shared by our own operations and the etcd API. It checks access to keys,
+// decides whether a request has to go through the log, and reads the results of transactions.
 
 import { type Commands, QuorateError } from '@quorate/core'
 import { type Identity, RequestError, type ServiceNode } from '@quorate/server'
@@ -18,34 +18,35 @@ import {
   type StoreState,
   toBounds,
 } from '../machine/state.ts'
+import { readResult, type TransactionResult } from '../machine/transaction-results.ts'
 import {
   countKeptBytes,
-  inspect,
-  nested,
-  readResult,
+  evaluateReadOnly,
+  type LeafStep,
   type Transaction,
-  type TransactionResult,
+  walkTransactions,
 } from '../machine/transactions.ts'
-import { callerOf, KeyScope } from './key-scope.ts'
+import { KeyScope, toCaller } from './key-scope.ts'
 import { findExpiry } from './pages.ts'
 import { Watches } from './watches.ts'
 
-/** A node as the store sees it. */
+/** A node that runs the store. */
 export type StoreNode = ServiceNode<typeof store>
 
-/** The store on a node, as its hand-written routes see it. */
+/** The context that the server passes to the store's hand-written routes. */
 export type StoreHost = RouteHost<typeof store, KeyValueStore>
 
-/** The call of an operation, or of one of etcd's methods. The server has checked its role. */
+/** A call to an operation or an etcd method. The server has already checked the caller's role. */
 export interface StoreCall {
   readonly identity: Identity
   readonly submit: Commands<typeof store>
 }
 
 export interface TransactOptions {
-  /** True: a transaction without changes reads this node's own state, which may be out of date. */
+  /** Lets a read-only transaction use this node's local state, which may be out of date. */
   readonly stale?: boolean
-  /** This node's limit for the result, if it is lower than the setting with this name. */
+
+  /** This node's size limit for the result, which applies in addition to the setting of the same name. */
   readonly responseBytesMax?: number
 }
 
@@ -57,20 +58,21 @@ export interface LeaseInfo {
 }
 
 /**
- * A command is large if it may change or compare more keys than this, or copy more bytes of stored values.
+ * A command is *large* if it may change or compare more keys than this, or copy more bytes of stored values.
+ * A node submits only one large command at a time.
  */
-const fewKeys = 256
-const fewBytes = 64 * 1024
+const smallCommandLimits = { keys: 256, keptBytes: 64 * 1024 }
 
 /**
- * All methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and
- * the errors of `node.submit` and `node.read`.
+ * The methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and
+ * any error of `node.submit` or `node.read`.
  */
 export class KeyValueStore {
   readonly node: StoreNode
   readonly watches: Watches
-  /** Settles when this node's last large command has ended. */
-  #large: Promise<unknown> = Promise.resolve()
+
+  /** Resolves when the last queued large command has completed or failed. */
+  #lastLargeCommand: Promise<unknown> = Promise.resolve()
 
   constructor(node: StoreNode) {
     this.node = node
@@ -78,147 +80,207 @@ export class KeyValueStore {
   }
 
   /**
-   * Runs a transaction. One without puts and deletions in any branch is a read, and does not enter the log.
+   * Runs a transaction. If no branch contains a put or a deletion, it is served as a read and bypasses the
+   * log.
    */
   async transact(
     call: StoreCall,
     transaction: Transaction,
     { stale = false, responseBytesMax }: TransactOptions = {},
   ): Promise<TransactionResult> {
-    const { identity } = call
-    const { isChange, isLarge } = check(identity, transaction, this.node)
-    const input = { ...transaction, caller: callerOf(identity) }
     const { node } = this
-    if (!isChange) {
-      const read = (state: StoreState) =>
-        this.finish(readResult(state, transaction, inspect(state, input), responseBytesMax))
-      return (await node.readMaybeStale(stale, read)) ?? rejectLate(node.state)
+    const { isWrite, isLarge } = new TransactionChecker(node, call.identity).check(transaction)
+    const input = { ...transaction, caller: toCaller(call.identity) }
+
+    let result: TransactionResult | null
+    if (isWrite) {
+      const submit = () => call.submit.transact(input)
+      const submitted = isLarge ? this.#enqueueLarge(submit) : submit()
+      result = await node.after(submitted, (outcome) =>
+        this.runPausable(readResult(node.state, transaction, outcome, responseBytesMax)),
+      )
+    } else {
+      result = await node.readMaybeStale(stale, (state) => {
+        const outcome = evaluateReadOnly(state, input)
+        return this.runPausable(readResult(state, transaction, outcome, responseBytesMax))
+      })
     }
-    const submitted = this.#submit(isLarge, () => call.submit.transact(input))
-    const result = await node.after(submitted, (outcome) =>
-      this.finish(readResult(node.state, transaction, outcome, responseBytesMax)),
-    )
-    return result ?? rejectLate(node.state)
+
+    if (result === null) throw resultCompactedError(node.state)
+    return result
   }
 
-  /** Makes the checks of `transact`, and changes nothing. Returns the current revision. */
+  /** A dry run of `transact`. Returns the current revision. */
   async checkTransaction(identity: Identity, transaction: Transaction): Promise<number> {
-    check(identity, transaction, this.node)
-    return this.node.read((state) => inspect(state, { ...transaction, caller: callerOf(identity) }).base)
+    new TransactionChecker(this.node, identity).check(transaction)
+
+    const input = { ...transaction, caller: toCaller(identity) }
+    return this.node.read((state) => evaluateReadOnly(state, input).base)
   }
 
-  /** Deletes the first keys of a range, as many as one request may change. A dry run deletes none. */
+  /**
+   * Deletes the first keys of a range, up to the number that one request may change. A dry run only counts.
+   */
   async deleteFirst(
     { identity, submit }: StoreCall,
     range: KeyRange,
-    isDryRun = false,
+    { dryRun }: { readonly dryRun?: boolean | undefined } = {},
   ): Promise<{ deleted: number; remaining: number }> {
     new KeyScope(identity).check(range)
-    if (isDryRun) {
-      return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(toBounds(range)) }))
-    }
-    return this.#submit(true, () => submit.deleteFirst({ range, caller: callerOf(identity) }))
+
+    if (dryRun) return this.node.read(({ keys }) => ({ deleted: 0, remaining: keys.count(toBounds(range)) }))
+    return this.#enqueueLarge(() => submit.deleteFirst({ range, caller: toCaller(identity) }))
   }
 
   grant({ identity, submit }: StoreCall, lease: Omit<GrantInput, 'caller'>): Promise<LeaseOutcome> {
-    return submit.grant({ ...lease, caller: callerOf(identity) })
+    return submit.grant({ ...lease, caller: toCaller(identity) })
   }
 
-  /** Like the renewal of a session, this does not wait behind the commands of clients. */
+  /**
+   * Renews a lease. Like a session renewal, it uses `node.submit` to avoid queueing behind client commands.
+   */
   async keepAlive(identity: Identity, id: bigint): Promise<LeaseOutcome> {
-    return this.node.submit.keepAlive({ id, caller: callerOf(identity) })
+    return this.node.submit.keepAlive({ id, caller: toCaller(identity) })
   }
 
-  /** Ends a lease, and deletes its keys. Returns the revision after that. */
+  /** Deletes a lease and its keys, and returns the resulting revision. */
   revoke({ identity, submit }: StoreCall, id: bigint): Promise<number> {
-    const isLarge = countAttached(this.node.state, id) > fewKeys
-    return this.#submit(isLarge, () => submit.revoke({ id, caller: callerOf(identity) }))
+    const isLarge = countAttached(this.node.state, id) > smallCommandLimits.keys
+    const submitRevoke = () => submit.revoke({ id, caller: toCaller(identity) })
+    return isLarge ? this.#enqueueLarge(submitRevoke) : submitRevoke()
   }
 
-  /** Returns `null` if the lease does not exist in this state, or belongs to another identity. */
-  describeLease(state: StoreState, identity: Identity, id: bigint, withKeys: boolean): LeaseInfo | null {
-    const lease = findLease(state, id, callerOf(identity))
+  /** Returns `null` if the lease does not exist in this state, or the identity may not use it. */
+  describeLease(
+    state: StoreState,
+    identity: Identity,
+    id: bigint,
+    { withKeys }: { readonly withKeys: boolean },
+  ): LeaseInfo | null {
+    const lease = findLease(state, id, toCaller(identity))
     if (lease === undefined) return null
+
+    const { replica } = this.node
+    const expiresAtMs = findExpiry(replica, id) ?? 0
+    const remainingMs = Math.max(0, expiresAtMs - replica.status.nowMs)
+
     const scope = new KeyScope(identity)
-    return {
-      ttlMs: lease.ttlMs,
-      remainingMs: Math.max(0, (findExpiry(this.node.replica, id) ?? 0) - this.node.replica.status.nowMs),
-      keys: withKeys ? [...listAttached(state, id)].filter((key) => scope.has(key)) : [],
-    }
+    const keys = withKeys ? [...listAttached(state, id)].filter((key) => scope.has(key)) : []
+    return { ttlMs: lease.ttlMs, remainingMs, keys }
   }
 
-  /** Does work to its end, and lets the node serve others at its pauses. */
-  finish<Result>(work: Pausable<Result>): Result | Promise<Result> {
-    const first = work.next()
-    return first.done ? first.value : this.#finishInTurns(work)
+  /**
+   * Runs `work` to completion, letting the node serve other requests when it pauses. If it never pauses, the
+   * result is returned synchronously.
+   */
+  runPausable<Result>(work: Pausable<Result>): Result | Promise<Result> {
+    const firstStep = work.next()
+    return firstStep.done ? firstStep.value : this.#resumePausable(work)
   }
 
-  async #finishInTurns<Result>(work: Pausable<Result>): Promise<Result> {
+  async #resumePausable<Result>(work: Pausable<Result>): Promise<Result> {
+    // A loop discards the return value of a generator, so we capture it in a wrapper.
     let result!: Result
     function* pauses(): Iterable<undefined> {
       result = yield* work
     }
-    for await (const _ of this.node.yielding(pauses()));
+
+    for await (const _ of this.node.yielding(pauses())) {
+      // Iterating is what drives the work.
+    }
     return result
   }
 
   /**
-   * A node submits its large commands one after the other. They are short, so thousands would fit into one
-   * log entry, and every replica would stall for all of them.
+   * Submits a large command once the previous one has completed. Such commands take few bytes, so thousands
+   * of them could otherwise end up in one log entry and stall every replica.
    */
-  #submit<Result>(isLarge: boolean, submit: () => Promise<Result>): Promise<Result> {
-    if (!isLarge) return submit()
-    const endMs = performance.now() + this.node.deadlineMs
-    const result = this.#large.then(() => {
-      if (performance.now() < endMs) return submit()
+  #enqueueLarge<Result>(submit: () => Promise<Result>): Promise<Result> {
+    const deadlineAtMs = performance.now() + this.node.deadlineMs
+    const result = this.#lastLargeCommand.then(() => {
+      if (performance.now() < deadlineAtMs) return submit()
       throw new QuorateError('Overloaded', 'Too many large commands wait at this node. Try again later', {
         outcome: 'unapplied',
       })
     })
-    // The caller receives the error.
-    this.#large = result.catch(() => undefined)
+
+    // A failure is reported to the caller, and must not affect the next command in the queue.
+    this.#lastLargeCommand = result.catch(() => undefined)
     return result
   }
 }
 
-/** Checks the value of a single key. @throws {RequestError} `body-too-large` */
-export function checkValue({ state }: StoreNode, value: Uint8Array): void {
+/**
+ * Checks and classifies one transaction before it runs. It covers all branches, whether they will run or not,
+ * so that a rejection reveals nothing about the stored keys.
+ */
+class TransactionChecker {
+  readonly #node: StoreNode
+
+  /** `null` if the identity may use all keys. */
+  readonly #scope: KeyScope | null
+
+  #isWrite = false
+
+  /** Upper bound for the number of keys that the transaction compares or changes. */
+  #touchedKeys = 0
+
+  #keptBytes = 0
+
+  constructor(node: StoreNode, identity: Identity) {
+    this.#node = node
+    this.#scope = identity.prefixes === null ? null : new KeyScope(identity)
+  }
+
+  check(transaction: Transaction): { isWrite: boolean; isLarge: boolean } {
+    for (const { comparisons, success, failure } of walkTransactions(transaction)) {
+      for (const { range } of comparisons) this.#checkAndCount(range)
+      for (const step of [...success, ...failure]) {
+        if (step.type !== 'transaction') this.#checkStep(step)
+      }
+    }
+
+    const isLarge =
+      this.#touchedKeys > smallCommandLimits.keys || this.#keptBytes > smallCommandLimits.keptBytes
+    return { isWrite: this.#isWrite, isLarge }
+  }
+
+  #checkStep(step: LeafStep): void {
+    // Ranges are read by this node alone, so they do not make a command large.
+    if (step.type === 'range') {
+      this.#scope?.check(step.range)
+      return
+    }
+
+    this.#isWrite = true
+    if (step.type === 'delete') {
+      this.#checkAndCount(step.range)
+      return
+    }
+
+    if (step.key.length > keyBytesMax) {
+      reject('bad-request', `A key may have at most ${keyBytesMax} bytes (got ${step.key.length})`)
+    }
+    if (step.value === 'keep') this.#keptBytes += countKeptBytes(this.#node.state, step)
+    this.#checkAndCount(oneKey(step.key))
+  }
+
+  #checkAndCount(range: KeyRange): void {
+    this.#scope?.check(range)
+    this.#touchedKeys += isOneKey(range) ? 1 : Number.POSITIVE_INFINITY
+  }
+}
+
+/** @throws {RequestError} `body-too-large` if the value of a single put exceeds `requestBytesMax` */
+export function checkValueSize({ state }: StoreNode, value: Uint8Array): void {
   const { requestBytesMax } = state.settings
   if (value.length > requestBytesMax) {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
   }
 }
 
-/** Checks the names in all branches, so that a rejection tells nothing about the keys. */
-function check(
-  identity: Identity,
-  transaction: Transaction,
-  node: StoreNode,
-): { isChange: boolean; isLarge: boolean } {
-  const scope = identity.prefixes === null ? null : new KeyScope(identity)
-  let isChange = false
-  let isLarge = false
-  let keys = 0
-  let keptBytes = 0
-  for (const { comparisons, success, failure } of nested(transaction)) {
-    for (const each of [...comparisons, ...success, ...failure]) {
-      const type = 'type' in each ? each.type : 'comparison'
-      if ('success' in each) continue
-      if ('key' in each && each.key.length > keyBytesMax) {
-        reject('bad-request', `A key may have at most ${keyBytesMax} bytes (got ${each.key.length})`)
-      }
-      if ('key' in each && each.value === 'keep') keptBytes += countKeptBytes(node.state, each)
-      const range = 'key' in each ? oneKey(each.key) : each.range
-      scope?.check(range)
-      isChange ||= type === 'put' || type === 'delete'
-      isLarge ||= type !== 'range' && (!isOneKey(range) || ++keys > fewKeys)
-    }
-  }
-  return { isChange, isLarge: isLarge || keptBytes > fewBytes }
-}
-
-function rejectLate(state: StoreState): never {
-  throw new RequestError(
+function resultCompactedError(state: StoreState): RequestError {
+  return new RequestError(
     504,
     'result-compacted',
     `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its response needs. Read the keys again`,

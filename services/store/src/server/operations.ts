@@ -1,4 +1,8 @@
-// The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
+// The store's commands, queries and watches, as offered to clients. Single keys also have hand-written HTTP
+// routes that are easier to use with curl: see routes.ts.
+//
+// Access control depends on an operation's `names`. If that is a function, the server checks the key that it
+// returns. If it is `'scoped'`, the operation itself must keep the caller within its `KeyScope`.
 
 import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
 import { type Identity, operationsOf, pageFields, pageOf, RequestError } from '@quorate/server'
@@ -8,14 +12,14 @@ import { checkCompaction, checkRevision } from '../machine/compaction.ts'
 import { checkPart, type ImportInput } from '../machine/import.ts'
 import type { store } from '../machine/machine.ts'
 import { requestBytesLimit } from '../machine/settings.ts'
-import { checkPresent } from '../machine/single-keys.ts'
+import { requireKey } from '../machine/single-keys.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
-import { readContent } from './encoding.ts'
+import { type DecodedContent, decodeContent } from './encoding.ts'
 import { listFolder } from './folders.ts'
 import { checkGrowth, checkLeases } from './import-checks.ts'
-import { callerOf, KeyScope } from './key-scope.ts'
-import { checkValue, type KeyValueStore, type StoreNode } from './key-value-store.ts'
+import { KeyScope, toCaller } from './key-scope.ts'
+import { checkValueSize, type KeyValueStore, type StoreNode } from './key-value-store.ts'
 import {
   findEntry,
   folderCursor,
@@ -44,48 +48,28 @@ import {
   prefix,
   revision,
   searchText,
+  toTtl,
 } from './schemas.ts'
 
 const define = operationsOf<typeof store, KeyValueStore>()
 
-/**
- * Cuts a list after its first invalid item. zod would describe each one, which takes a kilobyte for two
- * characters.
- */
-const untilInvalid =
-  <Item>(schema: z.ZodType) =>
-  (items: readonly Item[]): readonly Item[] => {
-    const place = Array.isArray(items) ? items.findIndex((each) => !schema.safeParse(each).success) : -1
-    return place === -1 ? items : items.slice(0, place + 1)
-  }
-
-/** Base64 takes four characters for three bytes. */
+/** Leaves room for base64, which needs four characters for every three bytes. */
 const inputBytesMax = requestBytesLimit * 1.5
 
-/** @throws {RequestError} `too-large` */
-function checkSize({ state }: StoreNode, puts: readonly ReturnType<typeof readContent>[]): void {
-  const { requestBytesMax } = state.settings
-  // A single key counts as in `PUT /keys/KEY`, so that every exported key can be imported again.
-  const bytes = puts.reduce(
-    (sum, { key, value }) => sum + value.length + (puts.length > 1 ? key.length : 0),
-    0,
-  )
-  if (bytes > requestBytesMax) {
-    throw new RequestError(
-      413,
-      'too-large',
-      `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`,
-    )
+/**
+ * Returns a preprocessor that truncates an array after its first invalid item. Otherwise zod would describe
+ * every invalid item, at the cost of a kilobyte for as little as two characters of input.
+ */
+function untilInvalid<Item>(schema: z.ZodType): (items: readonly Item[]) => readonly Item[] {
+  return (items) => {
+    if (!Array.isArray(items)) return items
+
+    const invalidIndex = items.findIndex((item) => !schema.safeParse(item).success)
+    return invalidIndex === -1 ? items : items.slice(0, invalidIndex + 1)
   }
 }
 
-/** A misspelt owner could renew none of its leases. @throws {RequestError} `bad-request` */
-function checkOwner({ identities }: StoreNode, owner: string): void {
-  if (identities.list().some(({ name }) => name === owner)) return
-  const advice = `Create it first, with "${cliName()} token create" or "${cliName()} tls client"`
-  throw new RequestError(400, 'bad-request', `The lease owner '${owner}' is no identity. ${advice}`)
-}
-
+/** An import is too large for one request, so it arrives in parts. */
 const importPart = strict({
   revision: importedRevision.describe('Revision of the etcd. The store continues above it'),
   leaseOwner: z
@@ -97,25 +81,6 @@ const importPart = strict({
   keys: z.preprocess(untilInvalid<ImportedKey>(importedKey), z.array(importedKey)),
 })
 
-/** Returns the command for a part of an import. @throws {RequestError} `too-large`, `bad-request` */
-async function readPart(
-  part: z.output<typeof importPart>,
-  node: StoreNode,
-  identity: Identity,
-): Promise<ImportInput> {
-  const { revision, leaseOwner = identity.name } = part
-  const keys = part.keys.map(({ content, lease, ...numbers }) => ({
-    ...{ ...numbers, ...readContent(content) },
-    lease: lease === undefined ? null : BigInt(lease),
-  }))
-  checkSize(node, keys)
-  // Another node may have created the identity a moment ago.
-  await node.barrier()
-  if (leaseOwner !== identity.name) checkOwner(node, leaseOwner)
-  const leases = part.leases.map(({ id, ttlMs }) => ({ id: BigInt(id), ttlMs }))
-  return { revision, leaseOwner, leases, keys, caller: callerOf(identity) }
-}
-
 const count = z.int().min(0)
 
 const countedLease = strict({
@@ -125,45 +90,45 @@ const countedLease = strict({
 
 const dryRun = z.boolean().optional().describe('Makes the same checks, but changes nothing')
 
-const names = ({ key }: { readonly key: string }) => ({ keys: key })
+const keyFromInput = ({ key }: { readonly key: string }) => ({ keys: key })
 
 export const commands = {
   put: define.command({
     summary: 'Sets the value of a key. With ttlMs, the key expires',
     role: 'client',
-    names,
+    names: keyFromInput,
     inputBytesMax,
     input: keyPut,
     result: z.object({ revision: modRevision }),
     run(input, { node, identity, submit }) {
+      const { key, value } = decodeContent(input)
+      checkValueSize(node, value)
+
       const { condition } = input
-      const ttlMs = input.keepLease ? 'keep' : (input.ttlMs ?? null)
-      const { key, value } = readContent(input)
-      checkValue(node, value)
-      return submit.put({ key, condition, caller: callerOf(identity), value, ttlMs })
+      return submit.put({ key, condition, caller: toCaller(identity), value, ttlMs: toTtl(input) })
     },
   }),
 
   renew: define.command({
     summary: 'Renews the lease of a key. Its revision stays',
     role: 'client',
-    names,
+    names: keyFromInput,
     input: keyRenewal,
     result: z.object({ revision: modRevision, expiresAtMs }),
     run: ({ key, condition, ttlMs }, { identity, submit }) =>
-      submit.renew({ key: encodeKey(key), condition, caller: callerOf(identity), ttlMs }),
+      submit.renew({ key: encodeKey(key), condition, caller: toCaller(identity), ttlMs }),
   }),
 
   delete: define.command({
     summary: 'Deletes a key',
     role: 'client',
-    names,
+    names: keyFromInput,
     input: strict({ ...keyTarget.shape, dryRun }),
     result: z.object({ revision: z.number().describe('Revision that the key had') }),
     run({ key, condition, dryRun }, { identity, node, submit }) {
-      const input = { key: encodeKey(key), condition, caller: callerOf(identity) }
+      const input = { key: encodeKey(key), condition, caller: toCaller(identity) }
       if (!dryRun) return submit.delete(input)
-      return node.read((state) => ({ revision: checkPresent(state, input, node.replica).modRevision }))
+      return node.read((state) => ({ revision: requireKey(state, input, node.replica).modRevision }))
     },
   }),
 
@@ -178,11 +143,14 @@ export const commands = {
     }),
     result: z.object({ revision: modRevision }),
     async run({ keys, dryRun }, { context, node, identity, submit }) {
-      const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
-      checkSize(node, puts)
+      const puts = keys.map((content) => ({ type: 'put', lease: null, ...decodeContent(content) }) as const)
+      checkRequestSize(node, puts)
+
       const transaction = { comparisons: [], success: puts, failure: [] }
       if (dryRun) return { revision: await context.checkTransaction(identity, transaction) }
-      return { revision: (await context.transact({ identity, submit }, transaction)).revision }
+
+      const { revision } = await context.transact({ identity, submit }, transaction)
+      return { revision }
     },
   }),
 
@@ -193,12 +161,13 @@ export const commands = {
     inputBytesMax,
     input: importPart,
     result: z.object({ revision: z.number().describe('New revision of the store') }),
-    run: async (part, { node, identity, submit }) => ({
-      revision: await submit.import(await readPart(part, node, identity)),
-    }),
+    async run(part, { node, identity, submit }) {
+      const input = await prepareImport(part, node, identity)
+      return { revision: await submit.import(input) }
+    },
   }),
 
-  // It changes nothing, but only a command may have such a large input.
+  // This changes nothing, but it has to be a command because a query may not have such a large input.
   checkImport: define.command({
     summary:
       'Checks a part of an import, as if the keys with the prefix were deleted. checkRoom checks the quotas',
@@ -213,13 +182,13 @@ export const commands = {
     }),
     result: z.void(),
     async run(part, { context, node, identity }) {
-      const input = await readPart(part, node, identity)
+      const input = await prepareImport(part, node, identity)
       const leases = part.leases.map(({ id, keys }) => ({ id: BigInt(id), keys }))
+      const replaced = withPrefix(encodeKey(part.prefix))
+
       await node.read((state) => {
         checkPart(state, input)
-        return context.finish(
-          checkLeases(state, leases, input.leaseOwner, withPrefix(encodeKey(part.prefix))),
-        )
+        return context.runPausable(checkLeases(state, leases, input.leaseOwner, replaced))
       })
     },
   }),
@@ -234,7 +203,7 @@ export const commands = {
       remaining: z.number().describe('Keys that still have the prefix. Send another request to delete them'),
     }),
     run: ({ prefix, dryRun }, call) =>
-      call.context.deleteFirst(call, withPrefix(encodeKey(prefix ?? '')), dryRun),
+      call.context.deleteFirst(call, withPrefix(encodeKey(prefix ?? '')), { dryRun }),
   }),
 
   compact: define.command({
@@ -244,7 +213,11 @@ export const commands = {
     input: strict({ revision: revision.describe('Oldest revision to keep'), dryRun }),
     result: z.object({ compacted: z.number().describe('Oldest revision that the store keeps') }),
     async run({ revision, dryRun }, { node, submit }) {
-      await (dryRun ? node.read((state) => checkCompaction(state, revision)) : submit.compact({ revision }))
+      if (dryRun) {
+        await node.read((state) => checkCompaction(state, revision))
+      } else {
+        await submit.compact({ revision })
+      }
       return { compacted: revision }
     },
   }),
@@ -254,7 +227,7 @@ export const queries = {
   get: define.query({
     summary: 'Returns a key; `null` if it does not exist',
     role: 'reader',
-    names,
+    names: keyFromInput,
     input: strict({ key }),
     result: keyValue.nullable(),
     run: ({ key }, call) => call.read((state) => findEntry(call.node.replica, state, key)),
@@ -269,8 +242,10 @@ export const queries = {
     async run(input, call) {
       const ranges = new KeyScope(call.identity).narrow(encodeKey(input.prefix))
       let { revision, first } = parseListCursor(input.cursor)
+
       const page = await call.page(input, (state) => {
-        revision ||= state.revision
+        // The first page fixes the revision, and the cursor carries it to all later pages.
+        if (revision === 0) revision = state.revision
         checkRevision(state, revision)
         return listKeys(call.node.replica, state, { ranges, revision, first })
       })
@@ -294,7 +269,7 @@ export const queries = {
   history: define.query({
     summary: 'Lists the changes of a key that were not compacted, the newest first',
     role: 'reader',
-    names,
+    names: keyFromInput,
     input: strict({ key, ...pageFields, cursor: historyCursor }),
     result: pageOf(keyRevision),
     run: (input, call) => call.page(input, (state) => listHistory(state, encodeKey(input.key), input.cursor)),
@@ -325,8 +300,9 @@ export const queries = {
       if (replaced !== null && hasShare(identity)) {
         throw new RequestError(403, 'forbidden', 'Replacing keys needs the role operator, without prefixes')
       }
+
       await node.read((state) =>
-        context.finish(checkGrowth(node, state, { ...growth, replaced }, callerOf(identity))),
+        context.runPausable(checkGrowth(node, state, { ...growth, replaced }, toCaller(identity))),
       )
     },
   }),
@@ -346,4 +322,59 @@ export const watches = {
     result: z.array(keyChange),
     open: openChanges,
   }),
+}
+
+/**
+ * Validates one part of an import, and converts it to the input of the machine's command.
+ *
+ * @throws {RequestError} `too-large`, `bad-request`
+ */
+async function prepareImport(
+  part: z.output<typeof importPart>,
+  node: StoreNode,
+  identity: Identity,
+): Promise<ImportInput> {
+  const { revision, leaseOwner = identity.name } = part
+  const keys = part.keys.map(({ content, lease, ...metadata }) => ({
+    ...metadata,
+    ...decodeContent(content),
+    lease: lease === undefined ? null : BigInt(lease),
+  }))
+  checkRequestSize(node, keys)
+
+  // Catch up first, because the owner's identity may have been created on another node a moment ago.
+  await node.barrier()
+  if (leaseOwner !== identity.name) checkOwnerExists(node, leaseOwner)
+
+  const leases = part.leases.map(({ id, ttlMs }) => ({ id: BigInt(id), ttlMs }))
+  return { revision, leaseOwner, leases, keys, caller: toCaller(identity) }
+}
+
+/** @throws {RequestError} `too-large` if the keys and values together exceed `requestBytesMax` */
+function checkRequestSize({ state }: StoreNode, puts: readonly DecodedContent[]): void {
+  // For a single put, only the value counts, as in `PUT /keys/KEY`. This ensures that every exported key can
+  // be imported again.
+  let bytes = 0
+  for (const { key, value } of puts) {
+    bytes += value.length
+    if (puts.length > 1) bytes += key.length
+  }
+
+  const { requestBytesMax } = state.settings
+  if (bytes > requestBytesMax) {
+    const message = `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`
+    throw new RequestError(413, 'too-large', message)
+  }
+}
+
+/**
+ * Catches a misspelt owner, which would leave the real client unable to renew its leases.
+ *
+ * @throws {RequestError} `bad-request`
+ */
+function checkOwnerExists({ identities }: StoreNode, owner: string): void {
+  if (identities.list().some(({ name }) => name === owner)) return
+
+  const advice = `Create it first, with "${cliName()} token create" or "${cliName()} tls client"`
+  throw new RequestError(400, 'bad-request', `The lease owner '${owner}' is no identity. ${advice}`)
 }

@@ -1,4 +1,6 @@
-// Lists of keys and histories, as entries of pages. A node keeps nothing between two pages.
+// Produces the entries of paginated responses: lists of keys, and the history of one key. A node keeps no
+// state between pages, so each entry comes with a cursor that holds everything needed to resume after it. An
+// `undefined` entry stands for a row that was skipped.
 
 import type { KeyRevision, KeyValue } from '@quorate/client'
 import { type PageEntry, pageFields } from '@quorate/server'
@@ -10,76 +12,54 @@ import {
   encodeKey,
   type Key,
   type KeyRange,
-  keyBytes,
+  keyAfter,
   leaseKey,
   leaseTimer,
   positionAt,
   type StoreState,
 } from '../machine/state.ts'
-import { showName, showValue } from './encoding.ts'
+import { cursorToKey, keyToCursor, showName, showValue } from './encoding.ts'
 
-/**
- * Returns the cluster time at which a lease expires unless the group stalls; `null` if there is no such
- * lease.
- */
-export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
-  const [timeOfDay] = lease === null ? [] : replica.timesOf(leaseTimer(lease))
-  return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs
-}
-
-const showEntry = (
-  replica: StoreReplica,
-  state: StoreState,
-  { key, value, modRevision, lease }: StoredKey,
-): KeyValue =>
-  Object.assign(showName(key), showValue(value), {
-    revision: modRevision,
-    expiresAtMs: findExpiry(replica, lease),
-    ...(lease !== null &&
-      state.leases.get(leaseKey(lease))?.isImplicit === false && { lease: leaseKey(lease) }),
-  })
-
-export function findEntry(replica: StoreReplica, state: StoreState, key: string): KeyValue | null {
-  const found = readKey(state, encodeKey(key))
-  return found === undefined ? null : showEntry(replica, state, found)
-}
-
-const cursorOf = (pattern: RegExp): z.ZodOptional<z.ZodString> =>
-  pageFields.cursor
-    .unwrap()
-    .regex(pattern, 'It must be the cursor of the previous page')
-    .optional()
-    .describe(`${pageFields.cursor.description}`)
-
-/** The revision of the list, and the last key of the previous page. */
-export const listCursor = cursorOf(/^[1-9]\d{0,15}\.[\w-]+$/)
-
-/** The first key of the page. */
-export const folderCursor = cursorOf(/^[\w-]+$/)
-
-/** The revision of the last change of the previous page. */
-export const historyCursor = cursorOf(/^[1-9]\d{0,15}$/)
-
-/** The keys in some ranges, as of a revision, from the key `first` on. */
+/** The keys in a list of ranges as of a revision, starting at the key `first`. */
 export interface KeySelection {
   readonly ranges: readonly KeyRange[]
   readonly revision: number
   readonly first: Key
 }
 
-/** Without a cursor, the revision is 0. */
-export function parseListCursor(cursor: string | undefined): Omit<KeySelection, 'ranges'> {
-  const [revision = 0, last = ''] = cursor?.split('.') ?? []
-  return { revision: Number(revision), first: `${Buffer.from(last, 'base64url').toString('latin1')}\0` }
+/** `REVISION.KEY`: the revision of the list, and the last key of the previous page in base64url. */
+export const listCursor = cursorSchema(/^[1-9]\d{0,15}\.[\w-]+$/)
+
+/** The key at which the page starts, in base64url. */
+export const folderCursor = cursorSchema(/^[\w-]+$/)
+
+/** The revision of the last change on the previous page. */
+export const historyCursor = cursorSchema(/^[1-9]\d{0,15}$/)
+
+function cursorSchema(pattern: RegExp): z.ZodOptional<z.ZodString> {
+  return pageFields.cursor
+    .unwrap()
+    .regex(pattern, 'It must be the cursor of the previous page')
+    .optional()
+    .describe(`${pageFields.cursor.description}`)
 }
 
-/** Like `scan`. The caller has checked that the revision is not compacted. */
+/** Returns where a list resumes. Without a cursor, the revision is 0, and the caller has to choose one. */
+export function parseListCursor(cursor: string | undefined): Omit<KeySelection, 'ranges'> {
+  if (cursor === undefined) return { revision: 0, first: keyAfter('') }
+
+  const [revision, lastKey = ''] = cursor.split('.')
+  return { revision: Number(revision), first: keyAfter(cursorToKey(lastKey)) }
+}
+
+/** Runs `scan` over each range of a selection. The revision must not be compacted. */
 export function* scanKeys(
   state: StoreState,
   { ranges, revision, first }: KeySelection,
 ): Iterable<StoredKey | undefined> {
   for (const range of ranges) {
-    yield* scan(state, first > range.from ? { ...range, from: first } : range, positionAt(revision + 1))
+    const remainingRange = first > range.from ? { ...range, from: first } : range
+    yield* scan(state, remainingRange, positionAt(revision + 1))
   }
 }
 
@@ -88,28 +68,66 @@ export function* listKeys(
   state: StoreState,
   selection: KeySelection,
 ): Iterable<PageEntry<KeyValue>> {
-  for (const found of scanKeys(state, selection)) {
-    yield found && [
-      `${selection.revision}.${keyBytes(found.key).toString('base64url')}`,
-      showEntry(replica, state, found),
-    ]
+  for (const stored of scanKeys(state, selection)) {
+    if (stored === undefined) {
+      yield undefined
+      continue
+    }
+
+    const cursor = `${selection.revision}.${keyToCursor(stored.key)}`
+    yield [cursor, toKeyValue(replica, state, stored)]
   }
 }
 
+/** Yields the changes of a key, newest first. */
 export function* listHistory(
   state: StoreState,
   key: Key,
   cursor: string | undefined,
 ): Iterable<PageEntry<KeyRevision>> {
-  let below = Number(cursor ?? Number.POSITIVE_INFINITY)
-  for (const change of readHistory(state, key)) {
-    const { modRevision: revision, value, timeMs, by } = change
-    // If a transaction has changed the key twice, only the second change was ever visible.
-    if (revision >= below) yield undefined
-    else {
-      const content = value === null ? { value } : showValue(value)
-      yield [`${revision}`, { revision, ...content, created: change.version === 1, timeMs, by }]
-      below = revision
+  let lastListedRevision = cursor === undefined ? Number.POSITIVE_INFINITY : Number(cursor)
+
+  for (const { modRevision: revision, value, version, timeMs, by } of readHistory(state, key)) {
+    // This skips the earlier pages. It also skips the first of two changes in one transaction, because only
+    // the second was ever visible.
+    if (revision >= lastListedRevision) {
+      yield undefined
+      continue
     }
+
+    const content = value === null ? { value } : showValue(value)
+    yield [`${revision}`, { revision, ...content, created: version === 1, timeMs, by }]
+    lastListedRevision = revision
   }
+}
+
+/** Returns a single key in the same form as `listKeys`, or `null` if it does not exist. */
+export function findEntry(replica: StoreReplica, state: StoreState, key: string): KeyValue | null {
+  const stored = readKey(state, encodeKey(key))
+  return stored === undefined ? null : toKeyValue(replica, state, stored)
+}
+
+function toKeyValue(
+  replica: StoreReplica,
+  state: StoreState,
+  { key, value, modRevision, lease }: StoredKey,
+): KeyValue {
+  const keyValue = Object.assign(showName(key), showValue(value), {
+    revision: modRevision,
+    expiresAtMs: findExpiry(replica, lease),
+  })
+
+  // Only a lease that a client was granted is shown, not the implicit lease behind a put with a TTL.
+  const hasExplicitLease = lease !== null && state.leases.get(leaseKey(lease))?.isImplicit === false
+  return hasExplicitLease ? Object.assign(keyValue, { lease: leaseKey(lease) }) : keyValue
+}
+
+/**
+ * Returns the cluster time at which a lease will expire unless the group stalls; `null` if it does not exist.
+ */
+export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
+  if (lease === null) return null
+
+  const [timeOfDay] = replica.timesOf(leaseTimer(lease))
+  return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs
 }

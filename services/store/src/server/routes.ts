@@ -1,5 +1,6 @@
-// The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's
-// conditions.
+// The REST routes under `/keys/KEY`. Unlike the JSON operations, they take a value as the raw request body,
+// which suits curl. A key's revision serves as its ETag, so `If-Match` and `If-None-Match` make a write
+// conditional.
 
 import { RequestError } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
@@ -17,22 +18,22 @@ import { z } from 'zod'
 import { requestBytesLimit } from '../machine/settings.ts'
 import type { DeleteInput } from '../machine/single-keys.ts'
 import { encodeKey } from '../machine/state.ts'
-import { callerOf } from './key-scope.ts'
-import type { StoreHost } from './key-value-store.ts'
-import { checkValue } from './key-value-store.ts'
+import { toCaller } from './key-scope.ts'
+import { checkValueSize, type StoreHost } from './key-value-store.ts'
 import { findEntry } from './pages.ts'
 import {
   expiresAtMs,
-  hasOneLease,
-  keepLeaseMeaning,
+  hasNoLeaseConflict,
+  keepLeaseDescription,
   key,
   keyValue,
-  leaseRule,
+  leaseConflictMessage,
   modRevision,
+  toTtl,
   ttlMsMax,
 } from './schemas.ts'
 
-/** The key is the rest of the path, whose slashes need not be encoded. */
+/** The key is everything after `/keys/`, so its slashes need not be escaped. */
 const keyPath = strict({ '*': key })
 
 const ttlMs = z.coerce
@@ -42,29 +43,35 @@ const ttlMs = z.coerce
   .max(ttlMsMax)
   .describe('Time until the key expires, in milliseconds')
 
-const keepLease = z.stringbool().default(false).describe(keepLeaseMeaning)
+const keepLease = z.stringbool().default(false).describe(keepLeaseDescription)
 
 /** A request without a body puts an empty value. */
-const value = z.preprocess((given) => given ?? Buffer.alloc(0), z.custom<Buffer>().meta({ type: 'string' }))
+const rawBody = z.preprocess((body) => body ?? Buffer.alloc(0), z.custom<Buffer>().meta({ type: 'string' }))
 
-const changed = z.object({ key: z.string(), revision: modRevision })
+const writeResult = z.object({ key: z.string(), revision: modRevision })
 
-const readTarget = ({
+/** Extracts the fields that all writes have in common. */
+function parseTarget({
   params,
   headers,
   identity,
-}: FastifyRequest<{ Params: { '*': string } }>): DeleteInput => ({
-  key: encodeKey(params['*']),
-  condition: conditionOf(headers),
-  caller: callerOf(identity),
-})
+}: FastifyRequest<{ Params: { '*': string } }>): DeleteInput {
+  return { key: encodeKey(params['*']), condition: conditionOf(headers), caller: toCaller(identity) }
+}
 
-/** @param app must have no other routes, because this replaces its parsers */
-export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
-  // A value has any content type, because `curl -d` announces a form.
+/** @param app a scope without other routes, because its body parsers are replaced */
+export function addKeyRoutes(app: Routes, host: StoreHost): void {
+  // The content type is ignored, because `curl -d` labels every body as a form.
   app.removeAllContentTypeParsers()
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
 
+  addGetRoute(app, host)
+  addPutRoute(app, host)
+  addRenewRoute(app, host)
+  addDeleteRoute(app, host)
+}
+
+function addGetRoute(app: Routes, { node, run }: StoreHost): void {
   app.get(
     '/keys/*',
     {
@@ -77,16 +84,20 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
       ...allow('reader', { keys: '*' }),
     },
     async ({ params: { '*': key } }, reply) => {
+      // The read may be repeated if the client is not yet ready to receive the response.
       await reply.type('application/json').sendRepeatable(async () => {
-        const found = await run(reply, (call) => call.read((state) => findEntry(node.replica, state, key)))
-        if (found === null) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
-        reply.header('etag', tagOf(found.revision))
-        return { toJSON: () => found }
+        const entry = await run(reply, (call) => call.read((state) => findEntry(node.replica, state, key)))
+        if (entry === null) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
+
+        reply.header('etag', tagOf(entry.revision))
+        return { toJSON: () => entry }
       })
       return reply
     },
   )
+}
 
+function addPutRoute(app: Routes, { node, run }: StoreHost): void {
   app.put(
     '/keys/*',
     {
@@ -94,10 +105,13 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
         summary: 'Sets the value of a key to the body. With ttlMs, the key expires',
         consumes: ['text/plain'],
         params: keyPath,
-        querystring: strict({ ttlMs: ttlMs.optional(), keepLease }).refine(hasOneLease, leaseRule),
-        body: value,
+        querystring: strict({ ttlMs: ttlMs.optional(), keepLease }).refine(
+          hasNoLeaseConflict,
+          leaseConflictMessage,
+        ),
+        body: rawBody,
         headers: idempotencyHeaders,
-        response: { 200: changed, 201: changed, ...failures },
+        response: { 200: writeResult, 201: writeResult, ...failures },
       },
       bodyLimit: requestBytesLimit,
       ...allow('client', { keys: '*' }),
@@ -105,15 +119,18 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
     async (request, reply) => {
       const { params, query, body } = request
       const key = params['*']
-      checkValue(node, body)
-      const ttlMs = query.keepLease ? 'keep' : (query.ttlMs ?? null)
-      const put = { ...readTarget(request), value: body, ttlMs } as const
+      checkValueSize(node, body)
+
+      const put = { ...parseTarget(request), value: body, ttlMs: toTtl(query) }
       const { revision, created } = await run(reply, ({ submit }) => submit.put(put))
+
       reply.code(created ? 201 : 200).header('etag', tagOf(revision))
       return { key, revision }
     },
   )
+}
 
+function addRenewRoute(app: Routes, { run }: StoreHost): void {
   app.patch(
     '/keys/*',
     {
@@ -122,7 +139,7 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
         params: keyPath,
         querystring: strict({ ttlMs }),
         headers: idempotencyHeaders,
-        response: { 200: changed.extend({ expiresAtMs }), ...failures },
+        response: { 200: writeResult.extend({ expiresAtMs }), ...failures },
       },
       ...allow('client', { keys: '*' }),
     },
@@ -130,12 +147,14 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
       const { params, query } = request
       const key = params['*']
       const result = await run(reply, ({ submit }) =>
-        submit.renew({ ...readTarget(request), ttlMs: query.ttlMs }),
+        submit.renew({ ...parseTarget(request), ttlMs: query.ttlMs }),
       )
       return reply.header('etag', tagOf(result.revision)).send({ key, ...result })
     },
   )
+}
 
+function addDeleteRoute(app: Routes, { run }: StoreHost): void {
   app.delete(
     '/keys/*',
     {
@@ -143,15 +162,14 @@ export function addKeyRoutes(app: Routes, { node, run }: StoreHost): void {
         summary: 'Deletes a key',
         params: keyPath,
         headers: idempotencyHeaders,
-        response: { 200: changed, ...failures },
+        response: { 200: writeResult, ...failures },
       },
       ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
-      return {
-        key: request.params['*'],
-        ...(await run(reply, ({ submit }) => submit.delete(readTarget(request)))),
-      }
+      const key = request.params['*']
+      const result = await run(reply, ({ submit }) => submit.delete(parseTarget(request)))
+      return { key, ...result }
     },
   )
 }

@@ -1,5 +1,6 @@
-// Schemas that the store's routes and operations share. Those with a title are also types of
-// `@quorate/client`. Keys and values are bytes, and appear as strings if they are UTF-8.
+// Schemas shared by the store's routes and operations. A schema with a title also becomes a type in
+// `@quorate/client`. Keys and values are bytes, which appear in JSON as plain strings if they are valid
+// UTF-8, and as base64 otherwise.
 
 import { pageOf } from '@quorate/server'
 import { condition, strict } from '@quorate/server/conventions'
@@ -8,29 +9,33 @@ import { importedRevisionMax } from '../machine/import.ts'
 import { ttlMsMax as leaseTtlMsMax } from '../machine/leases.ts'
 import { keyBytesMax } from '../machine/settings.ts'
 
+// Common fields
+
+const loneSurrogate = /\p{Cs}/u
+
+/** A string that can be converted to UTF-8 without loss. */
 const text = z
   .string()
-  .refine((given) => !/\p{Cs}/u.test(given), 'It must not contain half of a surrogate pair')
+  .refine((input) => !loneSurrogate.test(input), 'It must not contain half of a surrogate pair')
 
-const keySizeRule = `A key must have 1 to ${keyBytesMax} bytes`
-const isKeySize = (bytes: number): boolean => bytes > 0 && bytes <= keyBytesMax
+const isValidKeySize = (bytes: number): boolean => bytes > 0 && bytes <= keyBytesMax
+const keySizeMessage = `A key must have 1 to ${keyBytesMax} bytes`
 
-/** A key, wherever it occurs. It allows all that etcd's clients can write in UTF-8, even `..`. */
-export const key = text.refine((given) => isKeySize(Buffer.byteLength(given)), keySizeRule)
+/** Accepts every UTF-8 key that an etcd client can write, even `..`. */
+export const key = text.refine((input) => isValidKeySize(Buffer.byteLength(input)), keySizeMessage)
 
 export const prefix = text
-  .refine(
-    (given) => given === '' || isKeySize(Buffer.byteLength(given)),
-    `It must have at most ${keyBytesMax} bytes`,
-  )
+  .refine((input) => Buffer.byteLength(input) <= keyBytesMax, `It must have at most ${keyBytesMax} bytes`)
   .default('')
   .describe('Only keys that start with this string')
 
-/** One day. */
+/** The maximum TTL of a single put is one day. Leases from etcd clients may be longer. */
 export const ttlMsMax = 86_400_000
 
 export const revision = z.int().min(1)
+
 export const modRevision = z.number().describe('Revision of the store at which the change was made')
+
 export const expiresAtMs = z
   .number()
   .nullable()
@@ -52,18 +57,34 @@ const encoding = z
 
 const contentFields = { ...nameFields, value: z.string(), encoding }
 
-const isEncoded = ({ value, encoding }: { value: string; encoding?: 'base64' | undefined }): boolean =>
-  encoding === undefined || Buffer.from(value, encoding).toString(encoding) === value
-const encodingRule = 'The value must be in base64, as its encoding says'
+// Writes
+
+/** Checks base64 with a round trip, because `Buffer.from` silently skips invalid characters. */
+function matchesEncoding({ value, encoding }: { value: string; encoding?: 'base64' | undefined }): boolean {
+  return encoding === undefined || Buffer.from(value, encoding).toString(encoding) === value
+}
+
+const encodingMessage = 'The value must be in base64, as its encoding says'
 
 export const keyTarget = strict({ key, condition: condition.default('any') })
 
-export const keepLeaseMeaning = 'True: the key stays attached to its current lease'
+export const keepLeaseDescription = 'True: the key stays attached to its current lease'
 
-export const hasOneLease = (put: { ttlMs?: number | undefined; keepLease?: boolean | undefined }): boolean =>
-  put.ttlMs === undefined || !put.keepLease
+interface LeaseOptions {
+  readonly ttlMs?: number | undefined
+  readonly keepLease?: boolean | undefined
+}
 
-export const leaseRule = 'ttlMs and keepLease exclude each other. Give only one of them'
+/** Converts the lease options of a put to the `ttlMs` field of the machine's command. */
+export function toTtl({ ttlMs, keepLease }: LeaseOptions): number | null | 'keep' {
+  if (keepLease) return 'keep'
+  return ttlMs ?? null
+}
+
+export const hasNoLeaseConflict = ({ ttlMs, keepLease }: LeaseOptions): boolean =>
+  ttlMs === undefined || !keepLease
+
+export const leaseConflictMessage = 'ttlMs and keepLease exclude each other. Give only one of them'
 
 const ttlMs = z.int().min(1).max(ttlMsMax).describe('Time until the key expires, in milliseconds')
 
@@ -74,21 +95,25 @@ export const keyPut = strict({
   value: text,
   encoding,
   ttlMs: ttlMs.optional(),
-  keepLease: z.boolean().optional().describe(keepLeaseMeaning),
+  keepLease: z.boolean().optional().describe(keepLeaseDescription),
 })
-  .refine(isEncoded, encodingRule)
-  .refine(hasOneLease, leaseRule)
+  .refine(matchesEncoding, encodingMessage)
+  .refine(hasNoLeaseConflict, leaseConflictMessage)
 
-/** A key with its value, as in `putAll` and in the files of `quorate kv export`. */
+/** Prefers the exact bytes, because replacement characters can make `key` up to three times as long. */
+function measureKey({ key, keyBase64 }: { key: string; keyBase64?: string | undefined }): number {
+  return keyBase64 === undefined ? Buffer.byteLength(key) : Buffer.byteLength(keyBase64, 'base64')
+}
+
+/** A key with its value, as used by `putAll` and in the files that `quorate kv export` writes. */
 export const keyContent = strict({ ...contentFields, key: text, value: text })
-  .refine(
-    // Only the exact key counts, because replacement characters can make `key` three times as long.
-    ({ key, keyBase64 }) => isKeySize(Buffer.byteLength(keyBase64 ?? key, keyBase64 ? 'base64' : 'utf8')),
-    { path: ['key'], message: keySizeRule },
-  )
-  .refine(isEncoded, encodingRule)
+  .refine((content) => isValidKeySize(measureKey(content)), { path: ['key'], message: keySizeMessage })
+  .refine(matchesEncoding, encodingMessage)
   .meta({ title: 'KeyContent', description: 'A key with its value' })
 
+// Imports from etcd
+
+/** A string, because a 64-bit id does not fit into a JavaScript number. */
 const leaseId = z
   .string()
   .regex(/^-?[1-9]\d{0,18}$/)
@@ -108,6 +133,8 @@ export const importedLease = strict({
   id: leaseId,
   ttlMs: z.int().min(1).max(leaseTtlMsMax),
 }).meta({ title: 'ImportedLease', description: 'A lease as an etcd has it' })
+
+// Queries and watches
 
 export const keyValue = z
   .object({

@@ -1,4 +1,5 @@
-// The configuration store: its machine, and what clients may do with it.
+// Assembles the configuration store from its replicated machine and the three APIs that clients can use: the
+// JSON operations, the REST routes under `/keys`, and the etcd API.
 
 import { defineService } from '@quorate/server'
 import type { Routes } from '@quorate/server/http'
@@ -10,6 +11,7 @@ import { commands, queries, watches } from './operations.ts'
 import { monitorStore } from './problems.ts'
 import { addKeyRoutes } from './routes.ts'
 
+/** The HTTP status for each of the machine's rejections. */
 const statuses: Readonly<Record<RejectionCode, number>> = {
   'bad-request': 400,
   'revision-mismatch': 412,
@@ -31,20 +33,23 @@ const service = defineService({
   queries,
   watches,
   statuses,
+
   setup(node) {
     const keyValueStore = new KeyValueStore(node)
     node.defer(() => keyValueStore.watches.close())
     monitorStore(node)
     return keyValueStore
   },
+
   async routes(app, host) {
-    await app.register(async (plain: Routes) => addKeyRoutes(plain, host))
+    // The key routes replace the body parsers, so they need their own Fastify scope.
+    await app.register(async (scope: Routes) => addKeyRoutes(scope, host))
     await serveEtcd(app, host)
   },
 })
 
-/** Names the type, so that the compiler can write the declaration of a combination with this part. */
+/** A named type, which lets the compiler emit declarations for combined services that include the store. */
 export interface StoreService extends Readonly<typeof service> {}
 
-/** Runs the store with `serve`, or as the part `store` of `combineServices`. */
+/** The store as a service. Pass it to `serve`, or to `combineServices` under the name `store`. */
 export const storeService: StoreService = service

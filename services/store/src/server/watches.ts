@@ -1,8 +1,9 @@
-// Watches. Each reads the table of changes from its own revision on, and only when its client can take more.
-// So a slow client costs no memory, and misses nothing unless a compaction overtakes it.
+// Watches on ranges of keys. Each watch reads the table of changes from its own revision on, and only when
+// its client is ready for more. A slow client therefore costs no memory, and misses nothing unless a
+// compaction overtakes it.
 //
-// A watch that has read everything is idle. It waits for a change of its ranges in the tables of keys, as any
-// call that has read them does. So the changes of other keys cost it nothing.
+// A watch that has read everything becomes *idle*. It then uses a *wait*, the server's mechanism for waking a
+// call when the rows that it has read change, so changes to other keys cost it nothing.
 
 import type { ServiceNode } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
@@ -10,7 +11,6 @@ import type { store } from '../machine/machine.ts'
 import { type KeyValue, readPrevious, toVersion, type Version } from '../machine/reads.ts'
 import {
   contains,
-  type Key,
   type KeyRange,
   type KeyWrite,
   type Position,
@@ -23,56 +23,66 @@ import {
 /** A put, or a deletion if `value` is `null`. */
 export interface KeyEvent extends Version {
   /**
-   * The key before the change; `undefined` if it did not exist, was compacted, or the watch has not asked for
-   * it.
+   * The key's previous version; `undefined` if there was none, it was compacted, or it was not requested.
    */
   readonly before: KeyValue | undefined
 }
 
 export interface WatchOptions {
   readonly ranges: readonly KeyRange[]
+
   /** First revision to report. It may lie in the future. */
   readonly from: number
+
   readonly withPrevious?: boolean
+
   /** Kinds of events to leave out. */
   readonly skips?: { readonly puts?: boolean; readonly deletions?: boolean }
-  /** Called when `next` has something new. It must not call `next` itself synchronously. */
+
+  /** Called when `next` has something new. It must not call `next` synchronously. */
   wake(): void
 }
 
-export type WatchNews =
+export type WatchUpdate =
   /**
-   * All events of one or more revisions, in order. After a fragment, the next events belong to the same
-   * revision.
+   * The events of one or more whole revisions, in order. A *fragment* contains only part of a revision, which
+   * continues in the next update.
    */
   | { readonly type: 'events'; readonly events: readonly KeyEvent[]; readonly isFragment: boolean }
-  /** The watch has ended, because it needs revisions below `compacted`. */
+  /** The watch is closed, because it needs revisions below `compacted`. */
   | { readonly type: 'compacted'; readonly compacted: number }
 
-/** Changes that are read in one go. A revision is never split. */
-const readMax = 2_000
+/** Once a batch has scanned this many changes or collected this many bytes, it starts no further revision. */
+const batchLimits = { changes: 2_000, bytes: 64 * 1024 }
 
-/** Bytes after which `next` takes no further revision. */
-const batchBytes = 64 * 1024
+/** Bytes that each version counts toward `batchLimits`, on top of its key and value. */
+const batchOverheadBytes = 50
 
 type Node = Pick<ServiceNode<typeof store>, 'replica' | 'waits'>
 
-/** The idle watches with equal ranges. They share a wait, because thousands may follow one key. */
+/**
+ * Idle watches with identical ranges. They share one wait, because thousands may be watching the same key.
+ */
 export interface IdleGroup {
   readonly id: string
   readonly watches: Set<Watch>
-  /** `null` if they wait for the next `state` of `Watches`, whatever changes. */
+
+  /** `null` for the group that is woken by every new state, no matter what has changed. */
   readonly wait: ReturnType<Node['waits']['track']>['wait'] | null
 }
 
 /** Id of the group without a wait. */
-const anyChange = ''
+const anyChangeId = ''
 
+/** Provides a node's watches with the latest state, and wakes them when they are idle. */
 export class Watches {
+  /** Unsubscribes from the replica. */
   readonly close: () => void
+
   readonly #node: Node
-  readonly #idle = new Map<string, IdleGroup>()
-  /** `undefined` until the replica has had a state. */
+  readonly #idleGroups = new Map<string, IdleGroup>()
+
+  /** `undefined` until the replica has its first state. */
   #state: StoreState | undefined
 
   constructor(node: Node) {
@@ -85,7 +95,7 @@ export class Watches {
   }
 
   /**
-   * The state from which watches read. Unlike the replica's, it stays readable while the replica starts over.
+   * The state that watches read. Unlike `replica.state`, it remains readable while the replica starts over.
    */
   get state(): StoreState {
     return this.#state ?? this.#node.replica.state
@@ -95,188 +105,267 @@ export class Watches {
     return new Watch(this, options)
   }
 
-  /** Only `Watch` calls this, when it has read all of `state`. */
-  join(watch: Watch, rangesId: string, ranges: readonly KeyRange[]): IdleGroup {
-    // A wait would miss the changes between the two states.
+  /** Called only by a `Watch`, once it has read all of `state`. */
+  joinIdleGroup(watch: Watch, rangesId: string, ranges: readonly KeyRange[]): IdleGroup {
+    // A wait starts from the replica's state. If ours is a different one, the wait would miss the changes in
+    // between, so the watch has to wake at the next state instead.
     const { replica } = this.#node
-    const id = replica.hasState && replica.state === this.#state ? rangesId : anyChange
-    const known = this.#idle.get(id)
-    const group = known === undefined || known.wait?.isOver ? this.#createGroup(id, ranges) : known
+    const isInSync = replica.hasState && replica.state === this.#state
+    const id = isInSync ? rangesId : anyChangeId
+
+    let group = this.#idleGroups.get(id)
+    if (group === undefined || group.wait?.isOver) group = this.#addGroup(id, ranges)
     group.watches.add(watch)
     return group
   }
 
-  /** Only `Watch` calls this. */
-  leave(watch: Watch, group: IdleGroup): void {
+  /** Called only by a `Watch`, when it wakes or closes. */
+  leaveIdleGroup(watch: Watch, group: IdleGroup): void {
     group.watches.delete(watch)
     if (group.watches.size > 0) return
+
     group.wait?.cancel()
-    if (this.#idle.get(group.id) === group) this.#idle.delete(group.id)
+    // If the wait is over, a new group may already have taken this id.
+    if (this.#idleGroups.get(group.id) === group) this.#idleGroups.delete(group.id)
   }
 
-  #createGroup(id: string, ranges: readonly KeyRange[]): IdleGroup {
-    // A key that is put and then deleted leaves a trace only in `deleted`.
-    const read = ({ keys, deleted }: StoreState): void => {
-      for (const range of ranges) for (const table of [keys, deleted]) table.range(toBounds(range))
+  #addGroup(id: string, ranges: readonly KeyRange[]): IdleGroup {
+    // The results are unused, because merely reading the ranges registers them with the wait. Both tables are
+    // needed, since a key that is created and deleted again leaves a trace only in `deleted`.
+    const readRanges = ({ keys, deleted }: StoreState): void => {
+      for (const range of ranges) {
+        keys.range(toBounds(range))
+        deleted.range(toBounds(range))
+      }
     }
-    const wait = id === anyChange ? null : this.#node.waits.track(read, () => this.#wake(group)).wait
+
+    const wait =
+      id === anyChangeId ? null : this.#node.waits.track(readRanges, () => this.#onWaitOver(group)).wait
     const group = { id, watches: new Set<Watch>(), wait }
-    this.#idle.set(id, group)
+    this.#idleGroups.set(id, group)
     return group
   }
 
-  /**
-   * The watches skip the revisions that did not concern them. Otherwise, a compaction of these would cancel
-   * them.
-   */
-  #wake({ watches, wait }: IdleGroup): void {
-    const unchanged = wait === null ? undefined : this.#node.replica.history.at(wait.index)
-    for (const watch of [...watches]) watch.wakeAfter(unchanged?.revision ?? 0)
+  #onWaitOver(group: IdleGroup): void {
+    // The watches skip the revisions that did not affect their ranges. Otherwise, a compaction of those
+    // revisions would cancel them.
+    const unaffectedState = group.wait === null ? undefined : this.#node.replica.history.at(group.wait.index)
+    wakeGroup(group, unaffectedState?.revision)
   }
 
   #advance(state: StoreState): void {
-    // After an import, a force or a restore, each watch must find that it was compacted, even if its keys are
-    // unchanged.
     const hasJumped = state.intact > this.state.revision + 1
     this.#state = state
-    const groups = hasJumped ? [...this.#idle.values()] : [this.#idle.get(anyChange)]
-    for (const group of groups) for (const watch of [...(group?.watches ?? [])]) watch.wakeAfter(0)
+
+    // After an import, a force or a restore, every watch must discover that it was compacted, even if its
+    // keys are unchanged.
+    if (hasJumped) {
+      for (const group of [...this.#idleGroups.values()]) wakeGroup(group)
+      return
+    }
+
+    const anyChangeGroup = this.#idleGroups.get(anyChangeId)
+    if (anyChangeGroup !== undefined) wakeGroup(anyChangeGroup)
   }
 }
 
+function wakeGroup({ watches }: IdleGroup, lastSkippedRevision = 0): void {
+  // Iterate over a copy, because each watch leaves the group as it wakes.
+  for (const watch of [...watches]) watch.wakeAfter(lastSkippedRevision)
+}
+
+/** A cursor into the history. It alternates between reading and being idle until it is closed. */
 export class Watch {
   readonly #watches: Watches
   readonly #options: WatchOptions
   readonly #rangesId: string
-  /** The store's `compacted` when the watch started. */
-  readonly #compacted: number
-  /** Next revision to read. It stays behind while the watch is idle. */
-  #next: number
-  /** After a fragment, the first change of `#next` that is unread. */
-  #within: Position | null = null
-  #status: 'reading' | IdleGroup | 'closed' = 'reading'
+  readonly #compactedAtStart: number
 
-  /** Only `Watches` calls this. */
+  /** The next revision to read. It is not updated while the watch is idle. */
+  #nextRevision: number
+
+  /** After a fragment, the first unread change of `#nextRevision`; otherwise `null`. */
+  #resumePosition: Position | null = null
+
+  /** The group in which the watch waits while it is idle; otherwise `null`. */
+  #idleGroup: IdleGroup | null = null
+
+  #isClosed = false
+
+  /** Use `Watches.open` instead. */
   constructor(watches: Watches, options: WatchOptions) {
     this.#watches = watches
     this.#options = options
     this.#rangesId = JSON.stringify(options.ranges)
-    this.#compacted = watches.state.compacted
-    this.#next = options.from
+    this.#compactedAtStart = watches.state.compacted
+    this.#nextRevision = options.from
   }
 
   /**
-   * The store's revision if `next` has returned all events up to it; otherwise `null`. Only then may the
-   * client be told of progress.
+   * The store's revision if `next` has returned all events up to it, which makes it safe to report to the
+   * client as progress; otherwise `null`.
    */
   get progress(): number | null {
-    const isIdle = typeof this.#status === 'object' && this.#status.wait?.isOver !== true
-    return isIdle ? this.#watches.state.revision : null
+    const isCaughtUp = this.#idleGroup !== null && !this.#idleGroup.wait?.isOver
+    return isCaughtUp ? this.#watches.state.revision : null
   }
 
   /**
-   * Returns the next events; `null` if there are none at present. Call it again after each result, and after
-   * each call of `wake`. Call it once at the start.
+   * Returns the next update, or `null` if there is none for now. Call it once at the start, and again after
+   * each update and each call of `wake`.
    *
-   * @param bytesMax a larger revision is returned in fragments, each with at least one event. See
-   * `sizeOfChange`
+   * @param bytesMax a revision larger than this, as measured by `sizeOfChange`, is split into fragments of at
+   * least one event each
    */
-  next(bytesMax = Number.POSITIVE_INFINITY): WatchNews | null {
-    if (this.#status !== 'reading') return null
+  next(bytesMax = Number.POSITIVE_INFINITY): WatchUpdate | null {
+    if (this.#isClosed || this.#idleGroup !== null) return null
     const { state } = this.#watches
-    // A watch that already runs continues until the sweep, so that it survives a compaction of its own latest
-    // events.
-    const oldest = Math.max(this.#compacted, state.intact)
-    if (this.#next < oldest) {
+
+    // A running watch may read compacted revisions until they are actually dropped, so that it survives a
+    // compaction of its own latest events.
+    const oldestRevision = Math.max(this.#compactedAtStart, state.intact)
+    if (this.#nextRevision < oldestRevision) {
       this.close()
       return { type: 'compacted', compacted: state.compacted }
     }
-    const events = this.#read(state, oldest, bytesMax)
-    if (this.#next > state.revision) {
-      this.#status = this.#watches.join(this, this.#rangesId, this.#options.ranges)
-    } else if (events.length === 0) setImmediate(this.#options.wake)
-    return events.length === 0 ? null : { type: 'events', events, isFragment: this.#within !== null }
+
+    const events = this.#readBatch(new EventBatch(state, this.#options, oldestRevision, bytesMax), state)
+    if (this.#nextRevision > state.revision) {
+      this.#idleGroup = this.#watches.joinIdleGroup(this, this.#rangesId, this.#options.ranges)
+    } else if (events.length === 0) {
+      // There is more to scan, but the caller will not ask again after `null` unless we wake it.
+      setImmediate(this.#options.wake)
+    }
+
+    if (events.length === 0) return null
+    return { type: 'events', events, isFragment: this.#resumePosition !== null }
   }
 
   close(): void {
-    this.#setStatus('closed')
-  }
-
-  #concerns(key: Key): boolean {
-    return this.#options.ranges.some((range) => contains(range, key))
+    this.#stopIdling()
+    this.#isClosed = true
   }
 
   /**
-   * Only `Watches` calls this. No revision since the watch became idle concerns it, up to and including this
-   * one.
+   * Wakes an idle watch. `Watches` guarantees that nothing up to and including `revision` has affected it.
    */
   wakeAfter(revision: number): void {
-    if (typeof this.#status !== 'object') return
-    this.#next = Math.max(this.#next, revision + 1)
-    this.#setStatus('reading')
+    if (this.#idleGroup === null) return
+
+    this.#nextRevision = Math.max(this.#nextRevision, revision + 1)
+    this.#stopIdling()
     this.#options.wake()
   }
 
-  #read(state: StoreState, oldest: number, bytesMax: number): KeyEvent[] {
-    const { withPrevious, skips } = this.#options
-    const from = this.#within ?? positionAt(this.#next)
-    const befores = new Map<Position, KeyValue | undefined>()
-    const events: KeyEvent[] = []
-    /** Number of events before those of the current revision. */
-    let complete = 0
-    const totals = { changes: 0, bytes: 0, memory: 0 }
-    this.#within = null
+  /** Fills the batch, and advances the cursor past the events that it returns. */
+  #readBatch(batch: EventBatch, state: StoreState): KeyEvent[] {
+    const from = this.#resumePosition ?? positionAt(this.#nextRevision)
+    this.#resumePosition = null
+    let eventsOfEarlierRevisions = 0
+
     for (const [position, change] of state.changes.range({ from })) {
-      const modRevision = revisionAt(position)
-      const isFirst = modRevision > this.#next
-      this.#next = modRevision
-      if (isFirst && (totals.changes >= readMax || totals.bytes >= batchBytes)) return events
-      if (isFirst) complete = events.length
-      totals.changes += 1
-      if (!this.#concerns(change.key) || (change.value === null ? skips?.deletions : skips?.puts)) continue
-      // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the
-      // key first.
-      const hasPrevious = withPrevious && modRevision > oldest && change.createRevision !== modRevision
-      const before = hasPrevious ? readBefore(state, change, position, befores) : undefined
-      totals.memory += sizeOfChange(change) + (before === undefined ? 0 : sizeOfChange(before))
-      if (totals.memory > bytesMax && events.length > 0) {
-        if (complete > 0) return events.slice(0, complete)
-        this.#within = position
-        return events
+      const revision = revisionAt(position)
+      const startsRevision = revision > this.#nextRevision
+      this.#nextRevision = revision
+      if (startsRevision) {
+        if (batch.isLargeEnough) return batch.events
+        eventsOfEarlierRevisions = batch.events.length
       }
-      events.push(Object.assign(toVersion(change, position), { before }))
-      totals.bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
+
+      const outcome = batch.add(change, position, revision)
+      if (outcome === 'no-room') {
+        // Leave the whole revision to the next batch if possible, and split it only as a last resort.
+        if (eventsOfEarlierRevisions > 0) return batch.events.slice(0, eventsOfEarlierRevisions)
+        this.#resumePosition = position
+        return batch.events
+      }
     }
-    this.#next = Math.max(this.#next, state.revision + 1)
-    return events
+
+    this.#nextRevision = Math.max(this.#nextRevision, state.revision + 1)
+    return batch.events
   }
 
-  #setStatus(status: 'reading' | 'closed'): void {
-    if (typeof this.#status === 'object') this.#watches.leave(this, this.#status)
-    this.#status = status
+  #stopIdling(): void {
+    if (this.#idleGroup !== null) this.#watches.leaveIdleGroup(this, this.#idleGroup)
+    this.#idleGroup = null
   }
 }
 
-/**
- * Returns a key as it was before the revision of a change.
- *
- * @param known the results so far. A transaction can put one key thousands of times
- */
-function readBefore(
-  state: StoreState,
-  change: KeyWrite,
-  position: Position,
-  known: Map<Position, KeyValue | undefined>,
-): KeyValue | undefined {
-  const start = positionAt(revisionAt(position))
-  let first = change
-  while (first.previous !== null && first.previous >= start && !known.has(first.previous)) {
-    first = state.changes.get(first.previous) as KeyWrite
+/** Turns consecutive changes into the events of one update, and tracks their size. */
+class EventBatch {
+  readonly events: KeyEvent[] = []
+  readonly #state: StoreState
+  readonly #options: WatchOptions
+  readonly #oldestRevision: number
+
+  /** Caches `#readBefore`, because a transaction can put the same key thousands of times. */
+  readonly #versionsBefore = new Map<Position, KeyValue | undefined>()
+
+  #scannedChanges = 0
+  #batchBytes = 0
+
+  /** The unused part of the caller's hard limit. */
+  #responseBytesLeft: number
+
+  constructor(state: StoreState, options: WatchOptions, oldestRevision: number, responseBytesMax: number) {
+    this.#state = state
+    this.#options = options
+    this.#oldestRevision = oldestRevision
+    this.#responseBytesLeft = responseBytesMax
   }
-  const { previous } = first
-  const before = previous !== null && previous >= start ? known.get(previous) : readPrevious(state, first)
-  known.set(position, before)
-  return before
+
+  get isLargeEnough(): boolean {
+    return this.#scannedChanges >= batchLimits.changes || this.#batchBytes >= batchLimits.bytes
+  }
+
+  /** Adds the event for a change, if the watch wants it. There is always room for the first event. */
+  add(change: KeyWrite, position: Position, revision: number): 'added' | 'skipped' | 'no-room' {
+    this.#scannedChanges += 1
+    if (!this.#isWanted(change)) return 'skipped'
+
+    // As in etcd, a put that creates a key has no previous value, even if its transaction deleted the key
+    // first.
+    const hasPrevious = revision > this.#oldestRevision && change.createRevision !== revision
+    const before = this.#options.withPrevious && hasPrevious ? this.#readBefore(change, position) : undefined
+
+    this.#responseBytesLeft -= sizeOfChange(change)
+    if (before !== undefined) this.#responseBytesLeft -= sizeOfChange(before)
+    if (this.#responseBytesLeft < 0 && this.events.length > 0) return 'no-room'
+
+    this.events.push(Object.assign(toVersion(change, position), { before }))
+    this.#batchBytes += sizeInBatch(change)
+    if (before !== undefined) this.#batchBytes += sizeInBatch(before)
+    return 'added'
+  }
+
+  #isWanted({ key, value }: KeyWrite): boolean {
+    const { ranges, skips } = this.#options
+    const isSkipped = value === null ? skips?.deletions : skips?.puts
+    return !isSkipped && ranges.some((range) => contains(range, key))
+  }
+
+  /** Returns a key as it was before the whole revision to which a change belongs. */
+  #readBefore(change: KeyWrite, position: Position): KeyValue | undefined {
+    const revisionStart = positionAt(revisionAt(position))
+    const cache = this.#versionsBefore
+
+    // Walk back until we leave the revision, or reach a change whose result we already know.
+    let earliest = change
+    while (
+      earliest.previous !== null &&
+      earliest.previous >= revisionStart &&
+      !cache.has(earliest.previous)
+    ) {
+      earliest = this.#state.changes.get(earliest.previous) as KeyWrite
+    }
+
+    const { previous } = earliest
+    const isCached = previous !== null && previous >= revisionStart
+    const before = isCached ? cache.get(previous) : readPrevious(this.#state, earliest)
+    cache.set(position, before)
+    return before
+  }
 }
 
-const sizeOf = ({ key, value }: KeyWrite): number => 50 + key.length + (value?.length ?? 0)
+const sizeInBatch = ({ key, value }: KeyWrite): number =>
+  batchOverheadBytes + key.length + (value?.length ?? 0)

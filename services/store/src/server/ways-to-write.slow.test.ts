@@ -17,6 +17,7 @@ import { storeService } from './service.ts'
 
 interface Way {
   readonly name: string
+
   /** Returns the first response as a string. `value` is that of the key, if the call has one. */
   send(token: string, value: string): Promise<string>
 }
