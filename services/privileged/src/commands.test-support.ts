@@ -6,8 +6,10 @@ import type { Exit, Launcher, LaunchOptions } from './index.ts'
 export interface Launched {
   readonly ended: Promise<Exit>
   output(): string
+
   /** Waits for the first line of the output, and returns its number. */
   pid(): Promise<number>
+
   lose(): void
 }
 

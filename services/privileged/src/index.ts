@@ -1,3 +1,6 @@
+// Clients for the two helper processes that may run as root: the launcher, which runs the commands of jobs,
+// and the editor, which changes Corosync's node list.
+
 export { CommandLost, type Exit, type LaunchOptions } from './connection.ts'
 export {
   type Launcher,

@@ -1,4 +1,6 @@
-// The two ways to reach a launcher: start one as a child, or connect to the privileged process.
+// A *launcher* is a separate process that starts the commands of jobs and kills them in time (see
+// program.ts). There are two ways to get one: `ownLauncher` spawns it as a child with our own privileges,
+// while `PrivilegedLauncher` connects to a launcher that runs as root and can switch to other users.
 
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
@@ -8,23 +10,27 @@ import { startPerl, systemCalls } from '@quorate/lease/process/internal'
 import { CommandLost, Connection, type Exit, type LaunchOptions } from './connection.ts'
 import { launcherProgram } from './program.ts'
 
-/** Starts commands, and ends them before their leases expire. */
+/** Starts commands, and kills them before their leases expire. */
 export interface Launcher {
-  /** Users that commands can run as at present. The first is the default. */
+  /** The users that commands can currently run as. The first is the default. */
   readonly users: readonly string[]
 
   /**
-   * Runs a command. Resolves when all of its processes have ended, including those in the background. If it
-   * cannot be executed, its output says why, and its exit code is 126.
+   * Runs a command, and resolves when all its processes have exited, including those in the background. A
+   * command that cannot be executed exits with code 126, and its output gives the reason.
    *
-   * @throws {CommandLost} the lease was extended too late, or the launcher has ended
-   * @throws {Error} the user is not permitted, or no process can be started
-   * @throws the reason of the lease's signal, if that has fired before the start
+   * @throws {CommandLost} if the lease was extended too late, or the launcher has exited
+   * @throws {Error} if the user is not permitted, or no process can be started
+   * @throws the abort reason if the lease's signal fired before the command started
    */
   launch(command: readonly string[], options: LaunchOptions): Promise<Exit>
 }
 
-/** Returns the text of the launcher for this host. @throws {Error} the platform is not supported */
+/**
+ * Returns the launcher's Perl source for this host's architecture.
+ *
+ * @throws {Error} if the platform is not supported
+ */
 export function programForThisHost(): string {
   if (systemCalls === undefined) {
     throw new Error(`Commands can only run on Linux (got ${process.platform} on ${process.arch})`)
@@ -33,6 +39,7 @@ export function programForThisHost(): string {
 }
 
 class OwnLauncher implements Launcher {
+  /** `undefined` while no child is running or starting, in which case the next command spawns one. */
   #connection: Promise<Connection> | undefined
 
   get users(): readonly string[] {
@@ -49,21 +56,24 @@ class OwnLauncher implements Launcher {
       this.#connection = undefined
       throw new Error(`Cannot start the process that starts commands: ${error.message}`)
     })
-    return (await this.#connection).launch(command, options)
+
+    const connection = await this.#connection
+    return connection.launch(command, options)
   }
 
   async #start(): Promise<Connection> {
     const child = startPerl(programForThisHost())
     await once(child, 'spawn')
+
     child.stdout?.on('close', () => {
       this.#connection = undefined
     })
-    return new Connection(child.stdout as Socket, child.stdin as Writable, () => {})
+    return new Connection(child.stdout as Socket, child.stdin as Writable)
   }
 }
 
 /**
- * Runs commands as the user of this process. Its launcher is a child, which starts with the first command.
+ * Runs commands as the user of this process. The launcher is spawned when the first command needs it.
  */
 export const ownLauncher: Launcher = new OwnLauncher()
 
@@ -71,22 +81,25 @@ export interface PrivilegedOptions {
   /** Called when `users` has changed. */
   readonly onChange: () => void
 
-  /** Called with the reason when the privileged process cannot be reached, once for each outage. */
+  /** Called with the reason when the privileged process cannot be reached, once per outage. */
   readonly onOutage: (reason: string) => void
 }
 
-/** Time between two attempts to connect, in milliseconds. */
-const reconnectMs = 1_000
+const reconnectDelayMs = 1_000
 
 /**
- * Lets the privileged process run commands. While it cannot be reached, there are no users, and no commands
- * run. The connection lasts until this process ends, but keeps it alive only while commands run.
+ * Runs commands through the privileged process. While that process is unreachable, `users` is empty and no
+ * commands run. The connection is never closed, but it keeps this process alive only while commands are
+ * running.
  */
 export class PrivilegedLauncher implements Launcher {
   users: readonly string[] = []
   readonly #path: string
   readonly #options: PrivilegedOptions
+
+  /** Set from the moment the privileged process announces its users until the socket closes. */
   #connection: Connection | undefined
+
   #isOutageReported = false
 
   /** @param path socket of the privileged process */
@@ -107,15 +120,11 @@ export class PrivilegedLauncher implements Launcher {
     socket.on('error', ({ message }) => {
       reason = message
     })
-    // This listener precedes that of the connection. So the users are gone before a lost command can be
-    // repeated.
-    socket.on('close', () => {
-      this.#connection = undefined
-      this.#setUsers([])
-      if (!this.#isOutageReported) this.#options.onOutage(reason)
-      this.#isOutageReported = true
-      setTimeout(() => this.#connect(), reconnectMs).unref()
-    })
+
+    // This listener must be added before the connection adds its own, so that the users are cleared before
+    // anybody can retry a lost command.
+    socket.on('close', () => this.#onDisconnect(reason))
+
     const connection = new Connection(socket, socket, (users) => {
       this.#connection = connection
       this.#isOutageReported = false
@@ -123,8 +132,20 @@ export class PrivilegedLauncher implements Launcher {
     })
   }
 
+  #onDisconnect(reason: string): void {
+    this.#connection = undefined
+    this.#setUsers([])
+
+    if (!this.#isOutageReported) this.#options.onOutage(reason)
+    this.#isOutageReported = true
+
+    setTimeout(() => this.#connect(), reconnectDelayMs).unref()
+  }
+
   #setUsers(users: readonly string[]): void {
-    if (`${users}` === `${this.users}`) return
+    const isUnchanged = users.join() === this.users.join()
+    if (isUnchanged) return
+
     this.users = users
     this.#options.onChange()
   }

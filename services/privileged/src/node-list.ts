@@ -1,51 +1,60 @@
-// The service's side of a connection to the editor of the node list. node-list.pl describes the requests.
+// The client for the *editor*, a small process that runs as root and changes the node list in corosync.conf
+// on the service's behalf. Each connection carries one request. node-list.pl describes the protocol.
 
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 
-/** The editor changes only a corosync.conf that has a line which starts with this text. */
+/** The editor changes corosync.conf only if one of its lines starts with this marker. */
 export const managedMark = '# Managed by "quorate cluster"'
 
 /** An entry of Corosync's node list. */
 export interface NodeEntry {
   /** From 1 to 65,535. */
   readonly nodeid: number
+
   readonly name: string
+
   /** The IP address of each link, in lower case. */
   readonly addresses: readonly string[]
 }
 
-/** Changes of a node list. Applying them twice does no harm. */
+/** Changes to the node list. Applying them is idempotent. */
 export interface NodeListChanges {
   readonly added: readonly NodeEntry[]
-  /** Node ids. */
+
+  /** Ids of the nodes to remove. */
   readonly removed: readonly number[]
 }
 
 /**
- * Lets the editor change the node list in corosync.conf. Corosync reads the file only at its next reload.
+ * Asks the editor to change the node list in corosync.conf. The change takes effect when Corosync next
+ * reloads the file.
  *
  * @param socket path of the editor's socket
- * @throws {Error} the editor cannot be reached, or has rejected. The file then stays as it was
+ * @throws {Error} if the editor is unreachable or rejects the request, in which case the file is unchanged
  */
-export const editNodeList = (socket: string, { added, removed }: NodeListChanges): Promise<void> =>
-  ask(socket, [
-    ...removed.map((nodeid) => `remove ${nodeid}`),
-    ...added.map(({ nodeid, name, addresses }) => `add ${nodeid} ${name} ${addresses.join(' ')}`),
-  ])
+export function editNodeList(socket: string, { added, removed }: NodeListChanges): Promise<void> {
+  const removals = removed.map((nodeid) => `remove ${nodeid}`)
+  const additions = added.map(({ nodeid, name, addresses }) => `add ${nodeid} ${name} ${addresses.join(' ')}`)
+  return sendRequest(socket, [...removals, ...additions])
+}
 
 /**
- * Takes this host out of its cluster. The editor responds only after the service has ended.
+ * Takes this host out of its cluster. The editor responds only after it has stopped the service.
  *
- * @param signal ends the wait for the response, but not the editor's work
- * @throws {Error} as `editNodeList`
+ * @param signal cancels the wait for the response, but not the editor's work
+ * @throws {Error} if the editor is unreachable or rejects the request
  */
-export const leaveCluster = (socket: string, signal?: AbortSignal): Promise<void> =>
-  ask(socket, ['leave'], signal)
+export function leaveCluster(socket: string, signal?: AbortSignal): Promise<void> {
+  return sendRequest(socket, ['leave'], signal)
+}
 
-async function ask(path: string, lines: readonly string[], signal?: AbortSignal): Promise<void> {
+async function sendRequest(path: string, lines: readonly string[], signal?: AbortSignal): Promise<void> {
+  // The editor reads until the end of its input, so we close our half of the connection before it responds.
   const socket = connect({ path, allowHalfOpen: true, ...(signal && { signal }) })
   socket.end(lines.map((line) => `${line}\n`).join(''))
-  const result = (await text(socket)).trim()
-  if (result !== 'ok') throw new Error(result || 'The editor of the node list has exited without a response')
+
+  const response = (await text(socket)).trim()
+  if (response === '') throw new Error('The editor of the node list has exited without a response')
+  if (response !== 'ok') throw new Error(response)
 }
