@@ -11,7 +11,7 @@ export {
   rpcCodes,
   type StreamItem,
 } from './adapters/grpc/calls.ts'
-export { allowRpc, beginHttpCall } from './adapters/grpc/over-http.ts'
+export { allowRpc, startHttpCall } from './adapters/grpc/over-http.ts'
 export { listen } from './adapters/http/listen.ts'
 export { openOperatorSocket } from './adapters/http/operator-socket.ts'
 export { findCa } from './adapters/tls/ca.ts'

@@ -274,7 +274,7 @@ class ContenderQueues {
 
     try {
       for (;;) {
-        const hasUpdate = await this.#call.inTurn(() => watch.next() !== null)
+        const hasUpdate = await this.#call.schedule(() => watch.next() !== null)
         if (hasUpdate) return
         await this.#wakeup.wait()
       }
@@ -285,7 +285,7 @@ class ContenderQueues {
 
   async #read(query: RangeQuery): Promise<RangeAtRevision> {
     const read = () => this.#etcd.store.transact(this.#call, singleStep({ type: 'range', ...query }))
-    const { results, revision } = await this.#call.inTurn(read)
+    const { results, revision } = await this.#call.schedule(read)
     return { ...(results[0] as RangeResult), revision }
   }
 

@@ -6,7 +6,7 @@
 import { Readable } from 'node:stream'
 import { RequestError } from '@quorate/server'
 import { allow, type Routes } from '@quorate/server/http'
-import { allowRpc, beginHttpCall, measureJson, RpcError } from '@quorate/server/internal'
+import { allowRpc, measureJson, RpcError, startHttpCall } from '@quorate/server/internal'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit, type Settings } from '../machine/settings.ts'
@@ -105,7 +105,7 @@ async function respond(
   const body = `${request.body ?? ''}`
   const messages = parseBody(body, method, node.state.settings)
   const size = measureJson(body)
-  const call = beginHttpCall(rpc, method, reply)
+  const call = startHttpCall(rpc, method, reply)
 
   if ('stream' in method) {
     const lines = new JsonLines()

@@ -9,7 +9,7 @@ import type { RpcCall } from '@quorate/server/internal'
  * makes the next `wait` return immediately. Several notifications count as one.
  */
 export class Wakeup {
-  readonly #call: Pick<RpcCall, 'inTurn'>
+  readonly #call: Pick<RpcCall, 'schedule'>
   readonly #signal: AbortSignal
   #isNotified = false
 
@@ -17,7 +17,7 @@ export class Wakeup {
   #resume: (() => void) | null = null
 
   /** Registers the call as one of its client's streams, and throws if `call.hold` denies that. */
-  constructor(call: Pick<RpcCall, 'hold' | 'inTurn'>) {
+  constructor(call: Pick<RpcCall, 'hold' | 'schedule'>) {
     this.#call = call
     this.#signal = call.hold()
     this.#signal.addEventListener('abort', this.notify, { once: true })
@@ -29,7 +29,7 @@ export class Wakeup {
     this.#resume = null
 
     // Resume through the server's scheduler, which shares the node's time fairly between clients.
-    if (resume !== null) void this.#call.inTurn(resume)
+    if (resume !== null) void this.#call.schedule(resume)
   }
 
   /** @throws the abort reason if the call was cancelled */

@@ -90,7 +90,7 @@ export interface RpcCall<M extends Machine = Machine> {
   hold(): AbortSignal
 
   /** Runs a task in the client's turn. Use it for all work after an `await`. */
-  inTurn<Result>(task: () => Result): Result | Promise<Result>
+  schedule<Result>(task: () => Result): Result | Promise<Result>
 
   /**
    * Reserves additional memory for the call until the returned function is called.
@@ -291,7 +291,7 @@ export class AdmittedCall implements RpcCall, Sender {
     return this.#holdSignal
   }
 
-  inTurn<Result>(task: () => Result, stage: Stage = 'begin'): Result | Promise<Result> {
+  schedule<Result>(task: () => Result, stage: Stage = 'begin'): Result | Promise<Result> {
     return this.#rpc.options.scheduler.call(this.#peer.client, stage, task)
   }
 
@@ -353,10 +353,10 @@ export class AdmittedCall implements RpcCall, Sender {
       releaseOnClose?.()
 
       while (!this.#peer.isClosed) {
-        const { done, value } = await this.inTurn(() => items.next())
+        const { done, value } = await this.schedule(() => items.next())
         if (done) return
 
-        await this.inTurn(() => (this.#peer.isClosed ? null : sendItem(value)), 'encode')
+        await this.schedule(() => (this.#peer.isClosed ? null : sendItem(value)), 'encode')
       }
       throw cancelledError()
     } catch (error) {

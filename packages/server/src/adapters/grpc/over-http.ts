@@ -13,7 +13,7 @@ export const allowRpc = (method: RpcRule): { readonly config: FastifyContextConf
 /**
  * Turns a request to a route with `allowRpc` into an RPC call. This clears `request.body`, so read it first.
  */
-export function beginHttpCall(rpc: RpcHost, method: RpcRule, reply: FastifyReply): AdmittedCall {
+export function startHttpCall(rpc: RpcHost, method: RpcRule, reply: FastifyReply): AdmittedCall {
   const { request } = reply
   const peer = new HttpPeer(reply)
 
