@@ -30,14 +30,14 @@ const toPaths = (subjects: readonly Subject[]): string =>
 test('each problem has a link, unless the page has no place for it', () => {
   const reporting = sources.filter((text) => /\bhint[:,]/.test(text))
   const codes = [
-    ...findAll(reporting, /(?:code: |own\(|describeJob\()\s*'([a-z-]+)'/g),
+    ...findAll(reporting, /(?:code: |describeJob\()\s*'([a-z-]+)'/g),
     ...findAll(reporting, /checkQuota\(\s*'(\w+)'/g).flatMap((kind) => [
       `${kind}-full`,
       `${kind}-nearly-full`,
     ]),
   ]
   const ofNode =
-    /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|silent|slow-.*|tls-failed|wrong-clock)$/
+    /^(archived|catching-up|certificate-.*|clocks-disagree|corosync-down|crashes|direct-blocked|disk-.*|diverged|lagging|link-down|(leading|leave|machine|migration)-failed|(states|voters)-differ|voters-unprotected|upgrade-blocked|no-response|no-quorum|no-storage|silent|slow-.*|tls-failed|wrong-clock)$/
   const unlinked = codes.filter((code) => {
     const kind = /^(job|setting)s?-/.exec(code)?.[1]
     const problem = {

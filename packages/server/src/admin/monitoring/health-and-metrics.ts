@@ -1,4 +1,6 @@
-// Health and metrics. Load balancers and monitors need no token.
+// The HTTP endpoints for load balancers and monitoring systems, none of which requires a token.
+//
+// `/healthz` makes a round trip through the group, whereas `/readyz` only consults this node's own status.
 
 import { QuorateError } from '@quorate/core'
 import type { Registry } from 'prom-client'
@@ -7,67 +9,72 @@ import { allow } from '../../adapters/http/access.ts'
 import { builtIn, failures, type Routes } from '../../adapters/http/schemas.ts'
 import { RequestError } from '../../errors.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { whyNot } from '../status/operator-messages.ts'
+import { describeFinding, describeOutage, explainOutage } from '../status/operator-messages.ts'
 
-export function monitoringRoutes(app: Routes, node: ServiceNode, collectMetrics: () => Registry): void {
-  const { replica } = node
-  app.get(
-    '/healthz',
-    {
-      schema: {
-        tags: builtIn,
-        summary: 'Performs a linearizable read to check that the group responds',
-        response: { 200: z.object({ healthy: z.literal(true) }), ...failures },
-      },
-      ...allow(null),
-    },
-    async () => {
-      try {
-        await node.probe()
-      } catch (error) {
-        if (!(error instanceof QuorateError)) throw error
-        // For `force` on another node: this one is certain to have no majority, and is not merely slow.
-        const { primary, obstacle, members } = replica.status
-        const isBlocked = !primary && (obstacle !== null || members.length === 0)
-        throw new RequestError(503, ...whyNot(replica.status), {
-          details: isBlocked ? { blockedNode: node.nodeid } : {},
-        })
-      }
-      return { healthy: true as const }
-    },
-  )
+const healthSchema = {
+  tags: builtIn,
+  summary: 'Performs a linearizable read to check that the group responds',
+  response: { 200: z.object({ healthy: z.literal(true) }), ...failures },
+}
 
-  app.get(
-    '/readyz',
-    {
-      schema: {
-        tags: builtIn,
-        summary: 'Tells load balancers whether to send clients here',
-        response: { 200: z.object({ ready: z.literal(true) }), ...failures },
-      },
-      ...allow(null),
-    },
-    () => {
-      const { catchingUp, drainingUntil } = replica.status
-      if (!node.hasMajority) throw new RequestError(503, 'not-ready', whyNot(replica.status)[1])
-      if (catchingUp !== null) {
-        throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
-      }
-      if (drainingUntil !== null) throw new RequestError(503, 'draining', 'This node is draining')
-      return { ready: true as const }
-    },
-  )
+const readinessSchema = {
+  tags: builtIn,
+  summary: 'Tells load balancers whether to send clients here',
+  response: { 200: z.object({ ready: z.literal(true) }), ...failures },
+}
 
-  app.get(
-    '/metrics',
-    {
-      schema: {
-        tags: builtIn,
-        summary: 'Metrics for Prometheus',
-        response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
-      },
-      ...allow(null),
-    },
-    async (_, reply) => reply.type(node.metrics.contentType).send(await collectMetrics().metrics()),
-  )
+const metricsSchema = {
+  tags: builtIn,
+  summary: 'Metrics for Prometheus',
+  response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
+}
+
+export function addMonitoringRoutes(app: Routes, node: ServiceNode, collectMetrics: () => Registry): void {
+  app.get('/healthz', { schema: healthSchema, ...allow(null) }, () => checkHealth(node))
+  app.get('/readyz', { schema: readinessSchema, ...allow(null) }, () => checkReadiness(node))
+
+  app.get('/metrics', { schema: metricsSchema, ...allow(null) }, async (_, reply) => {
+    reply.type(node.metrics.contentType)
+    return reply.send(await collectMetrics().metrics())
+  })
+}
+
+/** @throws {RequestError} with the cause of the outage, if the group does not respond */
+async function checkHealth(node: ServiceNode): Promise<{ healthy: true }> {
+  try {
+    await node.probe()
+    return { healthy: true }
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error
+    throw unhealthyError(node)
+  }
+}
+
+function unhealthyError({ replica, nodeid }: ServiceNode): RequestError {
+  const { status } = replica
+  const outage = explainOutage(status)
+
+  // Before another node forces the group, it needs to know that this node definitely has no majority and is
+  // not merely slow (see members/other-nodes.ts).
+  const isBlocked = !status.primary && (status.obstacle !== null || status.members.length === 0)
+  const details = isBlocked ? { blockedNode: nodeid } : {}
+
+  return new RequestError(503, outage.code, describeFinding(outage), { details })
+}
+
+/** @throws {RequestError} `not-ready` or `draining` if clients should use another node */
+function checkReadiness(node: ServiceNode): { ready: true } {
+  const { status } = node.replica
+
+  if (!node.hasMajority) {
+    throw new RequestError(503, 'not-ready', describeOutage(status))
+  }
+  if (status.catchingUp !== null) {
+    throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
+  }
+  if (status.drainingUntil !== null) {
+    throw new RequestError(503, 'draining', 'This node is draining')
+  }
+
+  return { ready: true }
 }

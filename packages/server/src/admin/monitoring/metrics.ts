@@ -1,5 +1,5 @@
-// The metrics that every service has. Anybody may read them, so no label contains a name that a client has
-// chosen.
+// The Prometheus metrics that every service exports. Anyone can read them without a token, so labels must
+// never contain a name that a client chose.
 
 import type { Problem } from '@quorate/client'
 import type { Replica } from '@quorate/core'
@@ -12,13 +12,17 @@ import type { ServiceNode } from '../../service/service-node.ts'
 import type { Link } from '../status/links.ts'
 import { notices } from '../status/warnings.ts'
 
-/** Measures the replica and its group. @param listProblems returns all present problems */
+/** Histogram buckets for disk syncs, in seconds. They double from 0.25 ms to about 8 s. */
+const syncDurationBuckets = exponentialBuckets(0.00025, 2, 16)
+
+/** Registers the gauges that describe the replica, its group and their current problems. */
 export function measure(
   node: ServiceNode,
   openCalls: OpenCalls,
   listProblems: () => readonly Problem[],
 ): void {
   const { replica, metrics } = node
+
   addGauges(metrics, 'quorate_', {
     primary: ['1 if this node is part of a majority', () => Number(node.hasMajority)],
     catching_up: [
@@ -34,6 +38,7 @@ export function measure(
     open_reads: ['Reads of this node without a response', () => replica.status.pending.reads],
     polls: ['Long polls of this node without a response', () => openCalls.count('poll')],
   })
+
   measureProblems(metrics, listProblems)
 }
 
@@ -42,60 +47,92 @@ function countPresentVoters({ status: { voters, members } }: Replica): number {
 }
 
 /**
- * Counts the events of a replica. Call it as soon as the replica is open, because its first transfer starts
- * immediately.
+ * Registers counters for the replica's events. Call this as soon as the replica is open, because its first
+ * transfer starts immediately.
+ *
+ * Counters with labels are initialized to 0 for every label value, or Prometheus would miss their first
+ * increase.
  */
 export function countEvents(registry: Registry, replica: Replica): void {
-  const add = (name: string, help: string, labelNames: readonly string[] = []): Counter =>
-    new Counter({ name: `quorate_${name}_total`, help, labelNames, registers: [registry] })
+  countRingChanges(registry, replica)
 
-  const rings = add('ring_changes', 'New rings of Corosync that this node has seen')
-  let lastRing: string | undefined
-  replica.on('view', ({ ring }) => {
-    // A view also changes within a ring, when a service starts or stops.
-    if (ring !== (lastRing ?? ring)) rings.inc()
-    lastRing = ring
-  })
-
-  const epochs = add('epochs', 'Epochs that this node has started, each after a round')
+  const epochs = addCounter(registry, 'epochs', 'Epochs that this node has started, each after a round')
   replica.on('epoch', () => epochs.inc())
 
-  const transfers = add('transfers', 'Transfers with which this node has caught up', ['content'])
-  const bytes = add('transfer_bytes', 'Size of the transfers that this node has received')
-  const seconds = add('transfer_seconds', 'Duration of the transfers that this node has received')
-  // Start each counter at 0. Otherwise, Prometheus would miss its first increase.
-  for (const content of ['entries', 'snapshot']) transfers.inc({ content }, 0)
+  countTransfers(registry, replica)
+
+  const divergences = addCounter(
+    registry,
+    'divergences',
+    'How often the state differed from that of a majority',
+  )
+  replica.on('diverged', () => divergences.inc())
+
+  countWarnings(registry, replica)
+}
+
+function countRingChanges(registry: Registry, replica: Replica): void {
+  const ringChanges = addCounter(registry, 'ring_changes', 'New rings of Corosync that this node has seen')
+  let lastRing: string | undefined
+
+  replica.on('view', ({ ring }) => {
+    // Not every view has a new ring: the view also changes when a service starts or stops.
+    if (lastRing !== undefined && ring !== lastRing) ringChanges.inc()
+    lastRing = ring
+  })
+}
+
+function countTransfers(registry: Registry, replica: Replica): void {
+  const count = addCounter(registry, 'transfers', 'Transfers with which this node has caught up', ['content'])
+  const bytes = addCounter(registry, 'transfer_bytes', 'Size of the transfers that this node has received')
+  const seconds = addCounter(
+    registry,
+    'transfer_seconds',
+    'Duration of the transfers that this node has received',
+  )
+
+  for (const content of ['entries', 'snapshot']) count.inc({ content }, 0)
+
   replica.on('transfer', (transfer) => {
-    transfers.inc({ content: transfer.snapshot === null ? 'entries' : 'snapshot' })
+    count.inc({ content: transfer.snapshot === null ? 'entries' : 'snapshot' })
     bytes.inc(transfer.bytes)
     seconds.inc(transfer.durationMs / 1000)
   })
+}
 
-  const divergences = add('divergences', 'How often the state differed from that of a majority')
-  replica.on('diverged', () => divergences.inc())
+function countWarnings(registry: Registry, replica: Replica): void {
+  const help = `Warnings of the replica, which "${cliName()} events" describes`
+  const warnings = addCounter(registry, 'warnings', help, ['notice'])
 
-  const warnings = add('warnings', `Warnings of the replica, which "${cliName()} events" describes`, [
-    'notice',
-  ])
   for (const notice of notices) warnings.inc({ notice }, 0)
   replica.on('warning', ({ notice }) => warnings.inc({ notice }))
 }
 
+function addCounter(
+  registry: Registry,
+  name: string,
+  help: string,
+  labelNames: readonly string[] = [],
+): Counter {
+  return new Counter({ name: `quorate_${name}_total`, help, labelNames, registers: [registry] })
+}
+
 /**
- * Measures the storage backend's syncs. The metric stays empty if there is no backend, or if it reports no
+ * Registers a histogram of disk sync times. It stays empty unless there is a storage backend that reports its
  * syncs.
  */
 export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStorage, 'onSync'>> = {}): void {
   const syncs = new Histogram({
     name: 'quorate_disk_sync_duration_seconds',
     help: 'Time to write a batch of entries to the disk, and to sync it',
-    buckets: exponentialBuckets(0.00025, 2, 16),
+    buckets: syncDurationBuckets,
     registers: [registry],
   })
+
   storage.onSync?.((durationMs) => syncs.observe(durationMs / 1000))
 }
 
-/** Measures Corosync's links to the other hosts. The metric stays empty while they are not known. */
+/** Registers a gauge for Corosync's links to the other hosts. It is empty while the links are unknown. */
 export function measureLinks(registry: Registry, listLinks: () => readonly Link[]): void {
   new Gauge({
     name: 'quorate_link_up',

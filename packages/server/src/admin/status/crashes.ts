@@ -1,53 +1,77 @@
-// Reports a node that keeps crashing. systemd restarts it within seconds, so it looks ready most of the time.
+// Reports a node that keeps crashing. This is otherwise easy to miss, because systemd restarts the node
+// within seconds and it looks ready most of the time.
+//
+// A node writes a marker file when it starts, and deletes it when it stops cleanly. If the file already
+// exists at startup, the previous run must have crashed. The file contains the times of recent crashes.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cliName } from '../../service/cli-name.ts'
-import type { FindProblems } from '../../service/reports.ts'
+import type { FindProblems, FoundProblem } from '../../service/reports.ts'
 
-/** This many crashes within an hour are a problem. */
+/** Minimum number of crashes within an hour that counts as a problem. */
 const crashesMin = 2
+
 const hourMs = 3_600_000
 
 export interface Crashes {
   readonly findProblems: FindProblems
-  /** Forgets all crashes. Call it at a clean stop, because the next start otherwise counts as a crash. */
+
+  /** Forgets all crashes. Call this on a clean stop, or the next start will count as a crash. */
   reset(): void
 }
 
 /**
- * Keeps the times of recent crashes in a file, which exists for as long as the node has not stopped cleanly.
+ * Writes the marker file, and counts a crash if it was already there. Call this once at startup.
  *
- * @param folder `$RUNTIME_DIRECTORY` of a unit with `RuntimeDirectoryPreserve=restart`. Without it, nothing
- * is counted
- * @param canRollBack whether the CLI has the command `rollback`
+ * @param runtimeDirectory `$RUNTIME_DIRECTORY` of a systemd unit with `RuntimeDirectoryPreserve=restart`.
+ * Without it, crashes are not counted
+ * @param canRollBack whether the CLI has a `rollback` command that the hint can suggest
  */
-export function countCrashes(folder: string | undefined, canRollBack: boolean): Crashes {
-  if (!folder) return { findProblems: () => [], reset() {} }
-  // A unit may have several folders.
-  const path = join(folder.replace(/:.*/, ''), 'crashes')
-  const isRecent = (atMs: number): boolean => Date.now() - atMs < hourMs
-  const timesMs = existsSync(path)
-    ? [...readFileSync(path, 'utf8').split(' ').map(Number).filter(isRecent), Date.now()]
-    : []
-  const reset = (): void => rmSync(path, { force: true })
+export function countCrashes(runtimeDirectory: string | undefined, canRollBack: boolean): Crashes {
+  if (!runtimeDirectory) return { findProblems: () => [], reset() {} }
+
+  // A unit can have several runtime directories, which are separated by colons.
+  const firstDirectory = runtimeDirectory.replace(/:.*/, '')
+  const markerPath = join(firstDirectory, 'crashes')
+  const reset = (): void => rmSync(markerPath, { force: true })
+
+  const hasCrashed = existsSync(markerPath)
+  const crashTimesMs = hasCrashed ? [...readRecentCrashes(markerPath), Date.now()] : []
+
   try {
-    writeFileSync(path, timesMs.join(' '))
+    writeFileSync(markerPath, crashTimesMs.join(' '))
   } catch (error) {
-    // A full /run must not keep a node from starting.
+    // A full /run must not prevent the node from starting.
     const message = `Crashes cannot be counted: ${(error as Error).message}`
-    const hint = `Make room in ${folder}, and restart the service`
+    const hint = `Make room in ${runtimeDirectory}, and restart the service`
     return { findProblems: () => [{ code: 'crashes', message, hint }], reset }
   }
+
+  const hint = createHint({ canRollBack })
+  return { findProblems: () => findRepeatedCrashes(crashTimesMs, hint), reset }
+}
+
+function readRecentCrashes(markerPath: string): number[] {
+  return readFileSync(markerPath, 'utf8').split(' ').map(Number).filter(isRecent)
+}
+
+function findRepeatedCrashes(crashTimesMs: readonly number[], hint: string): FoundProblem[] {
+  const count = crashTimesMs.filter(isRecent).length
+  if (count < crashesMin) return []
+
+  return [{ code: 'crashes', message: `The service has crashed ${count} times within the last hour`, hint }]
+}
+
+function isRecent(timeMs: number): boolean {
+  return Date.now() - timeMs < hourMs
+}
+
+function createHint({ canRollBack }: { readonly canRollBack: boolean }): string {
   const name = cliName()
-  const rollBack = canRollBack ? ` If the build is at fault, run "${name} rollback" there.` : ''
-  const hint = `On its host, "journalctl --unit=${name}" shows why.${rollBack} "systemctl restart ${name}" resets the count`
-  return {
-    findProblems() {
-      const { length } = timesMs.filter(isRecent)
-      const message = `The service has crashed ${length} times within the last hour`
-      return length < crashesMin ? [] : [{ code: 'crashes', message, hint }]
-    },
-    reset,
-  }
+
+  const sentences = [`On its host, "journalctl --unit=${name}" shows why`]
+  if (canRollBack) sentences.push(`If the build is at fault, run "${name} rollback" there`)
+  sentences.push(`"systemctl restart ${name}" resets the count`)
+  return sentences.join('. ')
 }

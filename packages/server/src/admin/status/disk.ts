@@ -1,5 +1,5 @@
-// Warns if a node has no disk, if its disk has archived data, and before the disk is full, which stops the
-// replica.
+// Reports problems with a node's storage: it has no data directory, it holds archived data, or its disk is
+// filling up. A full disk stops the replica, so that warning has to come early.
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/internal'
@@ -8,25 +8,22 @@ import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
 /**
- * A disk is nearly full if less than this share is free. A new snapshot needs as much room as the old one.
+ * A disk is nearly full if less than this fraction is free. A new snapshot needs as much space as the old
+ * one.
  */
-const freeShareMin = 0.1
+const freeFractionMin = 0.1
 
-/** With this much room, a disk is never nearly full, however large it is. */
-const freeBytesEnough = 10 * 2 ** 30
-
-const noStorage = (): FoundProblem => ({
-  code: 'no-storage',
-  message: 'The data is only in RAM, and this node loses it when it stops',
-  hint: `Start the service with ${phrase({ cli: '--storage DIR', code: "the option 'storage'" })}`,
-})
+/** A disk with 10 GiB free is never nearly full, however large it is. */
+const ampleFreeBytes = 10 * 2 ** 30
 
 /**
- * A replica archives its data when the group's data replaces it (R5.31), or when its state has diverged. Only
- * the operator can tell whether anything is missing, so the problem lasts for as long as the archive exists.
+ * Reports archived data. A replica archives its data when the group's data replaces it (R5.31), or when its
+ * state has diverged. Only an operator can tell whether anything was lost, so the problem persists until the
+ * archive is removed.
  */
 export function findArchiveProblems(archiveCount: number): FoundProblem[] {
   if (archiveCount === 0) return []
+
   const cli = cliName()
   return [
     {
@@ -39,44 +36,59 @@ export function findArchiveProblems(archiveCount: number): FoundProblem[] {
   ]
 }
 
-/** @param path the data directory; `undefined` if the node has none */
+/**
+ * Adds a check for free disk space to the node's status.
+ *
+ * @param path the data directory, or `undefined` if the node has none
+ */
 export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string | undefined): void {
-  if (path === undefined) return void node.addProblems(() => [noStorage()], { scope: 'node' })
-  let found: readonly FoundProblem[] = []
-  let isLooking = false
-  const look = async (): Promise<void> => {
-    isLooking = true
-    found = await checkDisk(path)
-    isLooking = false
+  if (path === undefined) {
+    node.addProblems(() => [noStorageProblem()], { scope: 'node' })
+    return
   }
-  // A disk that hangs must not block the node. So each check returns the result of an earlier look.
-  const find = (): readonly FoundProblem[] => {
-    if (!isLooking) void look()
-    return found
+
+  let latestProblems: readonly FoundProblem[] = []
+  let isRefreshing = false
+
+  const refresh = async (): Promise<void> => {
+    isRefreshing = true
+    latestProblems = await findSpaceProblems(path)
+    isRefreshing = false
   }
-  node.addProblems(find, { scope: 'node' })
+
+  // A hung disk must not block the node, so each poll returns the previous result and refreshes it in the
+  // background.
+  const poll = (): readonly FoundProblem[] => {
+    if (!isRefreshing) void refresh()
+    return latestProblems
+  }
+
+  node.addProblems(poll, { scope: 'node' })
 }
 
-async function checkDisk(path: string): Promise<FoundProblem[]> {
+function noStorageProblem(): FoundProblem {
+  return {
+    code: 'no-storage',
+    message: 'The data is only in RAM, and this node loses it when it stops',
+    hint: `Start the service with ${phrase({ cli: '--storage DIR', code: "the option 'storage'" })}`,
+  }
+}
+
+/** Never rejects, because a failure to query the disk is itself reported as a problem. */
+async function findSpaceProblems(path: string): Promise<FoundProblem[]> {
   try {
-    const { bavail, blocks, bsize } = await statfs(path)
-    if (bavail >= freeShareMin * blocks || bavail * bsize >= freeBytesEnough) return []
-    const message = `The disk of ${path} has only ${formatBytes(bavail * bsize)} of ${formatBytes(blocks * bsize)} free`
-    return [
-      {
-        code: 'disk-nearly-full',
-        message,
-        hint: 'Free some space, but delete nothing in the data directory. The node stops when the disk is full',
-      },
-    ]
+    const { bavail: freeBlocks, blocks: totalBlocks, bsize: blockBytes } = await statfs(path)
+    const freeBytes = freeBlocks * blockBytes
+    const totalBytes = totalBlocks * blockBytes
+    if (freeBlocks >= freeFractionMin * totalBlocks || freeBytes >= ampleFreeBytes) return []
+
+    const message = `The disk of ${path} has only ${formatBytes(freeBytes)} of ${formatBytes(totalBytes)} free`
+    const hint =
+      'Free some space, but delete nothing in the data directory. The node stops when the disk is full'
+    return [{ code: 'disk-nearly-full', message, hint }]
   } catch (error) {
     const message = `The disk of ${path} cannot be checked: ${(error as Error).message}`
-    return [
-      {
-        code: 'disk-unreadable',
-        message,
-        hint: 'Check that the folder exists, and see the log of the kernel',
-      },
-    ]
+    const hint = 'Check that the folder exists, and see the kernel log'
+    return [{ code: 'disk-unreadable', message, hint }]
   }
 }

@@ -1,159 +1,165 @@
-// The status of a group, as one of its nodes sees it.
+// Assembles the group's status as this node sees it.
+//
+// Once a second, on each tick, the node takes its measurements, checks for problems and sends a report about
+// itself to the other nodes (see reports.ts). The status combines the latest report from every node with the
+// local replica's status, so it is available even without a majority.
+//
+// An identity that is restricted to certain prefixes must not learn other names, and gets a redacted status.
 
 import { hostname } from 'node:os'
-import type { Identity, Problem, Status } from '@quorate/client'
+import type { Identity, NodeReport, Problem, Status } from '@quorate/client'
 import type { ConfiguredNode } from '@quorate/cmap-config'
-import type { DrainEnd, Machine, Replica, Transport } from '@quorate/core'
+import type { Machine, Replica, ReplicaStatus, Transport, VoterSet } from '@quorate/core'
 import { describeRing } from '@quorate/core/internal'
-import type { WatchCall } from '../../service/call.ts'
-import { cliName } from '../../service/cli-name.ts'
-import type { Feed } from '../../service/operation.ts'
 import type { NewEvent } from '../../service/reports.ts'
+import { DrainRecorder } from './drain-events.ts'
 import { Load } from './load.ts'
-import { findDrain, showUpgrade } from './maintenance.ts'
+import { describeUpgrade, findDrain } from './maintenance.ts'
+import { DirectChannelMonitor, findNodeProblems, SlownessMonitor } from './node-problems.ts'
 import { Problems } from './problems.ts'
-import { intervalMs, Reports } from './reports.ts'
+import { Reports, reportIntervalMs } from './reports.ts'
 import { type CorosyncStats, RingHealth } from './ring-health.ts'
 import type { Report } from './schemas.ts'
-import {
-  BlockedNodes,
-  findGroupProblems,
-  findNodeProblems,
-  lagMs,
-  Slowness,
-  stalledMs,
-  sumUp,
-  worstFirst,
-} from './standing.ts'
+import { findGroupProblems, lagMsMax, stalledAfterMs, summarize, worstFirst } from './standing.ts'
+import { StatusFeed } from './status-feed.ts'
 import type { Timeline } from './timeline.ts'
 import { findUrl, listLinkUrls, recordUrl } from './urls.ts'
 import { followWarnings } from './warnings.ts'
 
-const lagIntervals = lagMs / intervalMs
+const lagTicksMax = lagMsMax / reportIntervalMs
 
-/** The first tick in a majority may come before the node has applied what it has missed. */
-const staleTicksMax = 2
-
-const drainTexts = () => ({
-  resume: `is drained, and takes no new work until "${cliName()} node resume"`,
-  restart: 'is stopping, and takes no new work',
-  none: 'is resumed, and takes work again',
-})
-
-const roleOf = (votes: boolean): Report['role'] => (votes ? 'voter' : 'standby')
+/**
+ * One tick is not enough after regaining a majority, because it may come before the node has applied the
+ * entries that it missed.
+ */
+const staleTicksAfterQuorum = 2
 
 export class GroupStatus {
   readonly load: Load
   readonly ring: RingHealth
-  /** The problems that services report. */
   readonly problems: Problems
-  /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
+  readonly feed = new StatusFeed((identity) => this.showTo(identity))
+
+  // The status exists before the rest of the node, which fills in the following fields as it starts.
+
+  /** This node's URL for clients on other hosts; `null` if they cannot reach it. */
   url: string | null = null
-  /** Name of this node. `null` stands for the current host name. */
+
+  /** This node's name; `null` to use the current host name. */
   name: string | null = null
+
   /** See `NodeReport.settings`; `null` until they are known. */
   settings: Report['settings'] = null
+
   /** See `ServiceNode.hasMajority`. */
   hasMajority = (): boolean => this.#replica.status.primary
-  /** Adapts the problems to where the node runs, before they are shown, logged or sent. */
+
+  /** Adapts problems to the node's environment before they are shown, logged or sent. */
   adaptProblems = (problems: Problem[]): Problem[] => problems
-  /** Not the start of the process, which survives the crash of a node in the playground. */
-  readonly #startedMs = Date.now()
+
   readonly #replica: Replica
   readonly #machine: Machine
-  readonly #version: string | null
+  readonly #buildVersion: string | null
   readonly #listNodes: () => readonly ConfiguredNode[]
   readonly #reports: Reports
-  /** Index of the last applied entry at the end of each past interval, oldest first. */
-  readonly #applied: number[] = []
-  /** Functions that notify the event streams of a new status. */
-  readonly #subscribers = new Set<() => void>()
-  /** The current status, which streams share. The key stands for the prefixes of an identity. */
-  readonly #shared = new Map<string, Status>()
-  readonly #timeline: Timeline
-  readonly #blocked = new BlockedNodes()
-  readonly #slowness = new Slowness()
+  readonly #drains: DrainRecorder
+  readonly #directChannel = new DirectChannelMonitor()
+  readonly #slowness = new SlownessMonitor()
+
+  /** The process's start time would be wrong in the playground, where the process survives a node's crash. */
+  readonly #startedMs = Date.now()
+
+  /** Index of the last applied entry at each recent tick, oldest first. */
+  readonly #appliedSamples: number[] = []
+
+  /** While this is positive, the known problems may date from before this node regained its majority. */
+  #staleTicksLeft = staleTicksAfterQuorum
+
   #lastTickMs = performance.now()
-  #drains = new Map<number, DrainEnd>()
-  /**
-   * Number of ticks for which the last check of problems may be older than this node's return to the
-   * majority.
-   */
-  #staleTicks = staleTicksMax
-  #ends: readonly (() => void)[] = []
+  #cleanups: readonly (() => void)[] = []
 
   /**
-   * @param version version of the build; `null` if it is unknown
-   * @param listNodes returns the current node list, which is empty if the node follows none
+   * @param buildVersion `null` if it is unknown
+   * @param listNodes returns the nodes in corosync.conf, or an empty list if this node does not follow that
+   * file
    * @param stats `undefined` if the node does not run on Corosync
    */
   constructor(
     replica: Replica,
     machine: Machine,
-    version: string | null,
+    buildVersion: string | null,
     listNodes: () => readonly ConfiguredNode[],
     timeline: Timeline,
     stats: CorosyncStats | undefined,
   ) {
-    this.#reports = new Reports(
-      () => this.#own(),
-      (event) => timeline.record(event),
-    )
-    this.#timeline = timeline
-    this.problems = new Problems(timeline)
-    const listIds = (): number[] => listNodes().map(({ nodeid }) => nodeid)
-    this.problems.add(followWarnings(replica, listIds), { scope: 'node' })
-    this.ring = new RingHealth(stats)
-    this.problems.add(() => this.ring.linkProblems, { scope: 'node' })
-    this.problems.add(() => this.#blocked.problems, { scope: 'node' })
-    this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
-    this.#listNodes = listNodes
     this.#replica = replica
     this.#machine = machine
-    this.#version = version
+    this.#buildVersion = buildVersion
+    this.#listNodes = listNodes
+
+    this.#reports = new Reports(
+      () => this.#createReport(),
+      (event) => timeline.record(event),
+    )
+    this.#drains = new DrainRecorder(timeline)
+    this.ring = new RingHealth(stats)
     this.load = new Load(replica.status.appliedCommands)
+
+    const findWarningProblems = followWarnings(replica, () => this.#listNodeids())
+    this.problems = new Problems(timeline)
+    this.problems.add(findWarningProblems, { scope: 'node' })
+    this.problems.add(() => this.ring.linkProblems, { scope: 'node' })
+    this.problems.add(() => this.#directChannel.problems, { scope: 'node' })
+    this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
   }
 
-  /** Starts to exchange reports with the other nodes. @throws {Error} as `Transport.join` */
+  /** The URLs of this node and of every node that has sent a report. */
+  get urls(): readonly string[] {
+    return [...this.#listUrls(this.#replica.status.self.nodeid, this.url), ...this.#reports.urls]
+  }
+
+  /**
+   * Starts to exchange reports with the other nodes.
+   *
+   * @throws {Error} if `Transport.join` fails
+   */
   async open(transport: Transport): Promise<void> {
     await this.#reports.join(transport, this.#replica.status.group)
-    const timer = setInterval(() => this.#tick(), intervalMs)
-    // The other nodes learn immediately whether this one can commit.
-    const send = (): void => this.#reports.send()
-    this.#ends = [
-      () => clearInterval(timer),
-      this.#replica.on('quorum', () => {
-        this.#staleTicks = staleTicksMax
-        send()
-      }),
-      this.#replica.on('no-quorum', send),
-    ]
+    const timer = setInterval(() => this.#tick(), reportIntervalMs)
+
+    // The other nodes should learn whether this node can commit without having to wait for the next tick.
+    const unsubscribeQuorum = this.#replica.on('quorum', () => {
+      this.#staleTicksLeft = staleTicksAfterQuorum
+      this.#reports.send()
+    })
+    const unsubscribeNoQuorum = this.#replica.on('no-quorum', () => this.#reports.send())
+
+    this.#cleanups = [() => clearInterval(timer), unsubscribeQuorum, unsubscribeNoQuorum]
   }
 
-  /** Lets the other nodes record an event that only this one can see. */
+  async close(): Promise<void> {
+    for (const cleanup of this.#cleanups) cleanup()
+    await this.#reports.close()
+  }
+
+  /** Sends an event that only this node can observe to the other nodes' timelines. */
   share(event: NewEvent): void {
     this.#reports.share(event)
   }
 
-  async close(): Promise<void> {
-    for (const end of this.#ends) end()
-    await this.#reports.close()
-  }
-
   /**
-   * Returns the current status. The keys of effects may contain names, so an identity with prefixes sees
-   * none.
+   * Returns the current status for use within this node. It is not fully redacted, so clients must get theirs
+   * from `showTo`.
    */
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
-    const voting = [...voters.nodeids, ...(voters.next ?? [])]
-    const names = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
     const { view } = this.#reports
-    const { parts } = this.#machine as { readonly parts?: object }
+    const nodes = this.#describeNodes(self.nodeid, voters)
+
     const status = {
       node: self.nodeid,
       group,
-      services: parts === undefined ? [this.#machine.name] : Object.keys(parts),
+      services: listServices(this.#machine),
       timeMs: Date.now(),
       clusterTimeMs: Math.round(nowMs),
       quorum: this.hasMajority(),
@@ -162,167 +168,187 @@ export class GroupStatus {
         nodeids: [...voters.nodeids],
         next: voters.next ? [...voters.next] : null,
       },
-      upgrade: showUpgrade(this.#replica),
+      upgrade: describeUpgrade(this.#replica),
       leader: leader?.nodeid ?? null,
       leaseMs,
       ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },
       first: this.#replica.history.first,
-      nodes: this.#reports.nodes(self.nodeid, [...voting, ...names.keys()]).map((each) => {
-        const drain = findDrain(this.#replica, each.node)
-        // A report may be older than the last change of the voters.
-        const role = each.role === 'learner' ? each.role : roleOf(voting.includes(each.node))
-        const name = each.name ?? names.get(each.node) ?? null
-        const url = each.heardMs === null ? findUrl(this.#replica, each.node) : each.url
-        return {
-          ...each,
-          name,
-          url,
-          urls: this.#listUrls(each.node, url),
-          role,
-          drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain,
-        }
-      }),
+      nodes: prefixes === null ? nodes : nodes.map(redactEffects),
     }
-    const observations = {
+
+    const diagnosed = findGroupProblems(status, {
       appliedBefore: this.#appliedBefore,
       quietMs: this.#reports.quietMs,
       failureDetectionMs,
       unreachable: this.ring.unreachable,
       instability: this.ring.instability,
-    }
-    const found = [...findGroupProblems(status, observations), ...this.problems.ofGroup(prefixes)]
-    const problems = this.adaptProblems(found).sort(worstFirst)
-    return { ...status, problems, standing: sumUp(problems, status.nodes) }
+    })
+    const problems = this.adaptProblems([...diagnosed, ...this.problems.listForGroup(prefixes)])
+    problems.sort(worstFirst)
+
+    return { ...status, problems, standing: summarize(problems, status.nodes) }
   }
 
-  /**
-   * Like `show`, for a client. The settings of a node and its lesser problems may contain names and values,
-   * too.
-   */
+  /** Returns the status that a client may see, after refreshing the problems if they could be stale. */
   showTo(identity: Pick<Identity, 'prefixes'>): Status {
-    if (this.#staleTicks > 0) this.problems.check(this.#replica.status)
+    if (this.#staleTicksLeft > 0) this.problems.check(this.#replica.status)
+
     const status = this.show(identity)
-    if (identity.prefixes === null) return status
-    const isVisible = ({ node, isCritical }: Problem): boolean => node === null || isCritical
-    const problems = status.problems.filter(isVisible)
-    const nodes = status.nodes.map((each) => ({
-      ...each,
-      settings: null,
-      problems: each.problems.filter(isVisible),
-    }))
-    return { ...status, nodes, problems, standing: sumUp(problems, nodes) }
+    return identity.prefixes === null ? status : redactNodeDetails(status)
   }
 
-  /** URLs of this node and of all nodes that have reported. */
-  get urls(): readonly string[] {
-    return [...this.#listUrls(this.#replica.status.self.nodeid, this.url), ...this.#reports.urls]
+  /** Completes the nodes' reports with facts from the node list and the replicated state. */
+  #describeNodes(self: number, voters: VoterSet): NodeReport[] {
+    const voterIds = [...voters.nodeids, ...(voters.next ?? [])]
+    const configuredNames = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
+    const reports = this.#reports.refreshNodes(self, [...voterIds, ...configuredNames.keys()])
+
+    return reports.map((report) => {
+      const hasReported = report.heardMs !== null
+      const url = hasReported ? report.url : findUrl(this.#replica, report.node)
+
+      return {
+        ...report,
+        name: report.name ?? configuredNames.get(report.node) ?? null,
+        url,
+        urls: this.#listUrls(report.node, url),
+        role: determineRole(report, voterIds),
+        drain: findDrain(this.#replica, report.node),
+      }
+    })
+  }
+
+  #listNodeids(): number[] {
+    return this.#listNodes().map(({ nodeid }) => nodeid)
   }
 
   #listUrls(node: number, url: string | null): string[] {
-    return listLinkUrls(url, this.#listNodes().find(({ nodeid }) => nodeid === node)?.addresses)
-  }
-
-  /** Returns the feed of one watch: the status immediately, and then each second. */
-  follow(call: WatchCall): Feed<Status> {
-    let isNew = true
-    const notify = (): void => {
-      isNew = true
-      call.wake()
-    }
-    this.#subscribers.add(notify)
-    call.defer(() => this.#subscribers.delete(notify))
-    return () => {
-      if (!isNew) return []
-      isNew = false
-      const key = JSON.stringify(call.identity.prefixes)
-      const status = this.#shared.get(key) ?? Object.freeze(this.showTo(call.identity))
-      this.#shared.set(key, status)
-      return [status]
-    }
+    const configured = this.#listNodes().find(({ nodeid }) => nodeid === node)
+    return listLinkUrls(url, configured?.addresses)
   }
 
   #tick(): void {
+    this.#measure()
+    this.#drains.recordChanges(this.#replica.status)
+
+    // A group without a node list need not store URLs: it runs in one process, where no report is ever
+    // missed.
+    if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, reportIntervalMs)
+
+    this.problems.check(this.#replica.status)
+    if (this.#staleTicksLeft > 0) this.#staleTicksLeft -= 1
+    this.#reports.send()
+
+    const status = this.show({ prefixes: null })
+    this.problems.recordChanges(status)
+    this.#directChannel.sample(this.#replica.status, status.nodes)
+    this.feed.publish()
+  }
+
+  #measure(): void {
     const { applied, appliedCommands, self, failureDetectionMs } = this.#replica.status
+
     void this.ring.check({
       nowMs: performance.now(),
       self: self.nodeid,
       nodes: this.#listNodes(),
       members: this.#reports.view?.nodeids ?? [],
-      isStalled: this.#reports.quietMs > stalledMs,
+      isStalled: this.#reports.quietMs > stalledAfterMs,
       failureDetectionMs,
     })
-    this.#slowness.check(performance.now() - this.#lastTickMs - intervalMs)
+
+    const tickDelayMs = performance.now() - this.#lastTickMs - reportIntervalMs
+    this.#slowness.sample(tickDelayMs)
     this.#lastTickMs = performance.now()
+
     this.load.sample(appliedCommands)
-    this.#applied.push(applied)
-    if (this.#applied.length > lagIntervals + 1) this.#applied.shift()
-    this.#recordDrains()
-    // A group without a node list runs in one process, so its nodes cannot miss each other's reports.
-    if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, intervalMs)
-    this.problems.check(this.#replica.status)
-    if (this.#staleTicks > 0) this.#staleTicks -= 1
-    this.#reports.send()
-    this.#shared.clear()
-    const status = this.show({ prefixes: null })
-    this.problems.recordChanges(status)
-    this.#blocked.check(this.#replica.status, status.nodes)
-    for (const notify of this.#subscribers) notify()
+    this.#appliedSamples.push(applied)
+    if (this.#appliedSamples.length > lagTicksMax + 1) this.#appliedSamples.shift()
   }
 
-  /** Records the drains and resumptions of all nodes. The first call also records a stored drain. */
-  #recordDrains(): void {
-    const { drains, primary } = this.#replica.status
-    if (!primary) return
-    const before = this.#drains
-    this.#drains = new Map(drains.map(({ nodeid, until }) => [nodeid, until]))
-    for (const node of new Set([...before.keys(), ...this.#drains.keys()])) {
-      const until = this.#drains.get(node) ?? null
-      if (until === (before.get(node) ?? null)) continue
-      const message = `Node ${node} ${drainTexts()[until ?? 'none']}`
-      this.#timeline.record({ kind: 'drain', level: 'info', message, facts: { node, until } })
-    }
-  }
-
-  /** Last entry that this node had applied `lagMs` ago; 0 if that is not known. */
+  /** Index of the last entry that this node had applied `lagMsMax` ago; 0 if there are too few samples. */
   get #appliedBefore(): number {
-    // The oldest sample is usually the lowest. But indexes go down if an operator forces the group to use a
-    // shorter log. All nodes would then seem to lag behind the oldest sample, so take the lowest.
-    return this.#applied.length > lagIntervals ? Math.min(...this.#applied) : 0
+    if (this.#appliedSamples.length <= lagTicksMax) return 0
+
+    // The oldest sample is normally the lowest, but indexes drop when an operator forces the group onto a
+    // shorter log. Every node would then appear to lag behind the oldest sample.
+    return Math.min(...this.#appliedSamples)
   }
 
-  #own(): Omit<Report, 'reaches'> {
+  #createReport(): Omit<Report, 'reaches'> {
     const { status } = this.#replica
-    const { role, primary, catchingUp, applied, stored, pending } = status
-    const listed = this.#listNodes().map(({ nodeid }) => nodeid)
-    // With the policy `votequorum`, a voter that returns is first a standby (R5.45).
-    const isBehind = catchingUp !== null || (role === 'voter' && status.standbys.includes(status.self.nodeid))
+    const nodeList = this.#listNodeids().sort((a, b) => a - b)
+    const problems = this.adaptProblems([...findNodeProblems(status), ...this.problems.listForNode()])
+
     return {
       name: this.name ?? hostname(),
       url: this.url,
-      version: this.#version,
-      role,
-      state: isBehind ? 'catching-up' : primary ? 'ready' : 'no-quorum',
-      problems: this.adaptProblems([...findNodeProblems(status), ...this.problems.ofNode]).sort(worstFirst),
-      nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
+      version: this.#buildVersion,
+      role: status.role,
+      state: determineState(status),
+      problems: problems.sort(worstFirst),
+      nodeList: nodeList.length === 0 ? null : nodeList,
       settings: this.settings,
-      applied,
-      stored: stored?.last ?? null,
+      applied: status.applied,
+      stored: status.stored?.last ?? null,
       machineVersion: this.#machine.version,
       commitsPerSecond: this.load.samples.at(-1)?.commitsPerSecond ?? 0,
       latencyMs: this.load.latencyMs,
-      openCommands: pending.commands,
+      openCommands: status.pending.commands,
       memoryBytes: readMemoryBytes(),
       startedMs: this.#startedMs,
     }
   }
 }
 
-/** On Linux without /proc, Node.js knows only the peak of the resident memory. */
+function listServices(machine: Machine): string[] {
+  const { parts } = machine as { readonly parts?: object }
+  return parts === undefined ? [machine.name] : Object.keys(parts)
+}
+
+/** Derives a node's role from the current voters, because its report may predate their last change. */
+function determineRole(
+  { node, role }: Pick<NodeReport, 'node' | 'role'>,
+  voterIds: readonly number[],
+): Report['role'] {
+  if (role === 'learner') return role
+  return voterIds.includes(node) ? 'voter' : 'standby'
+}
+
+function determineState({ self, role, standbys, catchingUp, primary }: ReplicaStatus): Report['state'] {
+  // Under the `votequorum` policy, a returning voter acts as a standby at first (R5.45).
+  const isReturningVoter = role === 'voter' && standbys.includes(self.nodeid)
+  if (catchingUp !== null || isReturningVoter) return 'catching-up'
+
+  return primary ? 'ready' : 'no-quorum'
+}
+
+/** Hides the effects that a draining node is still performing, because their keys may contain names. */
+function redactEffects(report: NodeReport): NodeReport {
+  if (report.drain === null) return report
+  return { ...report, drain: { ...report.drain, effects: [] } }
+}
+
+/** Hides each node's settings and non-critical problems, which may contain names and values. */
+function redactNodeDetails(status: Status): Status {
+  const isVisible = ({ node, isCritical }: Problem): boolean => node === null || isCritical
+  const problems = status.problems.filter(isVisible)
+  const nodes = status.nodes.map((report) => ({
+    ...report,
+    settings: null,
+    problems: report.problems.filter(isVisible),
+  }))
+
+  return { ...status, nodes, problems, standing: summarize(problems, nodes) }
+}
+
 function readMemoryBytes(): number {
   try {
     return process.memoryUsage.rss()
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+
+    // On Linux without /proc, only the peak RSS is available, which is given in KiB.
     return process.resourceUsage().maxRSS * 1024
   }
 }

@@ -1,16 +1,23 @@
-// Adapts problems to a playground, whose user has buttons instead of hosts.
+// Adapts problems to the playground, where all nodes run in one process and the user controls them with
+// buttons. The usual advice about hosts and networks does not apply there.
 
 import type { Problem } from '@quorate/client'
 
-const hints = new Map([
+const hintsByCode = new Map([
   ['silent', 'Restart or reconnect it in the playground'],
   ['no-quorum', 'If this lasts, restart or reconnect nodes in the playground'],
 ])
 
-/** Slow motion delays each write on purpose. A disk that hangs is critical, and is still reported. */
-const isSlowMotion = ({ code, isCritical }: Problem): boolean => code === 'slow-disk' && !isCritical
+/** Drops the problems that the playground causes on purpose, and replaces the hints that do not apply. */
+export function adaptToPlayground(problems: readonly Problem[]): Problem[] {
+  return problems
+    .filter((problem) => !isCausedBySlowMotion(problem))
+    .map((problem) => ({ ...problem, hint: hintsByCode.get(problem.code) ?? problem.hint }))
+}
 
-export const adaptToPlayground = (problems: readonly Problem[]): Problem[] =>
-  problems
-    .filter((each) => !isSlowMotion(each))
-    .map((each) => ({ ...each, hint: hints.get(each.code) ?? each.hint }))
+/**
+ * The slow-motion mode delays every write. A disk that hangs altogether is critical, and is still reported.
+ */
+function isCausedBySlowMotion({ code, isCritical }: Problem): boolean {
+  return code === 'slow-disk' && !isCritical
+}

@@ -1,17 +1,20 @@
-// Drains and upgrades, as the status and the operations that change them show them.
+// Converts a replica's drain and upgrade state to the form that clients see, both in the group's status and
+// in the responses to maintenance commands.
 
 import type { Drain, UpgradeState } from '@quorate/client'
 import type { Replica } from '@quorate/core'
 
-/** Returns the drain of a node, as far as this replica knows it; `null` if the node is not draining. */
+/** Returns a node's drain as this replica currently knows it, or `null` if the node is not draining. */
 export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): Drain | null {
-  const found = status.drains.find((each) => each.nodeid === nodeid)
-  return found === undefined
-    ? null
-    : { until: found.until, effects: [...found.effects], isLeading: found.isLeading }
+  const drain = status.drains.find((candidate) => candidate.nodeid === nodeid)
+  if (drain === undefined) return null
+
+  return { until: drain.until, effects: [...drain.effects], isLeading: drain.isLeading }
 }
 
-export const showUpgrade = ({ status }: Pick<Replica, 'status'>): UpgradeState => ({
-  machineVersion: status.versions.machine,
-  isHeld: status.isUpgradeHeld,
-})
+/**
+ * Returns the machine version that the group is running, and whether an operator has put upgrades on hold.
+ */
+export function describeUpgrade({ status }: Pick<Replica, 'status'>): UpgradeState {
+  return { machineVersion: status.versions.machine, isHeld: status.isUpgradeHeld }
+}

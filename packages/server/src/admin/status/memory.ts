@@ -1,4 +1,5 @@
-// Shows the size of the replicated state, and warns before it reaches its limit (docs/core/memory.md).
+// Exports the memory usage of the replicated state as metrics, and warns before the state or a pool of
+// idempotency keys reaches its limit. See docs/core/memory.md.
 
 import { formatBytes } from '@quorate/client/internal'
 import type { StateMemory } from '@quorate/core'
@@ -7,45 +8,64 @@ import { addGauges } from '../../service/metrics.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 
-/** The warning starts at this part of the limit, which is below `userShare`. */
-const nearlyFull = 0.7
+/**
+ * Fraction of the state's limit at which the warning appears. It is below `userShare`, where a service's
+ * users can no longer add data.
+ */
+const stateWarningFraction = 0.7
 
-/** The same for a pool of idempotency keys. One client can fill only half of it. */
-const poolNearlyFull = 0.9
+/**
+ * The corresponding fraction for a pool of idempotency keys. A single client can only fill half of a pool.
+ */
+const poolWarningFraction = 0.9
+
+const largerHeapHint =
+  'restart each voter with a larger heap (NODE_OPTIONS=--max-old-space-size=MB). See the setting limits.stateBytesMax'
 
 export function watchMemory(node: Pick<ServiceNode, 'addProblems' | 'metrics' | 'replica'>): void {
-  const read = (): StateMemory => node.replica.status.memory
+  const memory = (): StateMemory => node.replica.status.memory
+
   addGauges(node.metrics, 'quorate_', {
-    state_bytes: ['Estimated memory of the replicated state', () => read().bytes],
-    state_limit_bytes: ['Size at which the group rejects commands that add data', () => read().bytesMax],
-    idempotency_bytes: ['Estimated memory of the idempotency keys', () => read().idempotencyBytes],
+    state_bytes: ['Estimated memory of the replicated state', () => memory().bytes],
+    state_limit_bytes: ['Size at which the group rejects commands that add data', () => memory().bytesMax],
+    idempotency_bytes: ['Estimated memory of the idempotency keys', () => memory().idempotencyBytes],
   })
-  node.addProblems(() => checkMemory(read()))
-  node.addProblems(() => checkIdempotencyKeys(read()))
+
+  node.addProblems(() => findStateProblems(memory()))
+  node.addProblems(() => findPoolProblems(memory()))
 }
 
-function* checkIdempotencyKeys({ idempotencyPools, bytesMax }: StateMemory): Generator<FoundProblem> {
+function* findStateProblems({ bytes, bytesMax }: StateMemory): Iterable<FoundProblem> {
+  if (bytes < stateWarningFraction * bytesMax) return
+
+  const usage = `The replicated state takes ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
+  const hint = `Delete data, or ${largerHeapHint}`
+
+  if (bytes >= bytesMax) {
+    yield { code: 'memory-full', message: `${usage}. Commands that add data are rejected`, hint }
+  } else if (bytes >= userShare * bytesMax) {
+    const message = `${usage}. Only the group's own identities can add data`
+    yield { code: 'memory-nearly-full', message, hint }
+  } else {
+    yield { code: 'memory-nearly-full', message: usage, hint }
+  }
+}
+
+function* findPoolProblems({ idempotencyPools, bytesMax }: StateMemory): Iterable<FoundProblem> {
   const poolBytesMax = findPoolBytesMax(bytesMax)
+
   for (const [pool, bytes] of Object.entries(idempotencyPools)) {
-    if (bytes < poolNearlyFull * poolBytesMax) continue
-    const isFull = bytes >= poolBytesMax
-    yield {
-      code: isFull ? 'idempotency-full' : 'idempotency-nearly-full',
-      message: `The idempotency keys of ${pool} take ${formatBytes(bytes)} of ${formatBytes(poolBytesMax)}. Their commands with new keys ${isFull ? 'are' : 'may be'} rejected`,
-      hint: 'Wait until keys expire, or restart each voter with a larger heap (NODE_OPTIONS=--max-old-space-size=MB). See the setting limits.stateBytesMax',
+    if (bytes < poolWarningFraction * poolBytesMax) continue
+
+    const usage = `The idempotency keys of ${pool} take ${formatBytes(bytes)} of ${formatBytes(poolBytesMax)}`
+    const hint = `Wait until keys expire, or ${largerHeapHint}`
+
+    if (bytes >= poolBytesMax) {
+      const message = `${usage}. Their commands with new keys are rejected`
+      yield { code: 'idempotency-full', message, hint }
+    } else {
+      const message = `${usage}. Their commands with new keys may be rejected`
+      yield { code: 'idempotency-nearly-full', message, hint }
     }
   }
-}
-
-function checkMemory({ bytes, bytesMax }: StateMemory): FoundProblem[] {
-  if (bytes < nearlyFull * bytesMax) return []
-  const size = `The replicated state takes ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
-  const hint =
-    'Delete data, or restart each voter with a larger heap (NODE_OPTIONS=--max-old-space-size=MB). See the setting limits.stateBytesMax'
-  if (bytes >= bytesMax) {
-    return [{ code: 'memory-full', message: `${size}. Commands that add data are rejected`, hint }]
-  }
-  const message =
-    bytes < userShare * bytesMax ? size : `${size}. Only the group's own identities can add data`
-  return [{ code: 'memory-nearly-full', message, hint }]
 }

@@ -1,14 +1,25 @@
-// Who is in the group, how it is doing, and what is wrong. All but `time` work without a majority.
+// Queries and watches that show the group's members, health, load and recent events. All of them except
+// `time` rely on this node's own knowledge, so they keep working without a majority.
 
 import { z } from 'zod'
 import { define } from '../define.ts'
 import { groupEvent, sample, status } from './schemas.ts'
 
-const open = { role: 'reader', input: z.void() } as const
+/** Every status operation is open to readers, and takes no input. */
+const commonOptions = { role: 'reader', input: z.void() } as const
+
+const timelineUpdate = z
+  .object({
+    isFirst: z
+      .boolean()
+      .describe('True if these are all retained events, which replace those of an earlier stream'),
+    events: z.array(groupEvent),
+  })
+  .meta({ title: 'TimelineUpdate', description: 'Events of one node, oldest first' })
 
 export const statusQueries = {
   status: define.query({
-    ...open,
+    ...commonOptions,
     summary: 'Describes the group as this node sees it, even without a majority',
     names: 'scoped',
     result: status,
@@ -16,15 +27,15 @@ export const statusQueries = {
   }),
 
   replica: define.query({
-    ...open,
-    summary: 'Returns `replica.status`: all that the replica of this node knows about itself',
+    ...commonOptions,
+    summary: 'Returns `replica.status`: everything that the local replica knows about itself',
     result: z.record(z.string(), z.unknown()),
-    // `ended` is an Error, which no result may contain.
+    // A result must not contain an Error such as `status.ended`, so reduce the status to plain JSON.
     run: (_, { node }) => JSON.parse(JSON.stringify(node.replica.status)),
   }),
 
   load: define.query({
-    ...open,
+    ...commonOptions,
     summary: 'Returns the load of this node in each second of the last ten minutes, oldest first',
     names: 'scoped',
     result: z.array(sample),
@@ -32,20 +43,20 @@ export const statusQueries = {
   }),
 
   timeline: define.query({
-    ...open,
-    summary: 'Returns the last events of the group that this node has seen since it started, oldest first',
+    ...commonOptions,
+    summary: 'Returns the most recent events that this node has seen since it started, oldest first',
     result: z.array(groupEvent),
     run: (_, { context, identity }) => context.timeline.since(0, identity.role),
   }),
 
   time: define.query({
-    ...open,
+    ...commonOptions,
     summary: "Returns the cluster time, the group's monotonic clock, for the header Quorate-Deadline",
     names: 'scoped',
     admitsAllUsers: true,
     result: z.object({ nowMs: z.int().describe('Milliseconds of cluster time') }),
     async run(_, { node }) {
-      // The estimate of a replica without a majority may be far from the group's time.
+      // Check for a majority first, because an isolated replica's estimate can be far off.
       await node.probe()
       return { nowMs: Math.floor(node.replica.status.nowMs) }
     },
@@ -54,26 +65,19 @@ export const statusQueries = {
 
 export const statusWatches = {
   status: define.watch({
-    ...open,
+    ...commonOptions,
     summary: 'Reports the status immediately, and then each second',
     names: 'scoped',
     worksWithoutMajority: true,
     result: status,
-    open: (_, call) => call.context.status.follow(call),
+    open: (_, call) => call.context.status.feed.follow(call),
   }),
 
   timeline: define.watch({
-    ...open,
+    ...commonOptions,
     summary: 'Reports the events that this node has kept, and then new ones',
     worksWithoutMajority: true,
-    result: z
-      .object({
-        isFirst: z
-          .boolean()
-          .describe('True if these are all kept events, which replace those of an earlier stream'),
-        events: z.array(groupEvent),
-      })
-      .meta({ title: 'TimelineUpdate', description: 'Events of one node, oldest first' }),
+    result: timelineUpdate,
     open: (_, call) => call.context.timeline.follow(call),
   }),
 }

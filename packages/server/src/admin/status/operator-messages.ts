@@ -1,24 +1,45 @@
-// Messages for operators that say why a replica does not work. `whyNot` also returns a code for the reason.
-// Some codes may need a decision by the operator: see docs/operations/incidents.md.
+// Explains to operators why a replica is unavailable, and what they can do about it.
+//
+// After each change in membership, the nodes hold a round to agree on how to continue. An obstacle is the
+// reason why such a round failed. Some obstacles need a decision from the operator; see
+// docs/operations/incidents.md.
 
 import type { Problem } from '@quorate/client'
 import { formatBytes } from '@quorate/client/internal'
-import { describeObstacle as describe, type Obstacle, type Replica, type ReplicaStatus } from '@quorate/core'
+import {
+  describeObstacle as describeGenericObstacle,
+  type Obstacle,
+  type Replica,
+  type ReplicaStatus,
+} from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import { describeWithQdevice } from './qdevice.ts'
 
-/** A problem, without the fields that say where it is and how bad. */
+/** Shorter outages are not logged, because they are normal when a group starts or gains a member. */
+const loggedOutageMsMin = 1_000
+
+const inMajorityMessage = 'This node is part of a majority'
+
+/** A problem's cause and fix, without its location or severity. */
 export type Finding = Pick<Problem, 'code' | 'message' | 'hint'>
 
-/** Joins the cause and the hint. The text has no full stop at its end. */
-export const describeFinding = ({ message, hint }: Finding): string => `${message}. ${hint}`
+/** Joins the cause and the hint into one message, without a final period. */
+export function describeFinding({ message, hint }: Finding): string {
+  return `${message}. ${hint}`
+}
+
+/** Returns the result of `explainOutage` as one message. */
+export function describeOutage(status: ReplicaStatus): string {
+  return describeFinding(explainOutage(status))
+}
 
 /**
- * Says why a replica cannot respond, and what to do. For a replica that is part of a majority, it says why a
- * read may have timed out.
+ * Explains why a replica cannot respond. If it is part of a majority, explains why a read may still have
+ * timed out.
  */
 export function explainOutage(status: ReplicaStatus): Finding {
   const { ended, primary, members, catchingUp } = status
+
   if (ended !== null) {
     return {
       code: ended.code,
@@ -26,6 +47,7 @@ export function explainOutage(status: ReplicaStatus): Finding {
       hint: 'Restart the service',
     }
   }
+
   if (primary) {
     return {
       code: 'no-response',
@@ -33,6 +55,7 @@ export function explainOutage(status: ReplicaStatus): Finding {
       hint: 'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded. If this lasts, check whether Corosync hangs on this host',
     }
   }
+
   if (members.length === 0) {
     return {
       code: 'corosync-down',
@@ -40,99 +63,110 @@ export function explainOutage(status: ReplicaStatus): Finding {
       hint: 'Start it: systemctl start corosync',
     }
   }
-  if (catchingUp !== null) {
-    const { from, to, bytes, donor } = catchingUp
-    const progress = donor === null ? '' : `, and has received ${formatBytes(bytes)} from node ${donor}`
-    const message = `This replica is catching up from entry ${from} to ${to}${progress}`
-    return { code: 'catching-up', message, hint: 'Wait, and do not restart any node meanwhile' }
-  }
+
+  if (catchingUp !== null) return explainCatchUp(catchingUp)
+
   const obstacle = status.obstacle ?? status.conflict
-  if (obstacle === null) return explainRound(status)
+  if (obstacle === null) return explainUnfinishedRound(status)
   return explainObstacle(obstacle, 'Nothing can be committed here')
 }
 
-/** @param effect starts the message, and is followed by the cause */
-export function explainObstacle(obstacle: Obstacle, effect: string): Finding {
-  const [cause, ...rest] = describeObstacle(obstacle).split(': ')
-  const hint = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
-  return { code: obstacle.reason, message: `${effect}: ${cause}`, hint }
+function explainCatchUp({ from, to, bytes, donor }: NonNullable<ReplicaStatus['catchingUp']>): Finding {
+  let message = `This replica is catching up from entry ${from} to ${to}`
+  if (donor !== null) message += `, and has received ${formatBytes(bytes)} from node ${donor}`
+
+  return { code: 'catching-up', message, hint: 'Wait, and do not restart any node meanwhile' }
 }
 
-/** The round of this view has not ended, so no obstacle is known yet. */
-function explainRound({ members, voters }: ReplicaStatus): Finding {
+function explainUnfinishedRound({ members, voters }: ReplicaStatus): Finding {
   const present = [...new Set(members.map(({ nodeid }) => nodeid))]
   const missing = voters.nodeids.filter((nodeid) => !present.includes(nodeid))
-  const without = missing.length === 0 ? '' : ` without ${nameNodes(missing)}`
+
+  let round = `the round of ${nameNodes(present)}`
+  if (missing.length > 0) round += ` without ${nameNodes(missing)}`
+
   return {
     code: 'no-quorum',
-    message: `Nothing can be committed here: the round of ${nameNodes(present)}${without} has not finished yet`,
+    message: `Nothing can be committed here: ${round} has not finished yet`,
     hint: 'Wait: a round stalls while Corosync excludes a dead host. If this lasts, look for a node whose process or disk hangs',
   }
 }
 
-/** Returns the code and the text of `explainOutage`. */
-export function whyNot(status: ReplicaStatus): readonly [code: string, message: string] {
-  const finding = explainOutage(status)
-  return [finding.code, describeFinding(finding)]
+/** Turns an obstacle into a finding, whose message states `consequence` and then the cause. */
+export function explainObstacle(obstacle: Obstacle, consequence: string): Finding {
+  const [cause, ...adviceParts] = describeObstacle(obstacle).split(': ')
+  const hint = adviceParts.join(': ').replace(/^./, (initial) => initial.toUpperCase())
+
+  return { code: obstacle.reason, message: `${consequence}: ${cause}`, hint }
 }
 
-/** Names nodes in a sentence: `node 1`, `nodes 2, 3`. */
-export const nameNodes = (nodeids: readonly number[]): string =>
-  `${nodeids.length === 1 ? 'node' : 'nodes'} ${nodeids.join(', ')}`
-
 /**
- * Describes an obstacle, and what to do. The text may name `force` and `fenced`, which every service
- * supports.
+ * Describes an obstacle in the form `cause: advice`. The advice may mention the `force` and `fenced`
+ * commands, which every service supports.
  */
-export const describeObstacle = (obstacle: Obstacle): string =>
-  describeWithQdevice(obstacle) ?? describe(obstacle, cliName())
+export function describeObstacle(obstacle: Obstacle): string {
+  return describeWithQdevice(obstacle) ?? describeGenericObstacle(obstacle, cliName())
+}
 
-/** Says how a group with the policy `votequorum` gets these voters. */
-export const forceVotersHint = (nodeids: readonly number[]): string =>
-  `run "${cliName()} force --voters ${nodeids}" on a node that works`
+/** Formats node ids for use in a sentence: `node 1` or `nodes 2, 3`. */
+export function nameNodes(nodeids: readonly number[]): string {
+  const noun = nodeids.length === 1 ? 'node' : 'nodes'
+  return `${noun} ${nodeids.join(', ')}`
+}
+
+/** Tells the operator how to set the voters of a group with the `votequorum` policy. */
+export function forceVotersHint(nodeids: readonly number[]): string {
+  return `run "${cliName()} force --voters ${nodeids.join(',')}" on a node that works`
+}
 
 /**
- * Logs whether the replica can commit, and logs each change: Corosync is down, the majority is lost, the
- * majority is back. The caller must log why a replica has ended. Returns a function that ends the reports.
+ * Logs whether the replica can commit, both now and whenever Corosync goes down or the majority is lost or
+ * regained. If the replica stops, it is up to the caller to log why.
+ *
+ * @returns a function that stops the logging
  */
 export function logQuorum(
   replica: Pick<Replica, 'on' | 'status'>,
   write: (line: string, canCommit: boolean) => void,
 ): () => void {
   let lastLine = ''
-  let timer: NodeJS.Timeout | undefined
-  const report = (line: string): void => {
-    clearTimeout(timer)
-    if (line !== lastLine) write(line, line === inMajority)
+  let outageTimer: NodeJS.Timeout | undefined
+
+  const logNow = (line: string): void => {
+    clearTimeout(outageTimer)
+    if (line !== lastLine) write(line, line === inMajorityMessage)
     lastLine = line
   }
-  const reportLater = (): void => {
-    clearTimeout(timer)
-    timer = setTimeout(() => {
-      const { ended, primary, catchingUp } = replica.status
-      if (ended === null && !primary && catchingUp === null) report(whyNot(replica.status)[1])
-    }, shortMs).unref()
+
+  const logOutageIfItLasts = (): void => {
+    clearTimeout(outageTimer)
+    outageTimer = setTimeout(() => {
+      const { status } = replica
+      const isBlocked = status.ended === null && !status.primary && status.catchingUp === null
+      if (isBlocked) logNow(describeOutage(status))
+    }, loggedOutageMsMin).unref()
   }
-  const ends = [
+
+  const unsubscribers = [
     replica.on('down', ({ error }) =>
-      report(`This node has left its group, and tries to rejoin: ${error.message}`),
+      logNow(`This node has left its group, and tries to rejoin: ${error.message}`),
     ),
     replica.on('no-quorum', () => {
-      // If `members` is empty, this node is not in its group. The event `down` has already reported why.
-      if (replica.status.members.length > 0) reportLater()
+      // Without members, this node is not in its group, and the `down` listener has already logged why.
+      if (replica.status.members.length > 0) logOutageIfItLasts()
     }),
-    replica.on('quorum', () => report(inMajority)),
+    replica.on('quorum', () => logNow(inMajorityMessage)),
   ]
+
   const { primary, obstacle } = replica.status
-  if (primary) report(inMajority)
-  else if (obstacle !== null) reportLater()
+  if (primary) {
+    logNow(inMajorityMessage)
+  } else if (obstacle !== null) {
+    logOutageIfItLasts()
+  }
+
   return () => {
-    clearTimeout(timer)
-    for (const end of ends) end()
+    clearTimeout(outageTimer)
+    for (const unsubscribe of unsubscribers) unsubscribe()
   }
 }
-
-/** Shorter interruptions are not logged. They occur when a group starts or gets a new member. */
-const shortMs = 1_000
-
-const inMajority = 'This node is part of a majority'

@@ -22,8 +22,8 @@ function watch(...finders: readonly FindProblems[]) {
   for (const find of finders) problems.add(find, {})
   const check = (primary = true): string[] => {
     problems.check({ primary, self: { nodeid: 1 } } as ReplicaStatus)
-    problems.recordChanges({ problems: problems.ofGroup(null) })
-    return problems.ofGroup(null).map(({ message }) => message)
+    problems.recordChanges({ problems: problems.listForGroup(null) })
+    return problems.listForGroup(null).map(({ message }) => message)
   }
   return { problems, check, events: () => timeline.since(0).map(({ message }) => message) }
 }
@@ -47,7 +47,8 @@ test('an identity with prefixes sees only the problems of its own names', () => 
     ...checkQuota('store', 'It', 9, 10, ''),
   ])
   is(check().length, 3)
-  const see = (prefixes: Record<string, string[]>) => problems.ofGroup(prefixes).map(({ message }) => message)
+  const see = (prefixes: Record<string, string[]>) =>
+    problems.listForGroup(prefixes).map(({ message }) => message)
   equal([see({ jobs: ['shop/'] }), see({ keys: ['shop/'] })], [['shop/a fails'], []])
 })
 

@@ -1,4 +1,8 @@
-// The problems that services report, and the events for the start and the end of every problem.
+// Collects the problems that services and the server report, and records in the timeline when each problem
+// appears and when it is resolved.
+//
+// A source is a function that returns its current problems, which concern either this node or the whole
+// group. Once a second, a check calls the sources and caches their results.
 
 import type { Identity, Problem, Status } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
@@ -6,83 +10,100 @@ import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { Scope } from '../../access/prefixes.ts'
 import type { FindProblems, FoundProblem, ProblemOptions } from '../../service/reports.ts'
 import { describeFinding } from './operator-messages.ts'
-import { shorten, type Timeline } from './timeline.ts'
+import { type Timeline, truncateMessage } from './timeline.ts'
 
+/** Maximum number of problems listed per source. */
 const listedMax = 10
 
-/** A check ends after this many further problems, because it runs each second. */
+/** Maximum number of further problems counted per source, which bounds the cost of a check. */
 const countedMax = 100
 
 /**
- * A problem becomes an event once this many checks in a row have found it. Shorter ones are part of every
- * restart.
+ * A problem only enters the timeline after this many consecutive checks, because brief problems accompany
+ * every restart.
  */
-const checksMin = 2
+const checksBeforeEvent = 2
 
-/** The events `quorum`, `transfer` and `warning` report these problems of a node. */
-const reportedOtherwise = /^(catching-up|no-quorum|bootstrap|cut-off|corosync-down)$/
+/** The timeline already covers these problems with its `quorum`, `transfer` and `warning` events. */
+const codesWithOwnEvents = new Set(['catching-up', 'no-quorum', 'bootstrap', 'cut-off', 'corosync-down'])
 
 interface Source extends Required<ProblemOptions> {
   readonly find: FindProblems
-  found: readonly Problem[]
+  latestProblems: readonly Problem[]
+}
+
+interface OngoingProblem {
+  readonly problem: Problem
+
+  /** Number of consecutive checks that have found the problem. */
+  readonly checks: number
 }
 
 export class Problems {
   readonly #timeline: Timeline
   readonly #sources: Source[] = []
-  /** The problems of the last check, each with the number of checks that have found it. */
-  #known = new Map<string, { readonly problem: Problem; readonly checks: number }>()
+  #ongoing = new Map<string, OngoingProblem>()
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline
   }
 
   add(find: FindProblems, { scope = 'group' }: ProblemOptions): void {
-    this.#sources.push({ find, scope, found: [] })
+    this.#sources.push({ find, scope, latestProblems: [] })
   }
 
-  /** The problems of this node, as of the last check. */
-  get ofNode(): Problem[] {
+  /** Returns this node's problems as of the last check. */
+  listForNode(): Problem[] {
     return this.#list('node')
   }
 
-  /** Returns those problems of the group that an identity may see, as of the last check. */
-  ofGroup(prefixes: Identity['prefixes']): Problem[] {
-    const isVisible = ({ subject }: Problem): boolean =>
-      prefixes === null ||
-      (subject !== undefined && new Scope({ name: '', prefixes }, subject.kind).has(subject.name))
-    return this.#list('group').filter(isVisible)
+  /** Returns the group-wide problems that an identity with these prefixes may see, as of the last check. */
+  listForGroup(prefixes: Identity['prefixes']): Problem[] {
+    const problems = this.#list('group')
+    if (prefixes === null) return problems
+
+    return problems.filter(({ subject }) => {
+      if (subject === undefined) return false
+
+      const allowedNames = new Scope({ name: '', prefixes }, subject.kind)
+      return allowedNames.has(subject.name)
+    })
   }
 
-  /** Asks the services. A replica without a majority keeps the problems of the group that it last found. */
+  /** Calls the sources and caches their results. */
   check({ primary, self }: ReplicaStatus): void {
     for (const source of this.#sources) {
+      // A replica without a majority has no newer state, so it keeps the group-wide problems that it last
+      // found.
       if (source.scope === 'group' && !primary) continue
+
       const node = source.scope === 'node' ? self.nodeid : null
-      source.found = collect(source.find).map((each) => ({
-        ...each,
+      source.latestProblems = collectSafely(source.find).map((problem) => ({
+        ...problem,
         node,
-        isCritical: each.isCritical === true,
+        isCritical: problem.isCritical === true,
       }))
     }
   }
 
-  /** Records the problems that have started or ended since the last call. */
-  recordChanges({ problems }: Pick<Status, 'problems'>): void {
-    const ofNodes = problems.filter(
-      ({ node, isCritical, code }) => (node !== null || isCritical) && !reportedOtherwise.test(code),
-    )
-    const before = this.#known
-    this.#known = new Map()
-    for (const problem of [...ofNodes, ...this.#list('group')]) {
+  /** Records which problems have appeared or been resolved since the previous call. */
+  recordChanges(status: Pick<Status, 'problems'>): void {
+    const current = [...status.problems.filter(needsEvent), ...this.#list('group')]
+    const previous = this.#ongoing
+    this.#ongoing = new Map()
+
+    for (const problem of current) {
+      // The key omits the message, which may change while the problem lasts.
       const key = JSON.stringify([problem.code, problem.node, problem.subject])
-      if (this.#known.has(key)) continue
-      const { problem: first = problem, checks = 0 } = before.get(key) ?? {}
-      this.#known.set(key, { problem: checks < checksMin ? problem : first, checks: checks + 1 })
-      if (checks + 1 === checksMin) this.#record('warn', describeFinding(problem), problem)
+      if (this.#ongoing.has(key)) continue
+
+      const ongoing = countOccurrence(problem, previous.get(key))
+      this.#ongoing.set(key, ongoing)
+      if (ongoing.checks === checksBeforeEvent) this.#record('warn', describeFinding(problem), problem)
     }
-    for (const [key, { problem, checks }] of before) {
-      if (checks >= checksMin && !this.#known.has(key)) {
+
+    for (const [key, { problem, checks }] of previous) {
+      if (checks >= checksBeforeEvent && !this.#ongoing.has(key)) {
         this.#record('info', `Resolved: ${problem.message}`, problem)
       }
     }
@@ -93,27 +114,60 @@ export class Problems {
   }
 
   #list(scope: Source['scope']): Problem[] {
-    return this.#sources.flatMap((source) => (source.scope === scope ? source.found : []))
+    return this.#sources.filter((source) => source.scope === scope).flatMap((source) => source.latestProblems)
   }
 }
 
-/** Calls a function of a service. Its failure is a problem, too, and must not end the node. */
-function collect(find: FindProblems): FoundProblem[] {
+/**
+ * Selects problems from the status. Non-critical group-wide problems are taken directly from their sources
+ * instead.
+ */
+function needsEvent({ node, isCritical, code }: Problem): boolean {
+  return (node !== null || isCritical) && !codesWithOwnEvents.has(code)
+}
+
+function countOccurrence(problem: Problem, earlier: OngoingProblem | undefined): OngoingProblem {
+  if (earlier === undefined) return { problem, checks: 1 }
+
+  // Keep the wording that went into the timeline, so that the "Resolved" event repeats it.
+  const isRecorded = earlier.checks >= checksBeforeEvent
+  return { problem: isRecorded ? earlier.problem : problem, checks: earlier.checks + 1 }
+}
+
+/** Calls a source. If it throws, the failure is reported as a problem rather than crashing the node. */
+function collectSafely(find: FindProblems): FoundProblem[] {
   try {
-    const all: FoundProblem[] = []
-    for (const each of find()) {
-      all.push({ ...each, message: shorten(each.message), hint: shorten(each.hint) })
-      if (all.length === listedMax + countedMax) break
-    }
-    const [next, ...more] = all.splice(listedMax)
-    if (next === undefined) return all
-    const count = more.length + 1
-    const message = `${count === countedMax ? 'At least ' : ''}${count} more problems of this kind are not listed`
-    return [...all, { code: next.code, message, hint: 'Fix the listed ones first' }]
+    return collectBounded(find)
   } catch (error) {
-    // During an upgrade, the state does not have the version that the service expects.
+    // This is normal during an upgrade, when the state does not have the version that the service expects.
     if (error instanceof QuorateError) return []
-    const message = shorten(`A check for problems has failed: ${reasonOf(error)}`)
+
+    const message = truncateMessage(`A check for problems has failed: ${reasonOf(error)}`)
     return [{ code: 'check-failed', message, hint: 'Look for a bug in the function given to addProblems' }]
   }
+}
+
+/** Returns up to `listedMax` problems, followed by a summary of any others. */
+function collectBounded(find: FindProblems): FoundProblem[] {
+  const problems: FoundProblem[] = []
+  for (const problem of find()) {
+    problems.push({
+      ...problem,
+      message: truncateMessage(problem.message),
+      hint: truncateMessage(problem.hint),
+    })
+    if (problems.length === listedMax + countedMax) break
+  }
+
+  const firstOmitted = problems[listedMax]
+  if (firstOmitted === undefined) return problems
+
+  const omittedCount = problems.length - listedMax
+  const quantity = omittedCount === countedMax ? `At least ${omittedCount}` : omittedCount
+  const summary = {
+    code: firstOmitted.code,
+    message: `${quantity} more problems of this kind are not listed`,
+    hint: 'Fix the listed ones first',
+  }
+  return [...problems.slice(0, listedMax), summary]
 }

@@ -1,39 +1,45 @@
-// Advice for two hosts with a qdevice, where the usual ways to a quorum fail.
-// test/deploy/hosts/qdevice.all.test.ts follows it.
+// Advice for a cluster of two hosts and a qdevice, an external arbiter that casts a vote in Corosync's
+// quorum. The usual ways to regain a quorum do not work in such a cluster.
+//
+// test/deploy/hosts/qdevice.all.test.ts verifies this advice by following it.
 
 import type { Obstacle } from '@quorate/core'
 
-const cancelWait = 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
+const cancelWaitCommand = 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
 
 /**
- * Corosync never expects fewer votes than this host and the qdevice have together. So the qdevice must first
- * lose its vote, which its daemon does not survive. A second vote for this host would help only without
- * `wait_for_all`.
+ * Corosync never expects fewer votes than this host and the qdevice have together, so the qdevice has to lose
+ * its vote first. Its daemon would not survive that, and is stopped beforehand. Giving this host a second
+ * vote instead would only help without `wait_for_all`.
  */
-const disableQdevice =
+const disableQdeviceCommand =
   'systemctl stop corosync-qdevice && corosync-cmapctl -s quorum.device.votes u32 0 && corosync-quorumtool -e 1'
 
-export const enableQdevice = 'corosync-cfgtool -R && systemctl start corosync-qdevice'
+export const enableQdeviceCommand = 'corosync-cfgtool -R && systemctl start corosync-qdevice'
 
-/** Like the name of the CLI, this belongs to the process, which runs on one Corosync. */
+/** This is process-wide state, like the CLI's name, because a process runs on only one Corosync. */
 let hasQdevice = (): boolean => false
 
-/** @param check returns whether the cluster now consists of two hosts and a qdevice */
-export function followQdevice(check: () => boolean): void {
-  hasQdevice = check
+/** Installs the function that tells whether the cluster currently consists of two hosts and a qdevice. */
+export function setQdeviceDetector(detector: () => boolean): void {
+  hasQdevice = detector
 }
 
-/** Like `describeObstacle`. Returns `null` if no qdevice changes the advice. */
+/** Describes an obstacle in the form `cause: advice`, or returns `null` if the usual advice applies. */
 export function describeWithQdevice(obstacle: Obstacle): string | null {
   if (obstacle.reason !== 'no-quorum' || !hasQdevice()) return null
-  const [other] = obstacle.missing
-  if (other === undefined) {
-    return `Corosync has no quorum, although all voters are present: restore the qdevice, or stop waiting for it with \`${cancelWait}\``
+
+  const [missingNode] = obstacle.missing
+  if (missingNode === undefined) {
+    return `Corosync has no quorum, although all voters are present: restore the qdevice, or stop waiting for it with \`${cancelWaitCommand}\``
   }
+
+  // Continuing alone is only an option for a node that is known to have all the data.
   if (obstacle.evidence?.data !== 'complete') return null
+
   return (
-    `this node has all data, but Corosync has no quorum without node ${other}: start it, or restore the network. ` +
-    `Continue alone only while its host is certainly off, and never if the group was forced there. If the qdevice works, run \`${cancelWait}\`. ` +
-    `If the qdevice is down, run \`${disableQdevice}\`. As soon as node ${other} is back, undo this with \`${enableQdevice}\``
+    `this node has all data, but Corosync has no quorum without node ${missingNode}: start it, or restore the network. ` +
+    `Continue alone only while its host is certainly off, and never if the group was forced there. If the qdevice works, run \`${cancelWaitCommand}\`. ` +
+    `If the qdevice is down, run \`${disableQdeviceCommand}\`. As soon as node ${missingNode} is back, undo this with \`${enableQdeviceCommand}\``
   )
 }

@@ -1,147 +1,196 @@
-// Turns the events of a replica into those of the timeline.
+// Translates a replica's events into timeline events that an operator can read.
+//
+// A ring is the set of hosts that Corosync connects, and a view is the set of this group's processes on that
+// ring. When the view changes, its members hold a round, which starts a new epoch in which they can commit.
 
+import { isDeepStrictEqual } from 'node:util'
 import { formatBytes } from '@quorate/client/internal'
-import { describeWarning, type Replica, type ReplicaEventMap } from '@quorate/core'
+import { describeWarning, type Member, type Replica, type ReplicaEventMap } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import type { NewEvent } from '../../service/reports.ts'
 import type { GroupStatus } from './group-status.ts'
 import { logQuorum, nameNodes } from './operator-messages.ts'
 import type { Timeline } from './timeline.ts'
 
-const info = (kind: string, message: string, facts: object = {}): NewEvent => ({
-  kind,
-  level: 'info',
-  message,
-  facts: { ...facts },
-})
+type ViewEvent = ReplicaEventMap['view']
+type EpochEvent = ReplicaEventMap['epoch']
+type Departure = ViewEvent['left'][number]
+type Unsubscribe = () => void
 
-/**
- * Records what happens to a replica. The returned function ends the events of the membership: nodes that shut
- * down together would otherwise report each other as missing.
- */
-export function recordReplica(
-  replica: Replica,
-  timeline: Timeline,
-  status: Pick<GroupStatus, 'share'>,
-): () => void {
-  const record = (event: NewEvent | null): void => {
-    if (event !== null) timeline.record(event)
-  }
-  replica.on('warning', (warning) => {
-    const { error, ...facts } = { error: undefined, ...warning }
-    record({ kind: 'warning', level: 'warn', message: describeWarning(warning, cliName()), facts, error })
-  })
-  replica.on('transfer', (transfer) => {
-    const event = describeTransfer(replica.status.self.nodeid, transfer)
-    record(event)
-    status.share(event)
-  })
-  replica.on('migrated', ({ from, to }) =>
-    record(info('migration', `The group has migrated its state from version ${from} to ${to}`, { from, to })),
-  )
-  replica.on('effect-failed', ({ error, cause, ...facts }) => {
-    const message = `Attempt ${facts.attempt} of the effect ${facts.key} has failed on this node: ${error}`
-    record({ kind: 'effect', level: 'warn', message, facts, error: cause })
-  })
-  // A node hands over while it closes, so these events must outlive the others.
-  followHandOvers(replica, record)
-  const describeView = followViews(replica)
-  const describeVoters = followVoters()
-  const ends = [
-    replica.on('view', (view) => {
-      for (const event of describeView(view)) record(event)
-    }),
-    replica.on('epoch', (epoch) => record(describeEpoch(epoch))),
-    replica.on('voters', ({ voters }) => record(describeVoters(voters))),
-    logQuorum(replica, (message, isGood) =>
-      record({ kind: 'quorum', level: isGood ? 'info' : 'warn', message }),
-    ),
-  ]
-  return () => {
-    for (const end of ends) end()
-  }
-}
-
-const departures: Readonly<Record<ReplicaEventMap['view']['left'][number]['reason'], string>> = {
+const departureCauses: Readonly<Record<Departure['reason'], string>> = {
   left: 'its service has stopped',
   'process-died': 'its service has died, or its Corosync was stopped',
   'node-lost': 'its host has died or was cut off',
 }
 
-/** Returns a function that describes how a view differs from the previous one. */
-function followViews(replica: Replica): (view: ReplicaEventMap['view']) => Iterable<NewEvent> {
-  let last = { ring: '', members: replica.status.members }
-  return function* ({ ring, nodeids, members, left }) {
-    const before = last
-    last = { ring, members }
-    for (const { nodeid: node, reason } of left) {
-      const event = info('ring', `Node ${node} has left the group: ${departures[reason]}`, { node, reason })
-      yield { ...event, level: reason === 'left' ? 'info' : 'warn' }
-    }
-    const start = before.ring === '' ? "This node is in Corosync's" : 'Corosync has formed'
-    // Corosync calls this a change of the totem configuration.
-    if (ring !== before.ring) {
-      yield info('ring', `${start} ring ${ring} of ${nameNodes(nodeids)}`, { ring, nodeids })
-    }
-    // The members of the first view have not joined: this node has.
-    for (const { nodeid: node, pid } of before.members.length === 0 ? [] : members) {
-      if (!before.members.some((each) => each.nodeid === node && each.pid === pid)) {
-        yield info('ring', `Node ${node} has joined the group`, { node })
-      }
-    }
+/**
+ * Starts to record a replica's events in the timeline.
+ *
+ * @returns a function that stops recording membership events. Call it before shutting down, or nodes that
+ * stop together will report each other as missing
+ */
+export function recordReplica(
+  replica: Replica,
+  timeline: Timeline,
+  status: Pick<GroupStatus, 'share'>,
+): Unsubscribe {
+  replica.on('warning', (warning) => timeline.record(toWarningEvent(warning)))
+  replica.on('migrated', (migration) => timeline.record(toMigrationEvent(migration)))
+  replica.on('effect-failed', (failure) => timeline.record(toEffectEvent(failure)))
+  replica.on('transfer', (transfer) => {
+    const event = toTransferEvent(replica.status.self.nodeid, transfer)
+    timeline.record(event)
+    status.share(event)
+  })
+
+  // A node hands over while it shuts down, so these listeners must outlive the ones below.
+  recordHandOvers(replica, timeline)
+
+  const unsubscribers = [
+    recordViews(replica, timeline),
+    replica.on('epoch', (epoch) => timeline.record(toRoundEvent(epoch))),
+    recordVoterChanges(replica, timeline),
+    logQuorum(replica, (message, canCommit) =>
+      timeline.record({ kind: 'quorum', level: canCommit ? 'info' : 'warn', message }),
+    ),
+  ]
+
+  return () => {
+    for (const unsubscribe of unsubscribers) unsubscribe()
   }
 }
 
-function describeEpoch(epoch: ReplicaEventMap['epoch']): NewEvent {
-  const { ballot, coordinator, nodeids, base, roundMs, isForced } = epoch
-  const round = `Node ${coordinator} has finished ${isForced ? 'a forced' : 'a'} round in ${roundMs} ms`
-  const message = `${round}: epoch ${ballot} of ${nameNodes(nodeids)} starts after entry ${base}`
-  return { ...info('round', message, epoch), level: isForced ? 'warn' : 'info' }
+/** Records how each view differs from the previous one. */
+function recordViews(replica: Replica, timeline: Timeline): Unsubscribe {
+  let lastRing: string | undefined
+  let lastMembers = replica.status.members
+
+  return replica.on('view', (view) => {
+    const events = view.left.map(toDepartureEvent)
+    if (view.ring !== lastRing) events.push(toRingEvent(view, lastRing))
+    events.push(...listNewcomers(lastMembers, view.members).map(toJoinEvent))
+
+    lastRing = view.ring
+    lastMembers = view.members
+    for (const event of events) timeline.record(event)
+  })
+}
+
+function listNewcomers(previous: readonly Member[], current: readonly Member[]): Member[] {
+  // In the first view, it is this node that has joined the others.
+  if (previous.length === 0) return []
+
+  return current.filter(
+    ({ nodeid, pid }) => !previous.some((old) => old.nodeid === nodeid && old.pid === pid),
+  )
+}
+
+/** Records each completed change to the voters. The initial voters do not count as a change. */
+function recordVoterChanges(replica: Replica, timeline: Timeline): Unsubscribe {
+  let lastVoters: readonly number[] | undefined
+
+  return replica.on('voters', ({ voters }) => {
+    const from = lastVoters
+    const to = voters.nodeids
+    lastVoters = to
+
+    const isInProgress = voters.next !== undefined
+    if (from === undefined || isInProgress || isDeepStrictEqual(from, to)) return
+
+    const message = `The voters are now ${to.join(', ')} (before: ${from.join(', ')})`
+    timeline.record({ kind: 'voters', level: 'info', message, facts: { from, to } })
+  })
 }
 
 /**
- * Records each hand-over (R5.44), and each voter that is back (R5.45), once the group has committed its
- * epoch.
+ * Under the `votequorum` policy, records when a voter hands over to the others (R5.44) and when it returns
+ * (R5.45). Both only count once the group has committed their epoch, which the `quorum` event signals.
  */
-function followHandOvers(replica: Replica, record: (event: NewEvent) => void): void {
-  let adopted: ReplicaEventMap['epoch'] | undefined
-  let committed: ReplicaEventMap['epoch'] | undefined
+function recordHandOvers(replica: Replica, timeline: Timeline): void {
+  let adopted: EpochEvent | undefined
+  let committed: EpochEvent | undefined
+
   replica.on('epoch', (epoch) => {
     adopted = epoch
   })
+
   replica.on('quorum', () => {
-    const before = committed
+    const previous = committed
     committed = adopted
     if (committed === undefined || replica.status.voters.policy !== 'votequorum') return
-    const { voting, leaving } = committed
-    for (const node of leaving.filter((each) => !before?.leaving.includes(each))) {
-      const message = `Node ${node} has handed over to ${nameNodes(voting)}. From now on, the newest data is there`
-      record(info('voters', message, { node, voting }))
-    }
-    for (const node of voting.filter((each) => before?.voting.includes(each) === false)) {
-      record(info('voters', `Node ${node} has caught up, and votes again`, { node, voting }))
-    }
+
+    for (const event of toHandOverEvents(committed, previous)) timeline.record(event)
   })
 }
 
-function describeTransfer(node: number, transfer: ReplicaEventMap['transfer']): NewEvent {
-  const { from, to, snapshot, donor, bytes, durationMs } = transfer
-  const content = snapshot === null ? `the entries ${from + 1} to ${to}` : `a snapshot of entry ${snapshot}`
-  const source = donor === null ? '' : ` from node ${donor}`
-  const message = `Node ${node} has caught up: it received ${content}${source}, ${formatBytes(bytes)} in ${durationMs} ms`
-  return info('transfer', message, { node, ...transfer })
+function* toHandOverEvents(
+  { voting, leaving }: EpochEvent,
+  previous: EpochEvent | undefined,
+): Iterable<NewEvent> {
+  for (const node of leaving) {
+    if (previous?.leaving.includes(node)) continue
+
+    const message = `Node ${node} has handed over to ${nameNodes(voting)}. From now on, the newest data is there`
+    yield { kind: 'voters', level: 'info', message, facts: { node, voting } }
+  }
+
+  for (const node of voting) {
+    if (previous === undefined || previous.voting.includes(node)) continue
+
+    const message = `Node ${node} has caught up, and votes again`
+    yield { kind: 'voters', level: 'info', message, facts: { node, voting } }
+  }
 }
 
-/**
- * Returns a function that describes a change of the voters; `null` for the first voters, and while they
- * change.
- */
-function followVoters(): (voters: ReplicaEventMap['voters']['voters']) => NewEvent | null {
-  let last: readonly number[] | undefined
-  return ({ nodeids: to, next }) => {
-    const from = last ?? to
-    last = to
-    if (next !== undefined || `${from}` === `${to}`) return null
-    return info('voters', `The voters are now ${to.join(', ')} (before: ${from.join(', ')})`, { from, to })
-  }
+function toJoinEvent({ nodeid: node }: Member): NewEvent {
+  return { kind: 'ring', level: 'info', message: `Node ${node} has joined the group`, facts: { node } }
+}
+
+function toDepartureEvent({ nodeid: node, reason }: Departure): NewEvent {
+  const message = `Node ${node} has left the group: ${departureCauses[reason]}`
+  return { kind: 'ring', level: reason === 'left' ? 'info' : 'warn', message, facts: { node, reason } }
+}
+
+/** Describes a new ring, which Corosync calls a change of the totem configuration. */
+function toRingEvent({ ring, nodeids }: ViewEvent, lastRing: string | undefined): NewEvent {
+  const name = `ring ${ring} of ${nameNodes(nodeids)}`
+  const message =
+    lastRing === undefined ? `This node is in Corosync's ${name}` : `Corosync has formed ${name}`
+  return { kind: 'ring', level: 'info', message, facts: { ring, nodeids } }
+}
+
+function toRoundEvent(epoch: EpochEvent): NewEvent {
+  const { ballot, coordinator, nodeids, base, roundMs, isForced } = epoch
+  const round = isForced ? 'a forced round' : 'a round'
+  const message =
+    `Node ${coordinator} has finished ${round} in ${roundMs} ms: ` +
+    `epoch ${ballot} of ${nameNodes(nodeids)} starts after entry ${base}`
+
+  return { kind: 'round', level: isForced ? 'warn' : 'info', message, facts: { ...epoch } }
+}
+
+function toTransferEvent(node: number, transfer: ReplicaEventMap['transfer']): NewEvent {
+  const { from, to, snapshot, donor, bytes, durationMs } = transfer
+
+  let content = snapshot === null ? `the entries ${from + 1} to ${to}` : `a snapshot of entry ${snapshot}`
+  if (donor !== null) content += ` from node ${donor}`
+
+  const message = `Node ${node} has caught up: it received ${content}, ${formatBytes(bytes)} in ${durationMs} ms`
+  return { kind: 'transfer', level: 'info', message, facts: { node, ...transfer } }
+}
+
+function toMigrationEvent({ from, to }: ReplicaEventMap['migrated']): NewEvent {
+  const message = `The group has migrated its state from version ${from} to ${to}`
+  return { kind: 'migration', level: 'info', message, facts: { from, to } }
+}
+
+function toWarningEvent(warning: ReplicaEventMap['warning']): NewEvent {
+  // Some warnings carry an error. It is kept out of the facts, which must be plain JSON.
+  const { error, ...facts } = { error: undefined, ...warning }
+  return { kind: 'warning', level: 'warn', message: describeWarning(warning, cliName()), facts, error }
+}
+
+function toEffectEvent({ error, cause, ...facts }: ReplicaEventMap['effect-failed']): NewEvent {
+  const message = `Attempt ${facts.attempt} of the effect ${facts.key} has failed on this node: ${error}`
+  return { kind: 'effect', level: 'warn', message, facts, error: cause }
 }

@@ -5,7 +5,7 @@ import { MemoryNetwork } from '@quorate/core'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { Reports, unheard } from './reports.ts'
+import { placeholderReport, Reports } from './reports.ts'
 
 interface Context {
   network: MemoryNetwork
@@ -21,13 +21,13 @@ test.before.each(async (context) => {
 test.after.each(({ reports }) => reports.close())
 
 async function join(network: MemoryNetwork, nodeid: number, name = `host ${nodeid}`): Promise<Reports> {
-  const reports = new Reports(() => ({ ...unheard, name, url: `http://node${nodeid}` }))
+  const reports = new Reports(() => ({ ...placeholderReport, name, url: `http://node${nodeid}` }))
   await reports.join(network.node(nodeid), 'demo')
   return reports
 }
 
 /** Returns what node 1 knows. The voters are nodes 1 and 2. */
-const known = ({ reports }: Context) => reports.nodes(1, [1, 2])
+const known = ({ reports }: Context) => reports.refreshNodes(1, [1, 2])
 
 /** Waits until node 1 knows nodes with these names. */
 async function untilNamed(context: Context, ...names: (string | null)[]): Promise<void> {
@@ -47,7 +47,7 @@ async function untilSilent(context: Context, isSilent: boolean, from?: Reports):
 }
 
 test('a node that has left is still listed if it is a voter', async (context) => {
-  equal(known(context)[1], { node: 2, ...unheard, state: 'silent', heardMs: null })
+  equal(known(context)[1], { node: 2, ...placeholderReport, state: 'silent', heardMs: null })
   const others = [await join(context.network, 2), await join(context.network, 3)]
   await untilNamed(context, 'host 1', 'host 2', 'host 3')
   for (const other of others) await other.close()
@@ -68,7 +68,7 @@ test('a node that hangs counts as silent until its next report', async (context)
 })
 
 test('damaged and foreign messages are ignored', async (context) => {
-  const report = { ...unheard, name: 'host 2' }
+  const report = { ...placeholderReport, name: 'host 2' }
   const unusable = [
     { applied: 'many' },
     { url: 'javascript:alert(1)' },
@@ -106,10 +106,10 @@ test('an event from before the join reaches the other nodes', async () => {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const messages: string[] = []
   const first = new Reports(
-    () => unheard,
+    () => placeholderReport,
     ({ message }) => messages.push(message),
   )
-  const second = new Reports(() => unheard)
+  const second = new Reports(() => placeholderReport)
   await first.join(network.node(1), 'demo')
   second.share({ kind: 'transfer', level: 'info', message: 'early', facts: {} })
   await second.join(network.node(2), 'demo')

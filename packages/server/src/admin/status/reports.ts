@@ -1,34 +1,40 @@
-// Reports that the nodes of a group send each other. Reports have their own process group, so they arrive
-// even without a majority, and delay no command.
+// Exchanges status reports between the nodes of a group. Each node broadcasts a report about itself once a
+// second, and keeps the latest report from every other node. Nodes also use the channel to share timeline
+// events.
+//
+// The channel is a separate Corosync process group, so reports arrive even without a majority and never delay
+// a command.
 
 import type { NodeReport } from '@quorate/client'
 import { parseJson } from '@quorate/client/internal'
 import type { Transport, View } from '@quorate/core'
 import type { Channel, Delivery, TransportEvent } from '@quorate/core/ports'
 import type { NewEvent } from '../../service/reports.ts'
-import { type Report, report, sharedEvent } from './schemas.ts'
+import { type Report, report as reportSchema, sharedEvent } from './schemas.ts'
 
-/** Time between two reports of a node, in milliseconds. */
-export const intervalMs = 1_000
+export const reportIntervalMs = 1_000
 
-/** A node counts as silent if no report of it has arrived for this long. */
-const silentMs = 3_000
+/** A node counts as silent once its latest report is older than this. */
+const silentAfterMs = 3_000
 
 /**
- * Longer messages are ignored. Otherwise this node would repeat their content to every client each second.
+ * Larger messages are ignored, because this node would pass their content on to every client once a second.
  */
-const reportBytesMax = 16 * 1024
+const messageBytesMax = 16 * 1024
 
-/** The drain of a node is part of the replicated state, and its links are in the node list. */
-type HeardReport = Omit<NodeReport, 'drain' | 'urls'>
+/**
+ * Reports omit a node's drain, which is in the replicated state, and its link URLs, which follow from the
+ * node list.
+ */
+type ReportedNode = Omit<NodeReport, 'drain' | 'urls'>
 
-interface Heard {
+interface ReceivedReport {
   readonly report: Report
-  readonly atMs: number
+  readonly receivedAtMs: number
 }
 
-/** Stands for the report of a node that has not sent one. */
-export const unheard: Report = {
+/** Stands in for the report of a node that has not sent one. */
+export const placeholderReport: Report = {
   name: null,
   url: null,
   version: null,
@@ -48,86 +54,103 @@ export const unheard: Report = {
   startedMs: 0,
 }
 
-/** Leaves out the last problems if the report would otherwise be too long. */
-function encode(own: Report): Buffer {
-  const bytes = Buffer.from(JSON.stringify(own))
-  const fits = bytes.length <= reportBytesMax || own.problems.length === 0
-  return fits ? bytes : encode({ ...own, problems: own.problems.slice(0, -1) })
-}
-
 export class Reports {
-  readonly #own: () => Omit<Report, 'reaches'>
-  readonly #shared: (event: NewEvent) => void
-  readonly #heard = new Map<number, Heard>()
-  #channel: Channel | null = null
+  readonly #describeSelf: () => Omit<Report, 'reaches'>
+  readonly #onSharedEvent: (event: NewEvent) => void
+  readonly #latestByNode = new Map<number, ReceivedReport>()
   #view: View | null = null
-  /**
-   * When this node sent its first report since Corosync last delivered anything; `null` if it has sent none.
-   */
-  #pendingMs: number | null = null
-  /** The last event that the channel has not accepted yet. */
-  #unshared: NewEvent | null = null
+
+  /** `null` before `join` and after `close`. */
+  #channel: Channel | null = null
+
+  /** Time of the first report sent since Corosync last delivered anything; `null` if none was sent. */
+  #awaitingDeliverySinceMs: number | null = null
+
+  /** The latest event to share, if the channel has not accepted it yet. */
+  #unsentEvent: NewEvent | null = null
 
   /**
-   * @param own returns the current report of this node
-   * @param shared receives the events that other nodes share
+   * @param describeSelf returns this node's current report
+   * @param onSharedEvent receives the events that other nodes share
    */
-  constructor(own: () => Omit<Report, 'reaches'>, shared: (event: NewEvent) => void = () => {}) {
-    this.#own = own
-    this.#shared = shared
+  constructor(
+    describeSelf: () => Omit<Report, 'reaches'>,
+    onSharedEvent: (event: NewEvent) => void = () => {},
+  ) {
+    this.#describeSelf = describeSelf
+    this.#onSharedEvent = onSharedEvent
   }
 
-  /** Starts to exchange reports with the other nodes of `group`. @throws {Error} as `Transport.join` */
+  /**
+   * Starts to exchange reports with the other nodes in `group`.
+   *
+   * @throws {Error} if `Transport.join` fails
+   */
   async join(transport: Transport, group: string): Promise<void> {
-    this.#channel = await transport.join(`${group}.status`, this.#event)
+    this.#channel = await transport.join(`${group}.status`, (event) => this.#handleTransportEvent(event))
   }
 
-  /** The last view of the process group; `null` while Corosync is down. */
+  /** The channel's current membership; `null` while Corosync is down. */
   get view(): View | null {
     return this.#view
   }
 
   /**
-   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has delivered the last
-   * report. A pause of this process before that report does not count, because Corosync had nothing to
-   * deliver.
+   * Approximate time for which Corosync has delivered nothing; 0 if this node is not waiting for a delivery.
+   *
+   * It is measured from one interval before the first undelivered report, rather than from the last delivery.
+   * Otherwise, a pause in this process would be blamed on Corosync, which had nothing to deliver.
    */
   get quietMs(): number {
-    return this.#pendingMs === null ? 0 : performance.now() - this.#pendingMs + intervalMs
+    if (this.#awaitingDeliverySinceMs === null) return 0
+    return performance.now() - this.#awaitingDeliverySinceMs + reportIntervalMs
   }
 
-  /** URLs of the nodes that have reported. */
+  /** The URLs of the nodes that have sent a report. */
   get urls(): string[] {
-    return [...this.#heard.values()].flatMap(({ report }) => report.url ?? [])
+    return [...this.#latestByNode.values()].map(({ report }) => report.url).filter((url) => url !== null)
   }
 
   /**
-   * Sends the report of this node. If the queue is full, the report is dropped, because the next one follows
-   * soon.
+   * Broadcasts this node's report. If the send queue is full, the report is dropped, since the next one
+   * follows soon.
    */
   send(): void {
     if (this.#channel === null) return
-    this.#pendingMs ??= performance.now()
-    if (this.#unshared !== null) this.share(this.#unshared)
-    this.#channel.send(encode(this.#present()))
-  }
 
-  /** Sends an event to the other nodes. If that is not possible yet, it goes with a later report. */
-  share(event: NewEvent): void {
-    const isSent = this.#view !== null && this.#channel?.send(Buffer.from(JSON.stringify(event)))
-    this.#unshared = isSent ? null : event
+    this.#awaitingDeliverySinceMs ??= performance.now()
+    if (this.#unsentEvent !== null) this.share(this.#unsentEvent)
+    this.#channel.send(encodeReport(this.#createReport()))
   }
 
   /**
-   * Returns the expected nodes, and all other nodes that this one reaches, sorted by node id. Deletes the
-   * reports of nodes that are not returned.
+   * Broadcasts an event. If that is not possible yet, it is retried with each report until a newer event
+   * replaces it.
    */
-  nodes(self: number, expected: readonly number[]): HeardReport[] {
+  share(event: NewEvent): void {
+    if (this.#view === null || this.#channel === null) {
+      this.#unsentEvent = event
+      return
+    }
+
+    const isAccepted = this.#channel.send(Buffer.from(JSON.stringify(event)))
+    this.#unsentEvent = isAccepted ? null : event
+  }
+
+  /**
+   * Updates this node's own report, forgets the nodes that are neither expected nor reachable, and returns
+   * the rest, sorted by id.
+   */
+  refreshNodes(self: number, expected: readonly number[]): ReportedNode[] {
     const nowMs = performance.now()
-    const nodeids = new Set([...expected, ...this.#reached, self])
-    for (const nodeid of this.#heard.keys()) if (!nodeids.has(nodeid)) this.#heard.delete(nodeid)
-    this.#heard.set(self, { report: this.#present(), atMs: nowMs })
-    return [...nodeids].sort((a, b) => a - b).map((nodeid) => this.#show(nodeid, nodeid === self, nowMs))
+    const nodeids = new Set([...expected, ...this.#reachableNodes, self])
+
+    for (const nodeid of this.#latestByNode.keys()) {
+      if (!nodeids.has(nodeid)) this.#latestByNode.delete(nodeid)
+    }
+    this.#latestByNode.set(self, { report: this.#createReport(), receivedAtMs: nowMs })
+
+    return [...nodeids].sort((a, b) => a - b).map((nodeid) => this.#describeNode(nodeid, self, nowMs))
   }
 
   async close(): Promise<void> {
@@ -136,41 +159,64 @@ export class Reports {
     await channel?.close()
   }
 
-  #present(): Report {
-    return { ...this.#own(), reaches: this.#reached }
-  }
-
-  get #reached(): number[] {
+  get #reachableNodes(): number[] {
     return [...new Set(this.#view?.members.map(({ nodeid }) => nodeid))]
   }
 
-  #show(node: number, isSelf: boolean, nowMs: number): HeardReport {
-    const heard = this.#heard.get(node)
-    if (heard === undefined) return { node, ...unheard, heardMs: null, state: 'silent' }
-    const heardMs = Math.round(nowMs - heard.atMs)
-    const isSilent = !isSelf && (heardMs > silentMs || !this.#reached.includes(node))
-    return { node, ...heard.report, heardMs, ...(isSilent && { state: 'silent' }) }
+  #createReport(): Report {
+    return { ...this.#describeSelf(), reaches: this.#reachableNodes }
   }
 
-  readonly #event = (event: TransportEvent): void => {
-    this.#pendingMs = null
-    if (event.type === 'message') this.#receive(event)
-    else if (event.type === 'down') this.#view = null
-    else if (event.type === 'view') {
+  #describeNode(node: number, self: number, nowMs: number): ReportedNode {
+    const latest = this.#latestByNode.get(node)
+    if (latest === undefined) return { node, ...placeholderReport, heardMs: null, state: 'silent' }
+
+    const { report, receivedAtMs } = latest
+    const ageMs = Math.round(nowMs - receivedAtMs)
+    const isSilent = node !== self && (ageMs > silentAfterMs || !this.#reachableNodes.includes(node))
+    return { node, ...report, heardMs: ageMs, state: isSilent ? 'silent' : report.state }
+  }
+
+  #handleTransportEvent(event: TransportEvent): void {
+    this.#awaitingDeliverySinceMs = null
+
+    if (event.type === 'message') {
+      this.#receive(event)
+    } else if (event.type === 'down') {
+      this.#view = null
+    } else if (event.type === 'view') {
       this.#view = event
-      // New members have not received this node's last report.
+
+      // Any new members have missed this node's last report.
       this.send()
     }
   }
 
+  /** Messages have no type tag, so reports and events are told apart by the schema that they match. */
   #receive({ from, bytes }: Delivery): void {
-    if (bytes.length > reportBytesMax) return
-    const content = parseJson(new TextDecoder().decode(bytes))
-    const received = report.safeParse(content)
-    if (received.success) this.#heard.set(from.nodeid, { report: received.data, atMs: performance.now() })
-    else if (from.nodeid !== this.#channel?.self.nodeid) {
-      const event = sharedEvent.safeParse(content)
-      if (event.success) this.#shared(event.data)
+    if (bytes.length > messageBytesMax) return
+    const message = parseJson(new TextDecoder().decode(bytes))
+
+    const report = reportSchema.safeParse(message)
+    if (report.success) {
+      this.#latestByNode.set(from.nodeid, { report: report.data, receivedAtMs: performance.now() })
+      return
     }
+
+    // Corosync also delivers an event to its sender, which has already recorded it.
+    if (from.nodeid === this.#channel?.self.nodeid) return
+
+    const event = sharedEvent.safeParse(message)
+    if (event.success) this.#onSharedEvent(event.data)
   }
+}
+
+/**
+ * Encodes a report, dropping problems from the end, where the least severe are, until it fits in a message.
+ */
+function encodeReport(report: Report): Buffer {
+  const bytes = Buffer.from(JSON.stringify(report))
+  if (bytes.length <= messageBytesMax || report.problems.length === 0) return bytes
+
+  return encodeReport({ ...report, problems: report.problems.slice(0, -1) })
 }

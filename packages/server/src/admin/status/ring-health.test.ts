@@ -12,11 +12,15 @@ const nodes = [1, 2, 3].map((nodeid) => ({ nodeid, addresses: { 0: 'a', 1: 'b' }
 /** One of three hosts with two links. */
 class Host {
   readonly health = new RingHealth({ get: (key: string) => this.#get(key) } as CorosyncStats)
+
   /** Keys of the links that are down. */
   down: readonly string[] = []
+
   isRunning = true
+
   /** Corosync responds only after this promise has resolved. */
   synchronized: Promise<void> = Promise.resolve()
+
   readonly #self: number
   #rings = 1
   #nowMs = 0

@@ -1,98 +1,123 @@
-// Watches this host's Corosync for links that are down, and for rings that keep forming. It asks the daemon's
-// statistics: while rings keep forming, Corosync may deliver neither the reports of other nodes nor a new
-// view. The daemon does not respond from the start of a ring until it has synchronized its services. With a
-// broken pair, the next ring can start first, for minutes. So a daemon that stays silent counts as a sign,
-// too.
+// Watches this host's Corosync for links that are down and for an unstable ring.
+//
+// The ring is Corosync's current membership. If two hosts cannot reach each other but both reach a third (a
+// broken pair), Corosync keeps forming new rings. While this goes on, it may deliver neither the other nodes'
+// reports nor a new view, so the only way to notice is to poll the daemon's statistics.
+//
+// Even that may fail, because the daemon does not respond from the start of a ring until it has synchronized
+// its services. With a broken pair, the next ring can start before then, again and again for minutes. An
+// unresponsive daemon therefore also counts as a sign of instability.
 
+import { isDeepStrictEqual } from 'node:util'
 import { type Cmap, type ConfiguredNode, CorosyncError } from '@quorate/cmap-config'
 import { cliName } from '../../service/cli-name.ts'
 import { type Link, linkHint, mtuHint, nameLinks, readLinks, toLinkKey } from './links.ts'
 import { type Finding, nameNodes } from './operator-messages.ts'
 
-/** Corosync's map `stats`. */
+/** Corosync's `stats` map. */
 export type CorosyncStats = Pick<Cmap, 'get'>
 
-/** Number of rings that the daemon has formed since its start. */
-const ringsKey = 'stats.srp.operational_entered'
+/** Statistics key for the number of rings that the daemon has formed since it started. */
+const ringCountKey = 'stats.srp.operational_entered'
 
-/** The ring is unstable after a series of this many new ones. A restart of Corosync explains two. */
-const seriesMin = 4
+/** The ring is unstable after a streak of this many new rings. Restarting Corosync only accounts for two. */
+const unstableStreakMin = 4
 
 /**
- * A link may be down for this many checks, one per second. The links of a new host come up one after the
- * other.
+ * Number of checks, one per second, for which a link may be down. A new host's links come up one at a time.
  */
 const downChecksMax = 5
 
-/** The time for three hosts with Corosync's defaults. It stands in until the replica knows the real value. */
+/** The value for three hosts with Corosync's defaults, which is used until the replica knows the real one. */
 const defaultFailureDetectionMs = 8_030
 
 /**
- * Advice for a Corosync that hangs. It continues a sentence. A restart alone would first stop Pacemaker,
- * which waits for Corosync for up to 30 minutes.
+ * With a broken pair, Corosync 3.1.7 forms a ring at least once in two failure detection times. The calm
+ * period is a little longer.
+ */
+const calmPeriod = { failureDetections: 2.5, marginMs: 2_000 }
+
+/**
+ * Advice for a hung Corosync, for use in the middle of a sentence. A plain restart would first stop
+ * Pacemaker, which waits up to 30 minutes for Corosync.
  */
 export const hungCorosyncHint = 'run "systemctl kill --signal=KILL corosync; systemctl restart corosync"'
 
-/** The node's other knowledge at a check. */
+/** The facts that a check needs besides Corosync's statistics. */
 export interface RingCheck {
-  /** On the clock of `performance.now()`. */
+  /** The current value of `performance.now()`. */
   readonly nowMs: number
+
   readonly self: number
-  /** The node list of corosync.conf. */
+
+  /** The nodes in corosync.conf. */
   readonly nodes: readonly Pick<ConfiguredNode, 'nodeid' | 'addresses'>[]
-  /** Node ids of the last ring that Corosync has delivered. */
+
+  /** Node ids in the last ring that Corosync delivered. */
   readonly members: readonly number[]
-  /** True while Corosync delivers nothing. `members` may then include a dead host. */
+
+  /** True while Corosync delivers nothing, in which case `members` may include a dead host. */
   readonly isStalled: boolean
-  /** How long Corosync needs to exclude a dead host, in milliseconds; 0 if that is not known. */
+
+  /** Time that Corosync needs to exclude a dead host; 0 if unknown. */
   readonly failureDetectionMs: number
 }
 
 export class RingHealth {
-  /** The links of the last check. Empty while Corosync is down, or if it does not use knet. */
+  /** The links as of the last check. Empty while Corosync is down, or if it does not use knet. */
   links: readonly Link[] = []
-  readonly #stats: CorosyncStats | undefined
-  /** Number of checks since the one that waits for the daemon, itself included; 0 if none waits. */
-  #waitingChecks = 0
-  #nowMs = 0
-  /** When the last read of the statistics started. */
-  #askedMs = 0
-  /** A series ends after this time without a new ring. */
-  #calmMs = 0
-  #self = 0
-  #rings: number | null = null
-  /** Number of new rings since a host last came or went, or the ring was last calm. */
-  #series = 0
-  #lastRingMs = 0
-  /** For each link to a member of the ring that is down: the number of checks that have found it so. */
-  #downChecks = new Map<string, number>()
 
-  /** @param stats without them, nothing is known, and there are no problems */
+  readonly #stats: CorosyncStats | undefined
+  #self = 0
+  #lastCheckMs = 0
+  #lastReadStartMs = 0
+  #lastNewRingMs = 0
+
+  /** Number of checks that the read in flight spans, including the one that started it; 0 between reads. */
+  #checksDuringRead = 0
+
+  /** Time without a new ring after which a streak is over. */
+  #calmPeriodMs = 0
+
+  /** The last value of `ringCountKey`; `null` if it was not available. */
+  #ringCount: number | null = null
+
+  /** Number of new rings since the last calm period, or since a host last appeared or disappeared. */
+  #ringStreak = 0
+
+  /** Number of checks for which each link to a ring member has been down. */
+  #downChecksByLink = new Map<string, number>()
+
+  /** @param stats if `undefined`, nothing is checked and no problems are reported */
   constructor(stats: CorosyncStats | undefined) {
     this.#stats = stats
   }
 
-  /** Reads the statistics, unless an earlier check still waits for them. */
-  async check(check: RingCheck): Promise<void> {
+  /**
+   * Reads the statistics, unless an earlier read is still waiting for the daemon. Call this once a second.
+   */
+  async check(input: RingCheck): Promise<void> {
     if (this.#stats === undefined) return
-    this.#nowMs = check.nowMs
-    this.#self = check.self
-    // With a broken pair, a host forms a ring at least every second `failureDetectionMs` (Corosync 3.1.7).
-    this.#calmMs = 2.5 * (check.failureDetectionMs || defaultFailureDetectionMs) + 2_000
-    this.#waitingChecks += 1
-    if (this.#waitingChecks > 1) return
-    this.#askedMs = check.nowMs
-    const keys = check.nodes.flatMap(({ nodeid, addresses }) =>
-      nodeid === check.self ? [] : Object.keys(addresses).map((link) => toLinkKey(nodeid, link)),
-    )
-    const values = await readKeys(this.#stats, [ringsKey, ...keys])
-    this.#countRings(values.get(ringsKey) ?? null)
-    this.#waitingChecks = 0
-    const unreachable = this.unreachable
-    this.links = readLinks(values, check.self)
-    // A host that comes or goes explains the rings so far.
-    if (`${unreachable}` !== `${this.unreachable}`) this.#series = 0
-    this.#countDown(check)
+
+    const failureDetectionMs = input.failureDetectionMs || defaultFailureDetectionMs
+    this.#calmPeriodMs = calmPeriod.failureDetections * failureDetectionMs + calmPeriod.marginMs
+    this.#lastCheckMs = input.nowMs
+    this.#self = input.self
+
+    this.#checksDuringRead += 1
+    if (this.#checksDuringRead > 1) return
+
+    this.#lastReadStartMs = input.nowMs
+    const values = await readStats(this.#stats, [ringCountKey, ...listLinkKeys(input)])
+    this.#updateRingStreak(values.get(ringCountKey) ?? null)
+    this.#checksDuringRead = 0
+
+    // If a host has appeared or disappeared, that explains the new rings so far.
+    const previouslyUnreachable = this.unreachable
+    this.links = readLinks(values, input.self)
+    if (!isDeepStrictEqual(previouslyUnreachable, this.unreachable)) this.#ringStreak = 0
+
+    this.#trackDownLinks(input)
   }
 
   /**
@@ -100,87 +125,144 @@ export class RingHealth {
    * broken.
    */
   get unreachable(): number[] {
-    return this.#peers.filter((peer) => !this.links.some((each) => each.peer === peer && each.isUp))
+    return this.#peers.filter((peer) => !this.#isReachable(peer))
   }
 
-  /** Reports links to working hosts that are down. The group may still work, but with less redundancy. */
+  /**
+   * Reports links that are down even though the host at the other end is working. The group may still be
+   * available, but has less redundancy.
+   */
   get linkProblems(): Finding[] {
-    const down = this.links.filter(
-      ({ peer, link }) => (this.#downChecks.get(toLinkKey(peer, link)) ?? 0) > downChecksMax,
-    )
-    if (down.length === 0) return []
-    const message = `Corosync is not connected on ${nameLinks(down)}`
+    const downLinks = this.links.filter(({ peer, link }) => {
+      const downChecks = this.#downChecksByLink.get(toLinkKey(peer, link)) ?? 0
+      return downChecks > downChecksMax
+    })
+    if (downLinks.length === 0) return []
+
+    const message = `Corosync is not connected on ${nameLinks(downLinks)}`
     return [{ code: 'link-down', message, hint: `Check ${linkHint}` }]
   }
 
-  /** Says why rings keep forming, as far as this host can tell; `null` if they do not. */
+  /** Explains why new rings keep forming, as far as this host can tell; `null` if the ring is stable. */
   get instability(): Finding | null {
-    const isSilent = this.#nowMs - this.#askedMs > this.#calmMs
-    if (this.#series < seriesMin && !isSilent) return null
-    const { unreachable } = this
-    const reachable = this.#peers.filter((peer) => !unreachable.includes(peer))
-    const code = 'ring-unstable'
-    const symptom = `Corosync keeps forming new rings, ${isSilent ? 'or hangs on this host' : 'which stalls the group'}`
-    const lookElsewhere = `"${cliName()} status" on ${reachable.length === 0 ? 'the other hosts' : nameNodes(reachable)}`
-    const [peer] = unreachable
-    if (peer === undefined) {
-      return {
-        code,
-        message: `${symptom}. Two other hosts may be unable to reach each other`,
-        hint: `Run ${lookElsewhere}, which names a broken link. If there is none, ${isSilent ? `${hungCorosyncHint} here` : 'look for packet loss, or a host that pauses'}. ${mtuHint}`,
-      }
-    }
-    // Both ends of a pair must name the same host, or two operators would stop both. An end that misses
-    // several hosts is the likely cause.
-    const toStop = unreachable.length > 1 ? this.#self : Math.max(peer, this.#self)
-    return {
-      code,
-      message: `${symptom}. Node ${this.#self} has no link to ${nameNodes(unreachable)}`,
-      hint:
-        `If Corosync does not run there, see ${lookElsewhere}. Otherwise check ${linkHint}. ` +
-        `Until the link works, stop Corosync on node ${toStop} only: run "systemctl stop corosync" there. ` +
-        'If this takes more than a minute, as it can under Pacemaker, disconnect that host from all others. ' +
-        'Stop at most one host, and none if the others would lack a majority in any service. After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
-    }
+    const isUnresponsive = this.#lastCheckMs - this.#lastReadStartMs > this.#calmPeriodMs
+    if (this.#ringStreak < unstableStreakMin && !isUnresponsive) return null
+
+    return explainInstability(isUnresponsive ? unresponsiveDaemon : repeatedRings, {
+      self: this.#self,
+      reachable: this.#peers.filter((peer) => this.#isReachable(peer)),
+      unreachable: this.unreachable,
+    })
   }
 
   get #peers(): number[] {
     return [...new Set(this.links.map(({ peer }) => peer))]
   }
 
-  #countRings(rings: number | null): void {
-    if (rings === null || this.#askedMs - this.#lastRingMs > this.#calmMs) this.#series = 0
-    if (rings !== null && this.#rings !== null && rings > this.#rings) {
-      // The rings of one second count as one, because hosts that start together form several.
-      this.#series += Math.min(rings - this.#rings, this.#waitingChecks)
-      this.#lastRingMs = this.#nowMs
-    }
-    this.#rings = rings
+  #isReachable(peer: number): boolean {
+    return this.links.some((link) => link.peer === peer && link.isUp)
   }
 
-  #countDown({ members, isStalled }: RingCheck): void {
-    const keys = this.links
-      .filter(({ peer, isUp }) => !isUp && members.includes(peer))
-      .map(({ peer, link }) => toLinkKey(peer, link))
-    this.#downChecks = new Map(
-      keys.map((key) => [key, (this.#downChecks.get(key) ?? 0) + Number(!isStalled)]),
-    )
+  #updateRingStreak(ringCount: number | null): void {
+    const previousCount = this.#ringCount
+    this.#ringCount = ringCount
+
+    const wasCalm = this.#lastReadStartMs - this.#lastNewRingMs > this.#calmPeriodMs
+    if (ringCount === null || wasCalm) this.#ringStreak = 0
+
+    if (ringCount !== null && previousCount !== null && ringCount > previousCount) {
+      // Count at most one ring per check, because hosts that start together form several in quick succession.
+      this.#ringStreak += Math.min(ringCount - previousCount, this.#checksDuringRead)
+      this.#lastNewRingMs = this.#lastCheckMs
+    }
+  }
+
+  #trackDownLinks({ members, isStalled }: RingCheck): void {
+    const previous = this.#downChecksByLink
+    this.#downChecksByLink = new Map()
+
+    for (const { peer, link, isUp } of this.links) {
+      if (isUp || !members.includes(peer)) continue
+
+      // The count pauses during a stall, when it may be the host rather than the link that has failed.
+      const key = toLinkKey(peer, link)
+      const downChecks = previous.get(key) ?? 0
+      this.#downChecksByLink.set(key, isStalled ? downChecks : downChecks + 1)
+    }
   }
 }
 
-/**
- * Returns the values of those keys that exist. There are none while Corosync is down, which the replica
- * reports.
- */
-async function readKeys(stats: CorosyncStats, keys: readonly string[]): Promise<Map<string, number>> {
+interface Symptom {
+  readonly description: string
+
+  /** Advice in case no host turns out to have a broken link. */
+  readonly fallbackHint: string
+}
+
+const repeatedRings: Symptom = {
+  description: 'Corosync keeps forming new rings, which stalls the group',
+  fallbackHint: 'look for packet loss, or a host that pauses',
+}
+
+const unresponsiveDaemon: Symptom = {
+  description: 'Corosync keeps forming new rings, or hangs on this host',
+  fallbackHint: `${hungCorosyncHint} here`,
+}
+
+interface Connectivity {
+  readonly self: number
+  readonly reachable: readonly number[]
+  readonly unreachable: readonly number[]
+}
+
+function explainInstability(symptom: Symptom, { self, reachable, unreachable }: Connectivity): Finding {
+  const code = 'ring-unstable'
+  const otherHosts = reachable.length === 0 ? 'the other hosts' : nameNodes(reachable)
+  const statusElsewhere = `"${cliName()} status" on ${otherHosts}`
+
+  const [lostPeer] = unreachable
+  if (lostPeer === undefined) {
+    return {
+      code,
+      message: `${symptom.description}. Two other hosts may be unable to reach each other`,
+      hint: `Run ${statusElsewhere}, which names a broken link. If there is none, ${symptom.fallbackHint}. ${mtuHint}`,
+    }
+  }
+
+  // Both ends of a broken pair must name the same host, or two operators would stop one each. A host that has
+  // lost several peers is probably the cause itself.
+  const nodeToStop = unreachable.length > 1 ? self : Math.max(lostPeer, self)
+  return {
+    code,
+    message: `${symptom.description}. Node ${self} has no link to ${nameNodes(unreachable)}`,
+    hint:
+      `If Corosync does not run there, see ${statusElsewhere}. Otherwise check ${linkHint}. ` +
+      `Until the link works, stop Corosync on node ${nodeToStop} only: run "systemctl stop corosync" there. ` +
+      'If this takes more than a minute, as it can under Pacemaker, disconnect that host from all others. ' +
+      'Stop at most one host, and none if the others would lack a majority in any service. ' +
+      'After the repair, run "systemctl start corosync", or under pcs "pcs cluster start"',
+  }
+}
+
+function listLinkKeys({ nodes, self }: RingCheck): string[] {
+  return nodes
+    .filter(({ nodeid }) => nodeid !== self)
+    .flatMap(({ nodeid, addresses }) => Object.keys(addresses).map((link) => toLinkKey(nodeid, link)))
+}
+
+/** Reads the keys that exist. Returns an empty map if Corosync is down, which the replica already reports. */
+async function readStats(stats: CorosyncStats, keys: readonly string[]): Promise<Map<string, number>> {
   const values = new Map<string, number>()
+
   for (const key of keys) {
     try {
-      values.set(key, Number((await stats.get(key)).value))
+      const { value } = await stats.get(key)
+      values.set(key, Number(value))
     } catch (error) {
       if (!(error instanceof CorosyncError)) throw error
       if (error.code !== 'CS_ERR_NOT_EXIST') return new Map()
     }
   }
+
   return values
 }

@@ -1,25 +1,26 @@
-// The status, and the reports between nodes.
+// Schemas for the status that clients receive, and for the reports and events that nodes send each other.
+// Their titles and descriptions appear in the OpenAPI document and in the client's generated types.
 
 import { z } from 'zod'
 
 const standing = z
   .object({
     ok: z.boolean(),
-    code: z.string().describe('Kind of the problem, for applications; `ok` if there is none'),
+    code: z.string().describe('Machine-readable problem code; `ok` if there is none'),
     message: z.string().describe('The problem, and what to do about it'),
   })
   .meta({ title: 'Standing', description: 'The worst problem that a node knows of, in one line' })
 
 const problem = z
   .object({
-    code: z.string().describe('Kind of the problem, for applications, such as `job-failing`'),
+    code: z.string().describe('Machine-readable problem code, such as `job-failing`'),
     message: z.string().describe('The cause, without a full stop at the end'),
     hint: z.string().describe('The action that fixes the problem, without a full stop at the end'),
     node: z.int().nullable().describe('The node that has the problem; `null` if it concerns the whole group'),
     subject: z
       .object({ kind: z.string(), name: z.string() })
       .optional()
-      .describe('The thing concerned, such as a job: its `kind` is then `jobs`'),
+      .describe('The affected object. For a job, for example, `kind` is `jobs`'),
     isCritical: z
       .boolean()
       .describe('True if a node or the group does not work. `Status.standing` is then not `ok`'),
@@ -27,15 +28,18 @@ const problem = z
   .meta({ title: 'Problem', description: 'Something that needs the attention of an operator' })
 
 const nodeids = z.array(z.int()).readonly()
-const count = z.number().min(0)
-const index = z.int().min(0)
+const nonNegative = z.number().min(0)
+const nonNegativeInt = z.int().min(0)
 
-/** Latest time that a `Date` can show, in milliseconds since 1970. */
+/** The latest time that a `Date` can represent, in milliseconds since 1970. */
 const dateMsMax = 8.64e15
 
-const latency = z.object({ p50: count, p99: count })
+const latency = z.object({ p50: nonNegative, p99: nonNegative })
 
-/** Report of a node to the others. Give each new field a default, because older builds do not send it. */
+/**
+ * The report that each node broadcasts about itself. Any new field needs a default, because older builds do
+ * not send it.
+ */
 export const report = z.object({
   name: z.string().nullable().describe('Host name'),
   url: z
@@ -50,7 +54,7 @@ export const report = z.object({
   problems: z
     .array(problem)
     .readonly()
-    .describe('The problems that this node reports of itself, the worst first'),
+    .describe('The problems that this node reports about itself, worst first'),
   reaches: nodeids.describe('Nodes whose services this node reaches, itself included'),
   nodeList: nodeids
     .nullable()
@@ -61,20 +65,22 @@ export const report = z.object({
     .record(z.string(), z.string())
     .nullable()
     .describe(
-      'Settings of this node that do not have their default, by name; `null` while it starts, and for an identity with prefixes',
+      'Settings of this node that differ from their defaults, by name; `null` while it starts, and for an identity with prefixes',
     ),
-  applied: index.describe('Index of the last entry that the node has applied'),
-  stored: index
+  applied: nonNegativeInt.describe('Index of the last entry that the node has applied'),
+  stored: nonNegativeInt
     .nullable()
     .describe('Entries up to this index are on the disk of the node; `null` without storage'),
-  machineVersion: count.describe('Version of the replicated machine in the build'),
-  commitsPerSecond: count.describe('Commands applied in the last second'),
+  machineVersion: nonNegative.describe('Version of the replicated machine in the build'),
+  commitsPerSecond: nonNegative.describe('Commands applied in the last second'),
   latencyMs: latency
     .nullable()
     .describe('Recent latency of the commands submitted at this node, including those that failed'),
-  openCommands: count.describe('Commands submitted at this node that have no response yet'),
-  memoryBytes: count.describe('Memory of the process'),
-  startedMs: count.max(dateMsMax).describe('Start of the node, in milliseconds since 1970'),
+  openCommands: nonNegative.describe('Commands submitted at this node that have no response yet'),
+  memoryBytes: nonNegative.describe('Resident memory of the process'),
+  startedMs: nonNegative
+    .max(dateMsMax)
+    .describe('Time at which the node started, in milliseconds since 1970'),
 })
 
 export type Report = z.infer<typeof report>
@@ -90,10 +96,11 @@ export const drain = z
       .describe(
         'Keys of the effects that the node still performs, such as runs of jobs. Empty for an identity with prefixes',
       ),
-    isLeading: z.boolean().describe('Whether the node has not handed its leadership over yet'),
+    isLeading: z.boolean().describe('True until the node has handed over its leadership'),
   })
-  .meta({ title: 'Drain', description: 'A node takes no new work' })
+  .meta({ title: 'Drain', description: 'The state of a draining node, which takes no new work' })
 
+/** A node's own report, plus the fields that the responding node adds. */
 const nodeReport = z
   .object({
     node: z.int().describe('Node id'),
@@ -105,7 +112,7 @@ const nodeReport = z
         "`url`, and then the same URL on each other link of Corosync, if its host is a link's address",
       ),
     drain: drain.nullable().describe('`null` unless the node is draining'),
-    heardMs: count
+    heardMs: nonNegative
       .nullable()
       .describe(
         'Age of the report in milliseconds; `null` without a report. Most fields are then placeholders',
@@ -120,12 +127,15 @@ const nodeReport = z
 
 export const upgrade = z
   .object({
-    machineVersion: count.describe(
+    machineVersion: nonNegative.describe(
       'Version of the machine that the group runs; 0 if the node does not know it yet',
     ),
     isHeld: z.boolean().describe('Whether an operator keeps the group at this version'),
   })
-  .meta({ title: 'UpgradeState', description: 'The version of the group, and whether it may rise' })
+  .meta({
+    title: 'UpgradeState',
+    description: 'The version that the group runs, and whether upgrades are on hold',
+  })
 
 export const status = z
   .object({
@@ -135,12 +145,12 @@ export const status = z
       .array(z.string())
       .readonly()
       .describe('Parts of the replicated machine, such as `locks` and `store`'),
-    timeMs: count.describe('Time of this response, in milliseconds since 1970'),
-    clusterTimeMs: count.describe(
+    timeMs: nonNegative.describe('Time of this response, in milliseconds since 1970'),
+    clusterTimeMs: nonNegative.describe(
       'Cluster time of this response. It determines when leases expire, and differs from `timeMs` after clocks were set',
     ),
     standing,
-    problems: z.array(problem).readonly().describe('Everything that needs attention, the worst first'),
+    problems: z.array(problem).readonly().describe('Everything that needs attention, worst first'),
     quorum: z.boolean().describe('Whether this node is part of a majority'),
     voters: z.object({
       nodeids,
@@ -148,13 +158,15 @@ export const status = z
       next: nodeids.nullable().describe('The new voters while the voters change; otherwise `null`'),
     }),
     upgrade,
-    leader: z.int().nullable().describe('Id of the node that leads; `null` if there is none'),
-    leaseMs: count.describe("Default TTL of a lease, such as a lock session. It follows Corosync's timeouts"),
+    leader: z.int().nullable().describe('Node id of the leader; `null` if there is none'),
+    leaseMs: nonNegative.describe(
+      "Default TTL of a lease, such as a lock session. It follows Corosync's timeouts",
+    ),
     ring: z
       .object({ id: z.string(), nodeids })
       .nullable()
       .describe("Corosync's ring; `null` while Corosync is down here"),
-    first: index.describe('Oldest entry that the query `log` still has'),
+    first: nonNegativeInt.describe('Oldest entry that the query `log` still has'),
     nodes: z
       .array(nodeReport)
       .readonly()
@@ -164,17 +176,19 @@ export const status = z
 
 export const sample = z
   .object({
-    timeMs: count.describe('End of the second that this sample covers, in milliseconds since 1970'),
-    commitsPerSecond: count,
-    p50: count.nullable().describe('Median latency in milliseconds; `null` if no command was submitted here'),
-    p99: count.nullable(),
+    timeMs: nonNegative.describe('End of the second that this sample covers, in milliseconds since 1970'),
+    commitsPerSecond: nonNegative,
+    p50: nonNegative
+      .nullable()
+      .describe('Median latency in milliseconds; `null` if no command was submitted here'),
+    p99: nonNegative.nullable(),
   })
   .meta({ title: 'Sample', description: 'The load of a node in one second' })
 
 export const groupEvent = z
   .object({
-    id: index.describe('Grows with each event of this node, and starts over when it restarts'),
-    timeMs: count.describe('In milliseconds since 1970'),
+    id: nonNegativeInt.describe('Grows with each event of this node, and starts over when it restarts'),
+    timeMs: nonNegative.describe('In milliseconds since 1970'),
     kind: z.string().describe('Such as `ring`, `round`, `transfer`, `voters`, `problem` or `run`'),
     level: z.enum(['info', 'warn']),
     message: z.string(),
@@ -184,8 +198,10 @@ export const groupEvent = z
   })
   .meta({
     title: 'GroupEvent',
-    description: 'Something that has happened in the group, as one node has seen it',
+    description: 'An event in the group, as one node observed it',
   })
 
-/** An event that only one node can see, and that it sends to the others. */
+/**
+ * An event that only one node can observe and therefore broadcasts. Each receiver adds its own id and time.
+ */
 export const sharedEvent = groupEvent.omit({ id: true, timeMs: true })

@@ -4,8 +4,9 @@ import type { NodeReport } from '@quorate/client'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { unheard } from './reports.ts'
-import { BlockedNodes, findGroupProblems, findNodeProblems, Slowness, sumUp } from './standing.ts'
+import { DirectChannelMonitor, findNodeProblems, SlownessMonitor } from './node-problems.ts'
+import { placeholderReport } from './reports.ts'
+import { findGroupProblems, summarize } from './standing.ts'
 
 const healthy = {
   self: { nodeid: 1 },
@@ -28,7 +29,7 @@ test('a node reports a rival history, whether it serves or not', () => {
     { reason: 'strangers', nodeids: [2], data: 'both' },
   ] as const) {
     for (const primary of [true, false]) {
-      is(sumUp([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
+      is(summarize([...findNodeProblems({ ...healthy, primary, conflict })], []).code, conflict.reason)
     }
   }
 })
@@ -53,8 +54,8 @@ test('a node that otherwise works reports a slow disk, a hanging consumer and a 
 
 test('a process is slow if most of its checks are late, and its disk is then not blamed', () => {
   const codesAfter = (delaysMs: readonly number[], writeMs: number): string[] => {
-    const slowness = new Slowness()
-    for (const delayMs of delaysMs) slowness.check(delayMs)
+    const slowness = new SlownessMonitor()
+    for (const delayMs of delaysMs) slowness.sample(delayMs)
     return slowness
       .findProblems({ stored: { writeMs, waitingMs: 0 } } as ReplicaStatus)
       .map(({ code }) => code)
@@ -66,7 +67,7 @@ test('a process is slow if most of its checks are late, and its disk is then not
 
 const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => ({
   node,
-  ...unheard,
+  ...placeholderReport,
   state: 'ready',
   applied: 100,
   heardMs: 500,
@@ -93,7 +94,7 @@ function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0
     instability: null,
     ...ring,
   }
-  return sumUp(findGroupProblems({ node: 1, nodes, ring: { id: '1.1', nodeids: [1, 2] } }, timing), nodes)
+  return summarize(findGroupProblems({ node: 1, nodes, ring: { id: '1.1', nodeids: [1, 2] } }, timing), nodes)
 }
 
 test('a problem that is not critical is counted, and hides no critical one', () => {
@@ -167,11 +168,11 @@ test('the fix for a silent voter depends on whether Corosync runs on its node', 
 })
 
 test('a missing direct connection is a problem only if it lasts, and the node is not silent', () => {
-  const blocked = new BlockedNodes()
+  const blocked = new DirectChannelMonitor()
   const nodes = [nodeOf(1), nodeOf(2), nodeOf(3, { state: 'silent' })]
   const check = (times: number, nodeids: number[]): string => {
     for (let i = 0; i < times; i++) {
-      blocked.check({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
+      blocked.sample({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
     }
     return blocked.problems.map(({ message }) => message).join()
   }

@@ -1,245 +1,199 @@
-// The problems that every node and group can have, in words for operators. problems.ts has those of services.
+// Diagnoses the group from its nodes' reports, and condenses the result into the group's standing: one line
+// that says whether all is well, or else names the worst problem.
+//
+// One fault often has many symptoms, so causes are listed before their effects, and symptoms that add nothing
+// are left out. A node is silent if its reports have stopped arriving, and the ring is stalled if Corosync
+// delivers no reports at all.
+//
+// See node-problems.ts for the problems that a node finds in itself, and problems.ts for those that services
+// report.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
-import type { ReplicaStatus } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import { mtuHint } from './links.ts'
-import {
-  describeFinding,
-  explainObstacle,
-  explainOutage,
-  type Finding,
-  nameNodes,
-} from './operator-messages.ts'
+import { describeFinding, type Finding, nameNodes } from './operator-messages.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
-export const lagMs = 5_000
+export const lagMsMax = 5_000
 
-const diskHint = 'Check the disk, and what else uses it'
+/**
+ * Every node sends a report once a second, so the ring is stalled if Corosync delivers none for this long.
+ */
+export const stalledAfterMs = 2_000
 
-const lagText = `${lagMs / 1000} s`
+/** This node's own measurements, which complement the reports. */
+interface Observations {
+  /** Index of the last entry that this node had applied `lagMsMax` ago. */
+  readonly appliedBefore: number
 
-/** Each node sends a report each second. If Corosync delivers none for this long, its ring is stalled. */
-export const stalledMs = 2_000
+  /** Time for which Corosync has delivered nothing. */
+  readonly quietMs: number
 
-const critical = (node: number | null, finding: Finding): Problem => ({ ...finding, node, isCritical: true })
+  /** Time that Corosync needs to exclude a dead host; 0 if unknown. */
+  readonly failureDetectionMs: number
 
-const formatSeconds = (ms: number): string => `${Math.max(1, Math.round(ms / 1000))} s`
+  /** The nodes to which this host's Corosync has no link. */
+  readonly unreachable: readonly number[]
 
-/** Yields the problems of this node, the worst first. */
-export function* findNodeProblems(status: ReplicaStatus): Iterable<Problem> {
-  const { self, stored, primary, ended, divergences, slowConsumers, hasWrongClock } = status
-  const own = (code: string, message: string, hint: string): Problem =>
-    critical(self.nodeid, { code, message, hint })
-  if (ended === null && stored !== null && stored.waitingMs > lagMs) {
-    yield own('slow-disk', `A write has waited for the disk for ${formatSeconds(stored.waitingMs)}`, diskHint)
-  }
-  if (!primary || ended !== null) yield critical(self.nodeid, explainOutage(status))
-  else if (status.conflict !== null) {
-    yield critical(self.nodeid, explainObstacle(status.conflict, 'This node serves one of several histories'))
-  }
-  for (const { pid, name } of slowConsumers.slice(0, 1)) {
-    yield own(
-      'slow-consumer',
-      `Process ${pid} (${name}) does not read its messages, which fill the RAM of this node`,
-      'Stop it',
-    )
-  }
-  if (divergences > 0) {
-    yield own(
-      'diverged',
-      `The state has differed from that of the majority, and was replaced. Number of times since the service started: ${divergences}`,
-      'Look for a bug in the application, and restart the service',
-    )
-  }
-  if (status.hasDisputedClock) {
-    yield {
-      ...own(
-        'clocks-disagree',
-        "The voters' clocks differ by a minute or more, and too few agree to tell which is right",
-        'Check the clocks of all hosts, and synchronize them with NTP',
-      ),
-      isCritical: false,
-    }
-  }
-  if (!hasWrongClock) return
-  const hint = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
-  yield {
-    ...own('wrong-clock', "The clock of this host differs from the group's time by a minute or more", hint),
-    isCritical: false,
-  }
+  /** The reason why new rings keep forming; `null` if the ring is stable. */
+  readonly instability: Finding | null
 }
 
-/** A disk is slow from this duration of a write on, and a process from this usual delay of its checks. */
-const slowWriteMs = 500
-const slowProcessMs = 200
-/** The usual delay is the median of this many checks. */
-const delayChecks = 9
+type Group = Pick<Status, 'node' | 'nodes' | 'ring'>
 
-/** Finds out whether this node works, but slowly. The group notices that only when it needs the node. */
-export class Slowness {
-  #delaysMs: readonly number[] = Array(delayChecks).fill(0)
+/** Returns the problems of all nodes as far as this node knows them, worst first. */
+export function findGroupProblems(group: Group, observations: Observations): Problem[] {
+  const problems = [...findOutages(group, observations), ...findProblemsInReports(group, observations)]
+  return problems.sort(worstFirst)
+}
 
-  /** @param delayMs by how much the timer of this check was late */
-  check(delayMs: number): void {
-    this.#delaysMs = [...this.#delaysMs.slice(1), delayMs]
+/** Yields the reasons why this node is unavailable or has lost touch with other nodes. */
+function* findOutages(group: Group, observations: Observations): Iterable<Problem> {
+  const { nodes, ring } = group
+  const { instability, quietMs } = observations
+  const ringMembers = ring?.nodeids ?? []
+
+  // An unstable ring comes first, because it also explains a lost majority.
+  if (instability !== null) yield criticalForGroup(instability)
+
+  const self = findOwnReport(group)
+  const isSelfBlocked = self !== undefined && self.state !== 'ready'
+  if (isSelfBlocked) yield* self.problems
+
+  // While the ring is unstable or stalled, every node seems silent, so none of them is blamed.
+  if (instability !== null) return
+  if (ring !== null && quietMs > stalledAfterMs) {
+    yield describeStall(observations, ringMembers)
+    return
   }
 
-  /** A slow process comes first, because it also sees its writes complete late. */
-  findProblems({ stored }: Pick<ReplicaStatus, 'stored'>): Finding[] {
-    const delayMs = this.#delaysMs.toSorted((a, b) => a - b)[delayChecks >> 1] as number
-    if (delayMs >= slowProcessMs) {
-      const message = `The service is slow: its timers are late by ${Math.round(delayMs)} ms`
-      return [
-        { code: 'slow-process', message, hint: 'Check the CPU load, CPU limits and swapping of this host' },
-      ]
-    }
-    // `findNodeProblems` reports a write that waits for longer than `lagMs`.
-    if (stored === null || stored.writeMs < slowWriteMs || stored.waitingMs > lagMs) return []
-    const message = `The disk is slow: a write takes ${Math.round(stored.writeMs)} ms`
-    return [{ code: 'slow-disk', message, hint: diskHint }]
+  // If this node has no majority, its own problem already names the missing voters.
+  if (isSelfBlocked) return
+
+  for (const report of nodes) {
+    if (report.role === 'voter' && report.state === 'silent') yield describeSilence(report, ringMembers)
   }
 }
 
 /**
- * A direct connection may be missing for this many checks, one per second. A switch to another link takes
- * less.
+ * Yields the problems that the nodes report themselves, and those that emerge from comparing their reports.
  */
-const unconnectedChecksMax = 15
+function* findProblemsInReports(group: Group, { appliedBefore }: Observations): Iterable<Problem> {
+  const reporting = group.nodes.filter(({ state }) => state !== 'silent')
+  const ready = reporting.filter(({ state }) => state === 'ready')
 
-/** Finds the nodes that work, but have had no direct connection to this one for a while. */
-export class BlockedNodes {
-  /** By node id: the number of consecutive checks without a connection. */
-  #checks = new Map<number, number>()
+  // Nodes that are blocked in the same way as this one would only repeat its problems.
+  const ownState = findOwnReport(group)?.state
+  const blocked = reporting.filter(({ state }) => state !== 'ready' && state !== ownState)
 
-  /** Silent nodes do not count, because a hung process or a dead host has no connections either. */
-  check({ unconnected }: Pick<ReplicaStatus, 'unconnected'>, nodes: readonly NodeReport[]): void {
-    const missing = nodes.filter(
-      ({ node, state }) => state !== 'silent' && unconnected.some(({ nodeid }) => nodeid === node),
-    )
-    this.#checks = new Map(missing.map(({ node }) => [node, (this.#checks.get(node) ?? 0) + 1]))
-  }
+  yield* blocked.flatMap(attributeProblems)
+  yield* ready.flatMap(attributeProblems)
+  yield* ready.filter(({ applied }) => applied < appliedBefore).map(describeLag)
+  yield* findNodeListMismatch(reporting)
 
-  get problems(): Finding[] {
-    const blocked = [...this.#checks]
-      .filter(([, checks]) => checks > unconnectedChecksMax)
-      .map(([node]) => node)
-    if (blocked.length === 0) return []
-    const message = `The direct channel does not reach node ${blocked.join(' or ')}, so reads and state transfers may be slower`
-    const hint =
-      'Allow the TCP port of --direct-port (5405 for "quorate serve"; "install" prints that of another service) between the hosts. If a log says that the port is in use, free it and restart that service'
-    return [{ code: 'direct-blocked', message, hint }]
+  if (reporting.every(({ drain }) => drain !== null)) {
+    yield criticalForGroup({
+      code: 'drained',
+      message: 'All nodes are drained, so no work is done',
+      hint: `Run "${cliName()} node resume NODE"`,
+    })
   }
 }
 
-interface Observations {
-  /** Index of the last entry that this node had applied `lagMs` ago. */
-  readonly appliedBefore: number
-  /** For how long Corosync has delivered nothing, in milliseconds. */
-  readonly quietMs: number
-  /** How long Corosync needs to exclude a dead host, in milliseconds; 0 if that is not known. */
-  readonly failureDetectionMs: number
-  /** The nodes to which this host's Corosync has no link. */
-  readonly unreachable: readonly number[]
-  /** Why rings keep forming; `null` if they do not. */
-  readonly instability: Finding | null
+/** A comparator that moves critical problems to the front, and otherwise preserves their order. */
+export function worstFirst(a: Problem, b: Problem): number {
+  return Number(b.isCritical) - Number(a.isCritical)
 }
 
-/** Returns the problems of all nodes as far as this one knows them, the worst first. */
-export function findGroupProblems(
-  { node: self, nodes, ring }: Pick<Status, 'node' | 'nodes' | 'ring'>,
-  observations: Observations,
-): Problem[] {
-  const { appliedBefore, quietMs, instability } = observations
-  const heard = nodes.filter(({ state }) => state !== 'silent')
-  const listReported = (reports: readonly NodeReport[]): Problem[] =>
-    reports.flatMap(({ node, problems }) =>
-      problems.map((each) => ({ ...each, node, message: `Node ${node}: ${each.message}` })),
-    )
-  const own = nodes.find(({ node }) => node === self)
-  const isBlocked = own !== undefined && own.state !== 'ready'
-  const isStalled = instability !== null || (ring !== null && quietMs > stalledMs)
-  // While the ring is stalled, all nodes seem silent. Without a majority, this node's own problem names the
-  // missing.
-  const silent = nodes.filter(
-    ({ role, state }) => role === 'voter' && state === 'silent' && !isStalled && !isBlocked,
-  )
-  const ready = heard.filter(({ state }) => state === 'ready')
-  const problems = [
-    // It comes first, because it is also the cause of a lost majority.
-    ...(instability === null ? [] : [critical(null, instability)]),
-    ...(isBlocked ? own.problems : []),
-    ...(isStalled && instability === null ? [describeStall(observations, ring?.nodeids ?? [])] : []),
-    ...silent.map((each) => describeSilence(each, ring?.nodeids ?? [])),
-    // Other nodes without a majority would only repeat what this one says.
-    ...listReported(heard.filter(({ state }) => state !== 'ready' && state !== own?.state)),
-    ...listReported(ready),
-    ...ready.filter(({ applied }) => applied < appliedBefore).map(describeLag),
-    ...findDifferentLists(heard),
-    ...(heard.every(({ drain }) => drain !== null) ? [allDrained()] : []),
-  ]
-  return problems.sort(worstFirst)
-}
-
-/** Sorts the critical problems before the others. */
-export const worstFirst = (a: Problem, b: Problem): number => Number(b.isCritical) - Number(a.isCritical)
-
-/** Describes the group in one line: by its first critical problem, or else by the number of the others. */
-export function sumUp(problems: readonly Problem[], nodes: readonly NodeReport[]): Standing {
+/** Returns the group's standing, which names the first critical problem, or else counts the minor ones. */
+export function summarize(problems: readonly Problem[], nodes: readonly NodeReport[]): Standing {
   const worst = problems.find(({ isCritical }) => isCritical)
   if (worst !== undefined) return { ok: false, code: worst.code, message: describeFinding(worst) }
-  const heard = nodes.filter(({ state }) => state !== 'silent')
-  const { length } = problems
-  const but =
-    length === 0 ? '' : `, but ${length === 1 ? '1 problem needs' : `${length} problems need`} attention`
-  const draining = heard.filter(({ drain }) => drain !== null).map(({ node }) => node)
-  const note = draining.length === 0 ? '' : `. No new work goes to node ${draining.join(' or ')}`
-  const message = `${heard.length < nodes.length ? 'All voters' : 'All nodes'} are ready${but}${note}`
+
+  // A silent voter would have been a critical problem, so any silent nodes at this point have no vote.
+  const reporting = nodes.filter(({ state }) => state !== 'silent')
+  let message = reporting.length < nodes.length ? 'All voters are ready' : 'All nodes are ready'
+
+  if (problems.length === 1) message += ', but 1 problem needs attention'
+  if (problems.length > 1) message += `, but ${problems.length} problems need attention`
+
+  const draining = reporting.filter(({ drain }) => drain !== null).map(({ node }) => node)
+  if (draining.length > 0) message += `. No new work goes to node ${draining.join(' or ')}`
+
   return { ok: true, code: 'ok', message }
+}
+
+/** Formats a duration in whole seconds, but never as `0 s`. */
+export function formatSeconds(durationMs: number): string {
+  return `${Math.max(1, Math.round(durationMs / 1000))} s`
+}
+
+function findOwnReport(group: Group): NodeReport | undefined {
+  return group.nodes.find(({ node }) => node === group.node)
+}
+
+/** Returns the problems in a report, each marked with the node that reported it. */
+function attributeProblems({ node, problems }: NodeReport): Problem[] {
+  return problems.map((problem) => ({ ...problem, node, message: `Node ${node}: ${problem.message}` }))
 }
 
 function describeStall(
   { quietMs, failureDetectionMs, unreachable }: Observations,
-  ring: readonly number[],
+  ringMembers: readonly number[],
 ): Problem {
-  const lost = unreachable.filter((node) => ring.includes(node))
-  const evidence = lost.length === 0 ? '' : `: there is no link to ${nameNodes(lost)}`
-  const limit = failureDetectionMs === 0 ? '' : `, which takes up to ${formatSeconds(failureDetectionMs)}`
-  return critical(null, {
-    code: 'ring-stalled',
-    message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off${evidence}`,
-    hint: `Wait until Corosync has excluded the host${limit}. If this lasts, run "${cliName()} status" on each host. ${mtuHint}`,
-  })
+  let message = `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off`
+  const suspects = unreachable.filter((node) => ringMembers.includes(node))
+  if (suspects.length > 0) message += `: there is no link to ${nameNodes(suspects)}`
+
+  let hint = 'Wait until Corosync has excluded the host'
+  if (failureDetectionMs !== 0) hint += `, which takes up to ${formatSeconds(failureDetectionMs)}`
+  hint += `. If this lasts, run "${cliName()} status" on each host. ${mtuHint}`
+
+  return criticalForGroup({ code: 'ring-stalled', message, hint })
 }
 
-function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): Problem {
-  const since = heardMs === null ? 'has not reported yet' : `has not reported for ${formatSeconds(heardMs)}`
-  const hint = ring.includes(node)
+function describeSilence({ node, heardMs }: NodeReport, ringMembers: readonly number[]): Problem {
+  const message =
+    heardMs === null
+      ? `Node ${node} has not reported yet`
+      : `Node ${node} has not reported for ${formatSeconds(heardMs)}`
+
+  const hint = ringMembers.includes(node)
     ? 'Corosync runs there, so start or restart the service'
     : 'Start the node and its Corosync, or restore the network to it'
-  return critical(node, { code: 'silent', message: `Node ${node} ${since}`, hint })
+
+  return { code: 'silent', message, hint, node, isCritical: true }
 }
 
-const describeLag = ({ node }: NodeReport): Problem =>
-  critical(node, {
+function describeLag({ node }: NodeReport): Problem {
+  return {
     code: 'lagging',
-    message: `Node ${node} lags by more than ${lagText}`,
+    message: `Node ${node} lags by more than ${formatSeconds(lagMsMax)}`,
     hint: `Check its CPU and its network. ${mtuHint}`,
-  })
-
-function findDifferentLists(heard: readonly NodeReport[]): Problem[] {
-  const [first, ...others] = heard.filter(({ nodeList }) => nodeList !== null)
-  const differing = others.find(({ nodeList }) => `${nodeList}` !== `${first?.nodeList}`)
-  if (first === undefined || differing === undefined) return []
-  const describe = ({ node, nodeList }: NodeReport): string => `node ${node} lists ${nodeList?.join(', ')}`
-  const message = `The node lists differ: ${describe(first)}, and ${describe(differing)}`
-  const hint = 'Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"'
-  return [critical(null, { code: 'node-lists', message, hint })]
+    node,
+    isCritical: true,
+  }
 }
 
-const allDrained = (): Problem =>
-  critical(null, {
-    code: 'drained',
-    message: 'All nodes are drained, so no work is done',
-    hint: `Run "${cliName()} node resume NODE"`,
+function* findNodeListMismatch(reports: readonly NodeReport[]): Iterable<Problem> {
+  const [first, ...others] = reports.filter(({ nodeList }) => nodeList !== null)
+  if (first === undefined) return
+
+  const differing = others.find(({ nodeList }) => !isDeepStrictEqual(nodeList, first.nodeList))
+  if (differing === undefined) return
+
+  yield criticalForGroup({
+    code: 'node-lists',
+    message: `The node lists differ: ${describeNodeList(first)}, and ${describeNodeList(differing)}`,
+    hint: 'Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"',
   })
+}
+
+function describeNodeList({ node, nodeList }: NodeReport): string {
+  return `node ${node} lists ${nodeList?.join(', ')}`
+}
+
+function criticalForGroup(finding: Finding): Problem {
+  return { ...finding, node: null, isCritical: true }
+}

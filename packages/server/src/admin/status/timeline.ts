@@ -1,4 +1,8 @@
-// The events that a node has seen. Each becomes a line in its log, and the last ones are kept.
+// A node's timeline of notable events, such as membership changes and failed jobs. Events are written to the
+// node's log, and the most recent ones are kept in memory for clients to query or watch.
+//
+// Both the rate limit and the retention limit apply to each kind of event separately, so that a job that
+// keeps failing cannot crowd out a membership change.
 
 import type { GroupEvent, Identity } from '@quorate/client'
 import type { Log } from '../../overload/log-limits.ts'
@@ -6,90 +10,103 @@ import type { WatchCall } from '../../service/call.ts'
 import type { Feed } from '../../service/operation.ts'
 import type { NewEvent } from '../../service/reports.ts'
 
-/**
- * Events of one kind that are kept. So a job that keeps failing does not push the changes of the ring out.
- */
-const keptMax = 100
+const retainedPerKindMax = 100
 
-/**
- * Events of one kind beyond this rate are only counted. Otherwise, they could fill the journal and the disk.
- */
-const rate = { eventsMax: 100, perMs: 10_000 }
+/** Events beyond this rate are only counted, because they could otherwise fill the journal and the disk. */
+const rateLimit = { eventsMax: 100, windowMs: 10_000 }
 
 const messageLengthMax = 1_000
 
-/**
- * These kinds quote errors of the service's code, which may contain secrets. Only operators see them, like
- * the log's records.
- */
-const operatorKinds = ['effect', 'warning']
+/** Events of these kinds quote errors from a service's code, which may contain secrets. */
+const operatorOnlyKinds = ['effect', 'warning']
 
 export class Timeline {
   readonly #log: Log | null
-  readonly #byKind = new Map<string, GroupEvent[]>()
-  /** Number of events in the current period of `rate`, by kind. */
-  readonly #counts = new Map<string, number>()
+  readonly #eventsByKind = new Map<string, GroupEvent[]>()
   readonly #subscribers = new Set<() => void>()
-  readonly #timer = setInterval(() => this.#endPeriod(), rate.perMs).unref()
+  readonly #windowTimer = setInterval(() => this.#finishWindow(), rateLimit.windowMs).unref()
+
+  /** Number of events of each kind in the current rate limit window, including those that were dropped. */
+  readonly #windowCounts = new Map<string, number>()
+
+  /** Id of the newest event. Ids start at 1. */
   #lastId = 0
 
   constructor(log: Log | null) {
     this.#log = log
   }
 
+  /** Adds an event, unless its kind has exceeded the rate limit. */
   record(event: NewEvent): void {
-    const count = (this.#counts.get(event.kind) ?? 0) + 1
-    this.#counts.set(event.kind, count)
-    if (count <= rate.eventsMax) this.#add(event)
+    const count = (this.#windowCounts.get(event.kind) ?? 0) + 1
+    this.#windowCounts.set(event.kind, count)
+
+    if (count <= rateLimit.eventsMax) this.#append(event)
   }
 
-  /** Returns the kept events after the one with this id, oldest first. */
-  since(id: number, role: Identity['role'] = 'operator'): GroupEvent[] {
-    return [...this.#byKind]
-      .filter(([kind]) => role === 'operator' || !operatorKinds.includes(kind))
-      .flatMap(([, events]) => events.filter((each) => each.id > id))
+  /** Returns the retained events after `afterId` that this role may see, oldest first. */
+  since(afterId: number, role: Identity['role'] = 'operator'): GroupEvent[] {
+    return [...this.#eventsByKind]
+      .filter(([kind]) => role === 'operator' || !operatorOnlyKinds.includes(kind))
+      .flatMap(([, events]) => events.filter(({ id }) => id > afterId))
       .sort((a, b) => a.id - b.id)
   }
 
   /**
-   * Returns the feed of one watch: the kept events immediately, even if there are none, and then new ones.
+   * Opens a watch that immediately sends the retained events, even if there are none, and then any new ones.
    */
   follow(call: WatchCall): Feed<{ readonly isFirst: boolean; readonly events: GroupEvent[] }> {
-    let seen: number | undefined
     this.#subscribers.add(call.wake)
     call.defer(() => this.#subscribers.delete(call.wake))
+
+    let isFirst = true
+    let lastSeenId = 0
+
     return () => {
-      if (seen === this.#lastId) return []
-      const update = { isFirst: seen === undefined, events: this.since(seen ?? 0, call.identity.role) }
-      seen = this.#lastId
+      if (!isFirst && lastSeenId === this.#lastId) return []
+
+      const update = { isFirst, events: this.since(lastSeenId, call.identity.role) }
+      isFirst = false
+      lastSeenId = this.#lastId
       return [update]
     }
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    clearInterval(this.#windowTimer)
   }
 
-  #add({ kind, level, message: whole, facts = {}, error }: NewEvent): void {
-    const message = shorten(whole)
-    // pino writes the stack of an error only if the field is named `err`.
+  #append(event: NewEvent): void {
+    const { kind, level, facts = {}, error } = event
+    const message = truncateMessage(event.message)
+
+    // pino only prints an error's stack trace if the field is named `err`.
     this.#log?.[level]({ event: { kind, ...facts }, err: error }, message)
-    const kept = this.#byKind.get(kind) ?? []
-    kept.push({ id: ++this.#lastId, timeMs: Date.now(), kind, level, message, facts })
-    this.#byKind.set(kind, kept.slice(-keptMax))
+
+    this.#lastId += 1
+    const events = this.#eventsByKind.get(kind) ?? []
+    events.push({ id: this.#lastId, timeMs: Date.now(), kind, level, message, facts })
+    this.#eventsByKind.set(kind, events.slice(-retainedPerKindMax))
+
     for (const wake of this.#subscribers) wake()
   }
 
-  #endPeriod(): void {
-    for (const [kind, count] of this.#counts) {
-      const omitted = count - rate.eventsMax
-      const message = `${omitted} more events of the kind ${kind} in the last ${rate.perMs / 1000} s are left out`
-      if (omitted > 0) this.#add({ kind, level: 'warn', message, facts: { omitted } })
+  /** Reports how many events the rate limit dropped, and starts a new window. */
+  #finishWindow(): void {
+    for (const [kind, count] of this.#windowCounts) {
+      const omitted = count - rateLimit.eventsMax
+      if (omitted <= 0) continue
+
+      const message = `${omitted} more events of the kind ${kind} in the last ${rateLimit.windowMs / 1000} s are left out`
+      this.#append({ kind, level: 'warn', message, facts: { omitted } })
     }
-    this.#counts.clear()
+
+    this.#windowCounts.clear()
   }
 }
 
-/** Bounds a message that may come from a client or a job. */
-export const shorten = (text: string): string =>
-  text.length <= messageLengthMax ? text : `${text.slice(0, messageLengthMax)}…`
+/** Limits the length of a message, which may come from a client or a job. */
+export function truncateMessage(message: string): string {
+  if (message.length <= messageLengthMax) return message
+  return `${message.slice(0, messageLengthMax)}…`
+}

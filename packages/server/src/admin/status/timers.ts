@@ -1,29 +1,40 @@
-// Reports timers of the machine that do not run on time.
+// Reports when the machine's timers do not fire on time, either because they are running late or because a
+// resource limit has postponed them.
 
 import type { ReplicaStatus } from '@quorate/core'
 import type { FindProblems } from '../../service/reports.ts'
 
+/** Minimum delay at which timers count as late. */
 const lateMsMin = 2_000
 
-/** Timers must stay late for this long. They are briefly late after every outage. */
-const durationMsMin = 2_000
+/** Timers must stay late for this long to be reported, because they are briefly late after every outage. */
+const gracePeriodMs = 2_000
 
-/** Returns a function for `addProblems`. */
+/** Creates a check for `addProblems`. It tracks across calls how long the timers have been late. */
 export function createTimerCheck(replica: {
   readonly status: Pick<ReplicaStatus, 'nowMs' | 'timers'>
 }): FindProblems {
-  let lateSinceMs = Number.POSITIVE_INFINITY
-  return function* () {
+  /** The earliest cluster time at which the current delay was seen; `null` while the timers are on time. */
+  let lateSinceMs: number | null = null
+
+  return function* checkTimers() {
     const { nowMs, timers } = replica.status
     const { lateMs, postponed } = timers
-    lateSinceMs = lateMs < lateMsMin ? Number.POSITIVE_INFINITY : Math.min(lateSinceMs, nowMs)
-    if (nowMs - lateSinceMs >= durationMsMin) {
+
+    if (lateMs < lateMsMin) {
+      lateSinceMs = null
+    } else if (lateSinceMs === null || nowMs < lateSinceMs) {
+      lateSinceMs = nowMs
+    }
+
+    if (lateSinceMs !== null && nowMs - lateSinceMs >= gracePeriodMs) {
       yield {
         code: 'timers-late',
         message: `Timers run ${Math.round(lateMs / 1000)} s late, which delays schedules and the expiry of leases`,
         hint: 'Delete frequent jobs or timers, or let them run less often',
       }
     }
+
     if (postponed > 0) {
       yield {
         code: 'timers-postponed',

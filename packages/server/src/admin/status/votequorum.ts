@@ -1,40 +1,58 @@
-// The policy `votequorum` relies on its hosts: on Corosync's quorum settings, and on reports of fencing. This
-// file warns of what a host lacks, before a failure shows it.
+// Warns if a host is not set up for the `votequorum` policy, before a failure reveals it.
+//
+// The policy relies on Corosync's quorum settings, which may include an external arbiter called a qdevice,
+// and on a cluster manager that reports when it has fenced a failed host.
 
 import { existsSync } from 'node:fs'
 import type { QuorumSettings } from '@quorate/cmap-config'
 import { cliName } from '../../service/cli-name.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import type { Finding } from './operator-messages.ts'
-import { enableQdevice, followQdevice } from './qdevice.ts'
+import { enableQdeviceCommand, setQdeviceDetector } from './qdevice.ts'
 
 /**
- * Pacemaker's alert agent reports here. The socket exists only with Pacemaker: see
- * debian/quorate-fenced.socket.
+ * The socket that Pacemaker's alert agent reports to. It only exists on hosts with Pacemaker (see
+ * debian/quorate-fenced.socket).
  */
-const fencingSocket = '/run/quorate-fenced'
+const fencingSocketPath = '/run/quorate-fenced'
 
+/** Adds the policy's checks to the node's status, and enables the advice in qdevice.ts where it applies. */
 export function watchVotequorum(node: ServiceNode, settings: { readonly value: QuorumSettings }): void {
-  const applies = (): boolean => {
-    const { policy, nodeids } = node.replica.status.voters
-    return policy === 'votequorum' && nodeids.length > 1
-  }
-  const isPair = (): boolean => applies() && node.nodeList.length === 2
-  const hasFencer = (): boolean => existsSync(fencingSocket) || node.identities.hasRole('fencer')
-  followQdevice(() => isPair() && settings.value.device.model !== undefined)
-  const isQdeviceDisabled = (): boolean => isPair() && settings.value.device.votes === 0
-  node.addProblems(() => (isQdeviceDisabled() ? [qdeviceDisabled] : []), { scope: 'node' })
-  node.addProblems(() => (applies() && !hasFencer() ? [noFencing()] : []))
+  setQdeviceDetector(() => isVotequorumPair(node) && settings.value.device.model !== undefined)
+
+  node.addProblems(() => findDisabledQdevice(node, settings.value), { scope: 'node' })
+  node.addProblems(() => findMissingFencing(node))
 }
 
-const noFencing = (): Finding => ({
-  code: 'no-fencing',
-  message: `The group survives no failure unattended, because no Pacemaker reports fenced hosts to this node. After a failure, it waits for "${cliName()} fenced --all"`,
-  hint: 'Use three voters with the policy majority, which needs no fencing. A host that serves a qdevice can be the third. See docs/operations/pacemaker.md',
-})
+function* findDisabledQdevice(node: ServiceNode, { device }: QuorumSettings): Iterable<Finding> {
+  if (!isVotequorumPair(node) || device.votes !== 0) return
 
-const qdeviceDisabled: Finding = {
-  code: 'qdevice-disabled',
-  message: 'The qdevice has no vote on this host, which is safe only while the other host is off',
-  hint: `As soon as that host is back, run "${enableQdevice}" on this one`,
+  yield {
+    code: 'qdevice-disabled',
+    message: 'The qdevice has no vote on this host, which is safe only while the other host is off',
+    hint: `As soon as that host is back, run "${enableQdeviceCommand}" on this one`,
+  }
+}
+
+function* findMissingFencing(node: ServiceNode): Iterable<Finding> {
+  if (!reliesOnVotequorum(node) || canReceiveFencingReports(node)) return
+
+  yield {
+    code: 'no-fencing',
+    message: `The group survives no failure unattended, because no Pacemaker reports fenced hosts to this node. After a failure, it waits for "${cliName()} fenced --all"`,
+    hint: 'Use three voters with the policy majority, which needs no fencing. A host that serves a qdevice can be the third. See docs/operations/pacemaker.md',
+  }
+}
+
+function reliesOnVotequorum(node: ServiceNode): boolean {
+  const { policy, nodeids } = node.replica.status.voters
+  return policy === 'votequorum' && nodeids.length > 1
+}
+
+function isVotequorumPair(node: ServiceNode): boolean {
+  return reliesOnVotequorum(node) && node.nodeList.length === 2
+}
+
+function canReceiveFencingReports(node: ServiceNode): boolean {
+  return existsSync(fencingSocketPath) || node.identities.hasRole('fencer')
 }

@@ -1,129 +1,203 @@
-// Turns the lasting warnings of a replica into problems. A line in the log alone would leave the group
-// looking healthy.
+// Turns a replica's warnings into problems in the status.
+//
+// A warning is emitted at one moment, but its cause may persist, and a log line alone would leave the group
+// looking healthy. Each kind of warning therefore has a rule that says whether it becomes a problem, and for
+// how long.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { Replica, ReplicaStatus, Warning } from '@quorate/core'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem } from '../../service/reports.ts'
 import { forceVotersHint, nameNodes } from './operator-messages.ts'
 
 /**
- * Nothing tells when a failed function works again. So it is a problem for this long, which suffices for an
- * alert.
+ * There is no signal that a failed function works again, so a failure is shown for an hour, which is long
+ * enough to trigger an alert.
  */
-const failureMs = 3_600_000
+const failureVisibleMs = 3_600_000
 
-/** What has happened since a warning. */
-interface Since {
+/** The current facts that decide whether an earlier warning still applies. */
+interface Circumstances {
   readonly status: ReplicaStatus
-  readonly ageMs: number
+  readonly warningAgeMs: number
+  readonly epochsSinceWarning: number
 
-  /** Number of epochs that have started. */
-  readonly epochs: number
-
-  /** The nodes in corosync.conf. Empty if this node follows no node list. */
-  readonly listed: readonly number[]
+  /** The nodes in corosync.conf. Empty if this node does not follow that file. */
+  readonly listedNodes: readonly number[]
 }
 
 interface LastingProblem extends FoundProblem {
-  lasts(since: Since): boolean
+  stillApplies(circumstances: Circumstances): boolean
 }
 
+interface RaisedProblem extends LastingProblem {
+  readonly raisedAtMs: number
+  readonly raisedAtEpoch: number
+}
+
+type Notice = Warning['notice']
+type WarningFor<Kind extends Notice> = Extract<Warning, { notice: Kind }>
+
 /**
- * `status`: standing.ts finds the cause in the replica's status for as long as it lasts. `event`: nothing
- * lasts, and only `quorate_warnings_total` shows the warning.
+ * Either a function that turns a warning into a problem, or the reason why none is needed:
+ *
+ * - `found-elsewhere`: another check, usually in node-problems.ts, reports the cause while it lasts.
+ * - `transient`: nothing persists, so counting the warning in `quorate_warnings_total` is enough.
  */
-type Rule<Kind> = 'status' | 'event' | ((warning: Kind, status: ReplicaStatus) => LastingProblem)
+type Rule<W> = 'found-elsewhere' | 'transient' | ((warning: W, status: ReplicaStatus) => LastingProblem)
 
-const isRecent = ({ ageMs }: Since): boolean => ageMs < failureMs
+/** The type is exhaustive, so a new warning in core does not compile until it has a rule. */
+const rules: { readonly [Kind in Notice]: Rule<WarningFor<Kind>> } = {
+  'states-differ': describeStateMismatch,
+  'machine-failed': describeMachineFailure,
+  'leading-failed': describeLeaderFailure,
+  'upgrade-blocked': describeBlockedUpgrade,
+  'voters-differ': describeVoterMismatch,
 
-/** Readers see problems, too. So no problem quotes an error, which may contain secrets. */
-const seeError = (): string => `See the error in "${cliName()} events" or in the log of this node`
+  // disk.ts finds the archive in the data directory.
+  archived: 'found-elsewhere',
+  conflict: 'found-elsewhere',
+  diverged: 'found-elsewhere',
+  // The member that was left out reports this itself.
+  'left-out': 'found-elsewhere',
+  'silent-disk': 'found-elsewhere',
+  'slow-consumer': 'found-elsewhere',
+  'slow-disk': 'found-elsewhere',
+  'wrong-clock': 'found-elsewhere',
 
-/** A new warning of core does not compile without a rule. */
-const rules: { readonly [Notice in Warning['notice']]: Rule<Extract<Warning, { notice: Notice }>> } = {
-  'states-differ': ({ after, index, nodeids }) => ({
+  'fencing-rejected': 'transient',
+  'intact-minority': 'transient',
+  'setting-reset': 'transient',
+  'signal-ignored': 'transient',
+  'slow-function': 'transient',
+
+  // These only occur before a node starts serving clients or after it stops, when the other nodes report it
+  // as silent.
+  'hand-over-failed': 'transient',
+  'vote-held': 'transient',
+}
+
+/** Every kind of warning that a replica can emit. */
+export const notices: readonly string[] = Object.keys(rules)
+
+/**
+ * Subscribes to a replica's warnings, and returns a function that lists the problems that still apply. Only
+ * the latest problem with each code is kept.
+ */
+export function followWarnings(replica: Replica, listNodes: () => readonly number[]): () => FoundProblem[] {
+  const latestByCode = new Map<string, RaisedProblem>()
+  let epochCount = 0
+
+  replica.on('epoch', () => {
+    epochCount += 1
+  })
+
+  replica.on('warning', (warning) => {
+    const rule = rules[warning.notice] as Rule<Warning>
+    if (typeof rule !== 'function') return
+
+    const problem = rule(warning, replica.status)
+    latestByCode.set(problem.code, { ...problem, raisedAtMs: performance.now(), raisedAtEpoch: epochCount })
+  })
+
+  return () => {
+    const problems: FoundProblem[] = []
+
+    for (const { stillApplies, raisedAtMs, raisedAtEpoch, ...problem } of latestByCode.values()) {
+      const circumstances = {
+        warningAgeMs: performance.now() - raisedAtMs,
+        epochsSinceWarning: epochCount - raisedAtEpoch,
+        status: replica.status,
+        listedNodes: listNodes(),
+      }
+      if (stillApplies(circumstances)) problems.push(problem)
+    }
+
+    return problems
+  }
+}
+
+function describeStateMismatch({ after, index, nodeids }: WarningFor<'states-differ'>): LastingProblem {
+  const sides = nodeids.map(nameNodes).join(' and ')
+
+  return {
     code: 'states-differ',
-    message: `The states of ${nodeids.map(nameNodes).join(' and ')} have differed since an entry between ${after + 1} and ${index}, and no majority tells which is right`,
+    message: `The states of ${sides} have differed since an entry between ${after + 1} and ${index}, and no majority tells which is right`,
     hint:
       'Do not restart or empty any node yet. Stop the clients, and back up the node with the right state while it still runs: ' +
       `"${cliName()} backup FILE --url URL", with only that node's URL. Then stop all nodes, fix the reducer that is not ` +
       'deterministic, and restore that backup. See "The states differ" in docs/operations/incidents.md',
     isCritical: true,
-    lasts: ({ status }) => status.statesDiffer,
-  }),
-  'machine-failed': ({ phase, name, index }, { versions }) =>
-    phase === 'migration'
-      ? {
-          code: 'migration-failed',
-          message: `The migration of the state has failed, so the group stays at version ${versions.machine}`,
-          hint: `${seeError()}, and deploy a corrected build`,
-          lasts: ({ status }) => status.versions.machine === versions.machine,
-        }
-      : {
-          code: 'machine-failed',
-          message: `The machine's function '${name}' has failed at entry ${index}, and its changes were undone`,
-          hint: seeError(),
-          lasts: isRecent,
-        },
-  'leading-failed': () => ({
+    stillApplies: ({ status }) => status.statesDiffer,
+  }
+}
+
+function describeMachineFailure(
+  { phase, name, index }: WarningFor<'machine-failed'>,
+  { versions }: ReplicaStatus,
+): LastingProblem {
+  if (phase === 'migration') {
+    return {
+      code: 'migration-failed',
+      message: `The migration of the state has failed, so the group stays at version ${versions.machine}`,
+      hint: `${seeErrorHint()}, and deploy a corrected build`,
+      stillApplies: ({ status }) => status.versions.machine === versions.machine,
+    }
+  }
+
+  return {
+    code: 'machine-failed',
+    message: `The machine's function '${name}' has failed at entry ${index}, and its changes were undone`,
+    hint: seeErrorHint(),
+    stillApplies: isRecent,
+  }
+}
+
+function describeLeaderFailure(): LastingProblem {
+  return {
     code: 'leading-failed',
     message: 'The background work of the leader has failed within the last hour',
-    hint: seeError(),
-    lasts: isRecent,
-  }),
-  'upgrade-blocked': ({ needed, nodeids }) => ({
+    hint: seeErrorHint(),
+    stillApplies: isRecent,
+  }
+}
+
+function describeBlockedUpgrade({ needed, nodeids }: WarningFor<'upgrade-blocked'>): LastingProblem {
+  return {
     code: 'upgrade-blocked',
     message: `The group keeps its version, because version ${needed.machine} has another definition on ${nameNodes(nodeids)}`,
     hint: 'Start the same build on all nodes',
-    // The coordinator of each round warns again, just before the round's epoch starts.
-    lasts: ({ epochs }) => epochs <= 1,
-  }),
-  'voters-differ': ({ voters, configured }, { voters: { policy } }) => ({
-    code: 'voters-differ',
-    message: `The voters are ${nameNodes(voters)}, but the configuration has ${nameNodes(configured)}`,
-    hint: `Correct the configuration, or ${policy === 'majority' ? `change the voters with "${cliName()} members"` : forceVotersHint(configured)}`,
-    lasts: ({ status, listed }) =>
-      `${status.voters.nodeids}` === `${voters}` && voters.some((each) => !listed.includes(each)),
-  }),
-  // disk.ts finds the archive in the storage.
-  archived: 'status',
-  conflict: 'status',
-  diverged: 'status',
-  // The member that is left out reports that it takes no part.
-  'left-out': 'status',
-  'silent-disk': 'status',
-  'slow-consumer': 'status',
-  'slow-disk': 'status',
-  'wrong-clock': 'status',
-  'fencing-rejected': 'event',
-  'intact-minority': 'event',
-  'setting-reset': 'event',
-  'signal-ignored': 'event',
-  'slow-function': 'event',
-  // These come only before a node serves clients, or after it. The other nodes report it as silent.
-  'hand-over-failed': 'event',
-  'vote-held': 'event',
+    // While the upgrade is blocked, each round's coordinator warns again just before the new epoch starts.
+    stillApplies: ({ epochsSinceWarning }) => epochsSinceWarning <= 1,
+  }
 }
 
-/** The kinds of warnings. */
-export const notices: readonly string[] = Object.keys(rules)
+function describeVoterMismatch(
+  { voters, configured }: WarningFor<'voters-differ'>,
+  statusAtWarning: ReplicaStatus,
+): LastingProblem {
+  const { policy } = statusAtWarning.voters
+  const fix =
+    policy === 'majority' ? `change the voters with "${cliName()} members"` : forceVotersHint(configured)
 
-/** Returns a function that lists the problems of this node's warnings. Each code has only the latest. */
-export function followWarnings(replica: Replica, listNodes: () => readonly number[]): () => FoundProblem[] {
-  const latest = new Map<string, LastingProblem & { readonly atMs: number; readonly epoch: number }>()
-  let epochs = 0
-  replica.on('epoch', () => {
-    epochs += 1
-  })
-  replica.on('warning', (warning) => {
-    const rule = rules[warning.notice] as Rule<Warning>
-    if (typeof rule === 'string') return
-    const problem = rule(warning, replica.status)
-    latest.set(problem.code, { ...problem, atMs: performance.now(), epoch: epochs })
-  })
-  return () =>
-    [...latest.values()].flatMap(({ lasts, atMs, epoch, ...problem }) => {
-      const since = { ageMs: performance.now() - atMs, epochs: epochs - epoch }
-      return lasts({ ...since, status: replica.status, listed: listNodes() }) ? [problem] : []
-    })
+  return {
+    code: 'voters-differ',
+    message: `The voters are ${nameNodes(voters)}, but the configuration has ${nameNodes(configured)}`,
+    hint: `Correct the configuration, or ${fix}`,
+    stillApplies({ status, listedNodes }) {
+      const areVotersUnchanged = isDeepStrictEqual(status.voters.nodeids, voters)
+      return areVotersUnchanged && voters.some((voter) => !listedNodes.includes(voter))
+    },
+  }
+}
+
+function isRecent({ warningAgeMs }: Circumstances): boolean {
+  return warningAgeMs < failureVisibleMs
+}
+
+/**
+ * Points to an error instead of quoting it, because it may contain secrets and every reader can see problems.
+ */
+function seeErrorHint(): string {
+  return `See the error in "${cliName()} events" or in the log of this node`
 }
