@@ -1,7 +1,12 @@
-// Adjusts the voters automatically: they follow the node list, and standbys replace voters that stay away.
-// Each node watches the group, and the working voter with the lowest id acts. It never forces.
+// Adjusts the group's voters automatically, so that they follow the node list in corosync.conf and a voter
+// that stays away is replaced by a standby (a node that has all the data but no vote).
+//
+// Every node observes the group, but only the working voter with the lowest id acts. It summarizes the nodes'
+// reports as a `Situation`, from which plan.ts chooses the next change. The autopilot only makes changes that
+// a majority commits, and never forces the group.
 
-import type { NodeReport } from '@quorate/client'
+import { isDeepStrictEqual } from 'node:util'
+import type { NodeReport, Problem } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import type { Log } from '../../overload/log-limits.ts'
 import { planChange, type Situation, type VoterChange, type VoterSettings } from './plan.ts'
@@ -9,143 +14,191 @@ import { listRemoved, updateRemoved } from './removed.ts'
 
 export interface AutopilotOptions {
   readonly replica: Replica
-  /** Returns the nodes of the status. */
+
+  /** Returns the latest report of each node, sorted by node id. */
   readonly nodes: () => readonly NodeReport[]
-  /** Returns `null` while the group's settings are not known. Nothing changes then. */
+
+  /** Returns `null` while the group's settings are unknown, which suspends all changes. */
   readonly settings: () => VoterSettings | null
+
   readonly log: Log | null
 }
 
-const intervalMs = 1_000
+const tickIntervalMs = 1_000
 
-/** A change that has not started after this time is planned again, in milliseconds. */
+/** A change that has not started within this time is abandoned and planned again. */
 const deadlineMs = 10_000
 
-/** After these errors, the group has changed or is about to. The next plan takes that into account. */
-const outdatedCodes: readonly string[] = ['Aborted', 'DeadlineExceeded', 'NoQuorum', 'Rejected']
+/**
+ * These errors mean that the group has changed or is about to, which the next plan will take into account.
+ */
+const outdatedPlanCodes: readonly string[] = ['Aborted', 'DeadlineExceeded', 'NoQuorum', 'Rejected']
 
 export class Autopilot {
   readonly #options: AutopilotOptions
-  readonly #ends: readonly (() => void)[]
+  readonly #timer: NodeJS.Timeout
+  readonly #unsubscribers: readonly (() => void)[]
+  readonly #lastLogged = { info: '', warn: '' }
+
   /**
-   * For how long each voter has been away. Only time with a majority counts, so that slow starters keep their
-   * votes.
+   * How long each silent voter has been away. The clock only runs while there is a majority, so that nodes
+   * that are slow to start keep their votes.
    */
-  #awayMs = new Map<number, number>()
+  #awayMsByVoter = new Map<number, number>()
+
   /** Cancels the change in flight; `null` if there is none. */
-  #acting: AbortController | null = null
-  readonly #lastLines = { info: '', warn: '' }
+  #pendingChange: AbortController | null = null
 
   constructor(options: AutopilotOptions) {
     this.#options = options
-    const timer = setInterval(() => this.#tick(), intervalMs)
-    // A plan is right only for the members, voters and removals that it was made for. A change that has
-    // started continues.
-    const cancel = (): void => this.#acting?.abort()
-    const events = ['view', 'voters', 'metadata'] as const
-    this.#ends = [
-      () => clearInterval(timer),
-      cancel,
-      ...events.map((name) => options.replica.on(name, cancel)),
+    this.#timer = setInterval(() => this.#tick(), tickIntervalMs)
+
+    // A plan is only valid for the members, voters and manual removals that it was based on. Aborting it does
+    // not affect a change that the group has already started.
+    const abortPlan = (): void => this.#pendingChange?.abort()
+    this.#unsubscribers = [
+      options.replica.on('view', abortPlan),
+      options.replica.on('voters', abortPlan),
+      options.replica.on('metadata', abortPlan),
     ]
   }
 
   close(): void {
-    for (const end of this.#ends) end()
+    clearInterval(this.#timer)
+    this.#pendingChange?.abort()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
   }
 
   #tick(): void {
-    const { replica, nodes } = this.#options
-    const { primary, voters, self } = replica.status
-    if (!primary || voters.policy !== 'majority' || voters.next !== undefined) return
-    const reports = nodes()
-    const away = reports.filter(({ role, state }) => role === 'voter' && state === 'silent')
-    this.#awayMs = new Map(
-      away.map(({ node }) => [node, (this.#awayMs.get(node) ?? -intervalMs) + intervalMs]),
-    )
+    const { primary, voters, self } = this.#options.replica.status
+    const areVotersChanging = voters.next !== undefined
+    if (!primary || voters.policy !== 'majority' || areVotersChanging) return
+
+    const reports = this.#options.nodes()
+    this.#trackAbsences(reports)
+
     const settings = this.#options.settings()
     if (settings === null) return
+
     const situation = this.#assess(reports, settings)
-    if (situation?.working[0] !== self.nodeid || this.#acting !== null) return
-    this.#acting = new AbortController()
-    this.#act(situation, planChange(situation, settings), this.#acting.signal)
-      .catch((error) => this.#report(error))
+    if (situation === null) return
+
+    const isResponsible = situation.working[0] === self.nodeid
+    if (!isResponsible || this.#pendingChange !== null) return
+
+    this.#pendingChange = new AbortController()
+    this.#performNextStep(situation, planChange(situation, settings), this.#pendingChange.signal)
+      .catch((error) => this.#logFailure(error))
       .finally(() => {
-        this.#acting = null
+        this.#pendingChange = null
       })
   }
 
-  /** Returns `null` unless all present voters report the same node list. */
+  #trackAbsences(reports: readonly NodeReport[]): void {
+    const previous = this.#awayMsByVoter
+    this.#awayMsByVoter = new Map()
+
+    for (const { node, role, state } of reports) {
+      if (role !== 'voter' || state !== 'silent') continue
+
+      const awayMs = previous.get(node)
+      this.#awayMsByVoter.set(node, awayMs === undefined ? 0 : awayMs + tickIntervalMs)
+    }
+  }
+
+  /**
+   * Summarizes the group for the planner. Returns `null` unless all present voters report the same node list.
+   */
   #assess(reports: readonly NodeReport[], { replaceAfterMs }: VoterSettings): Situation | null {
-    const { replica } = this.#options
-    const { voters, members, upToDate, self, stored } = replica.status
+    const { voters, members, upToDate, self } = this.#options.replica.status
+
     const listed = reports.find(({ node }) => node === self.nodeid)?.nodeList ?? null
     if (listed === null) return null
-    const agrees = ({ nodeList }: NodeReport): boolean => `${nodeList}` === `${listed}`
-    const isPresent = ({ node }: NodeReport): boolean => members.some(({ nodeid }) => nodeid === node)
-    if (reports.some((each) => each.role === 'voter' && isPresent(each) && !agrees(each))) return null
+
+    const memberIds = members.map(({ nodeid }) => nodeid)
+    const presentVoters = reports.filter(({ node, role }) => role === 'voter' && memberIds.includes(node))
+    if (!presentVoters.every(({ nodeList }) => isDeepStrictEqual(nodeList, listed))) return null
+
     const ready = reports.filter(({ node, state }) => state === 'ready' && upToDate.includes(node))
-    const mayVote = (each: NodeReport): boolean =>
-      each.role === 'standby' &&
-      // A node that clients cannot reach can still vote.
-      !each.problems.some(({ isCritical, code }) => isCritical && !/^(certificate|tls)-/.test(code)) &&
-      agrees(each) &&
-      listed.includes(each.node) &&
-      !listRemoved(replica).includes(each.node) &&
-      // A node that is stopping, or has no disk, would count as a voter that the group does not really have.
-      each.drain?.until !== 'restart' &&
-      (each.stored !== null || stored === null)
     const isGone = (nodeid: number): boolean =>
-      replaceAfterMs > 0 && (this.#awayMs.get(nodeid) ?? 0) >= replaceAfterMs
+      replaceAfterMs > 0 && (this.#awayMsByVoter.get(nodeid) ?? 0) >= replaceAfterMs
+
     return {
       voters: voters.nodeids,
       listed,
       working: ready.filter(({ role }) => role === 'voter').map(({ node }) => node),
       gone: voters.nodeids.filter(isGone),
-      standbys: ready.filter(mayVote).map(({ node }) => node),
+      standbys: ready.filter((report) => this.#canPromote(report, listed)).map(({ node }) => node),
     }
   }
 
-  async #act({ voters, listed }: Situation, change: VoterChange | null, signal: AbortSignal): Promise<void> {
+  #canPromote(report: NodeReport, listed: readonly number[]): boolean {
     const { replica } = this.#options
-    // pcs and pvecm give the id of a deleted node to the next new one.
-    const keepListed = (removed: readonly number[]): number[] =>
-      removed.filter((each) => listed.includes(each))
-    if (listRemoved(replica).some((nodeid) => !listed.includes(nodeid))) {
-      return updateRemoved(replica, keepListed, deadlineMs)
+    if (report.role !== 'standby' || report.problems.some(preventsVoting)) return false
+    if (!isDeepStrictEqual(report.nodeList, listed) || !listed.includes(report.node)) return false
+    if (listRemoved(replica).includes(report.node)) return false
+
+    // A node that is stopping or has no disk would count as a voter that the group cannot rely on.
+    const isStopping = report.drain?.until === 'restart'
+    const lacksDisk = report.stored === null && replica.status.stored !== null
+    return !isStopping && !lacksDisk
+  }
+
+  /** Either carries out the planned change, or cleans up after nodes that have left the node list. */
+  async #performNextStep(
+    { voters, listed }: Situation,
+    change: VoterChange | null,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { replica } = this.#options
+
+    // Forget a manual removal once the node is no longer listed, because pcs and pvecm reuse its id for the
+    // next new node.
+    const isListed = (nodeid: number): boolean => listed.includes(nodeid)
+    if (!listRemoved(replica).every(isListed)) {
+      return updateRemoved(replica, (removed) => removed.filter(isListed), deadlineMs)
     }
-    if (change === null) return this.#endDrains(listed)
+
+    if (change === null) return this.#cancelObsoleteDrains(listed)
+
     const { add, remove, reason } = change
-    const to = [...voters.filter((nodeid) => !remove.includes(nodeid)), ...add].sort((a, b) => a - b)
-    this.#write(
-      'info',
-      `Changing the voters from ${voters.join(', ')} to ${to.join(', ')}, because ${reason}`,
-    )
+    const keptVoters = voters.filter((nodeid) => !remove.includes(nodeid))
+    const newVoters = [...keptVoters, ...add].sort((a, b) => a - b)
+    const message = `Changing the voters from ${voters.join(', ')} to ${newVoters.join(', ')}, because ${reason}`
+    this.#logUnlessRepeated('info', message)
+
     await replica.admin.changeVoters({ add, remove, deadlineMs, signal })
   }
 
   /**
-   * A node that drained before it stopped is expected back, and work waits for it. That ends with its
-   * removal.
+   * Cancels the drains of nodes that have left the cluster. A node that drained before it stopped is expected
+   * to return, so work would otherwise keep waiting for it.
    */
-  async #endDrains(listed: readonly number[]): Promise<void> {
+  async #cancelObsoleteDrains(listed: readonly number[]): Promise<void> {
     const { replica } = this.#options
     const { drains, members } = replica.status
     const remaining = [...listed, ...members.map(({ nodeid }) => nodeid)]
+
     for (const { nodeid } of drains) {
       if (!remaining.includes(nodeid)) await replica.admin.resume({ nodeid, deadlineMs })
     }
   }
 
-  #report(error: Error): void {
+  #logFailure(error: Error): void {
     if (this.#options.replica.status.ended !== null) return
-    if (error instanceof QuorateError && outdatedCodes.includes(error.code)) return
-    this.#write('warn', `The voters cannot be adjusted: ${error.message}`)
+    if (error instanceof QuorateError && outdatedPlanCodes.includes(error.code)) return
+
+    this.#logUnlessRepeated('warn', `The voters cannot be adjusted: ${error.message}`)
   }
 
-  /** Logs a line, unless it repeats the last one of its level. */
-  #write(level: 'info' | 'warn', line: string): void {
-    if (line !== this.#lastLines[level]) this.#options.log?.[level](line)
-    this.#lastLines[level] = line
+  #logUnlessRepeated(level: 'info' | 'warn', message: string): void {
+    if (message !== this.#lastLogged[level]) this.#options.log?.[level](message)
+    this.#lastLogged[level] = message
   }
+}
+
+/** TLS problems are exempt, because a node can still vote when clients cannot reach it. */
+function preventsVoting({ isCritical, code }: Problem): boolean {
+  const concernsTls = code.startsWith('certificate-') || code.startsWith('tls-')
+  return isCritical && !concernsTls
 }

@@ -7,7 +7,8 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import type { RequestError } from '../../errors.ts'
 import { logQuorum } from '../status/operator-messages.ts'
-import { type ForcedReplica, force } from './force.ts'
+import { force } from './force.ts'
+import type { ForcedReplica } from './force-outcome.ts'
 
 const counter = defineMachine({
   name: 'counter',
@@ -179,7 +180,7 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       force() {
         listeners.get('no-quorum')?.({ obstacle: status.obstacle })
         replica.status = { ...status, obstacle: null }
-        // The round takes longer than `forcedRoundMs`, after which `force` checks the obstacle again.
+        // The round takes longer than `gracePeriodMs`, after which `force` checks the obstacle again.
         setTimeout(() => {
           replica.status = { ...replica.status, generation: 'another' }
           listeners.get('quorum')?.({})

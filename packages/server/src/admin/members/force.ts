@@ -1,27 +1,32 @@
-// `force` lets a group continue without nodes that are lost for good. Only the operator's socket serves it.
+// The `force` command, which lets a group continue without nodes that are permanently lost (R5.30).
+//
+// The operator's request is called an order. It starts a new generation of the group's history, and can lose
+// confirmed changes or split the group in two. For this reason, an order is only accepted on the operator's
+// socket, and goes through three steps:
+//
+// 1. other-nodes.ts checks that no majority is still running elsewhere.
+// 2. force-checks.ts checks that the order is necessary, feasible and, if unusual, confirmed.
+// 3. force-outcome.ts hands the order to the replica and waits for the result.
 
-import {
-  type ForceOrder,
-  isQuorum,
-  type Obstacle,
-  QuorateError,
-  type Replica,
-  type ReplicaStatus,
-} from '@quorate/core'
+import type { ReplicaStatus, VoterSet } from '@quorate/core'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import { strict } from '../../service/schemas.ts'
-import { define, operatorCommand } from '../define.ts'
-import { describeObstacle, nameNodes, whyNot } from '../status/operator-messages.ts'
+import { define, unsequencedCommand } from '../define.ts'
+import { describeFinding, describeObstacle, explainOutage, nameNodes } from '../status/operator-messages.ts'
+import { checkOrder, type Order } from './force-checks.ts'
+import { type ForcedReplica, type Outcome, submitOrder } from './force-outcome.ts'
 import { checkOtherNodes } from './other-nodes.ts'
 
-const deadlineMs = 10_000
+const commandDeadlineMs = 10_000
 
 const nodeids = z.array(z.int().positive())
 
+type ForcedGroup = Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>
+
 export const forceCommand = define.command({
-  ...operatorCommand,
+  ...unsequencedCommand,
   summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
   audit: ['missing', 'voters', 'logOf', 'split', 'yes'],
   input: strict({
@@ -45,244 +50,94 @@ export const forceCommand = define.command({
     })
     .meta({ title: 'ForcedGroup', description: 'A group after it was forced' }),
   async run({ split, ...order }, { address, node, context }) {
-    if (address !== 'socket') throw new RequestError(403, 'forbidden', onlySocket())
-    const warnings = split || node.replica.status.primary ? [] : await checkOtherNodes(node, context.endpoint)
-    const { voters } = node.replica.status
-    const forced = await force(node.replica, order, deadlineMs)
-    // An order that names a log need not name the missing nodes.
-    const present = [...new Set(forced.members.map(({ nodeid }) => nodeid))]
-    const absent = voters.nodeids.filter((voter) => !present.includes(voter))
-    const returns = voters.policy === 'votequorum' ? absent.map(describeReturn) : []
-    const replacement = absent.length === 0 ? [] : [describeReplacement(present, absent)]
-    return { ...forced, warnings: [...warnings, ...returns, ...replacement] }
+    if (address !== 'socket') {
+      const message = `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
+      throw new RequestError(403, 'forbidden', message)
+    }
+
+    const skipsProbes = split || node.replica.status.primary
+    const probeWarnings = skipsProbes ? [] : await checkOtherNodes(node, context.endpoint)
+
+    const oldVoters = node.replica.status.voters
+    const group = await force(node.replica, order, commandDeadlineMs)
+    return { ...group, warnings: [...probeWarnings, ...listAbsenceWarnings(oldVoters, group)] }
   },
 })
 
 /**
- * With `votequorum`, one node may suffice for the old group (2b of R5.21). This node cannot see its
- * corosync.conf.
- */
-const describeReturn = (nodeid: number): string =>
-  `keep the host of node ${nodeid} off until this node runs and the network between them works. If it gets a quorum ` +
-  'without this node, it may continue with its old data, and grant the same locks. Never help it to a quorum, even if ' +
-  'it says that it has all data. To start it earlier, see "After force" in docs/operations/pacemaker.md'
-
-/** The forced generation replaces the old one, whatever that has confirmed meanwhile (R5.31). */
-const describeReplacement = (present: readonly number[], absent: readonly number[]): string =>
-  `if the group ever continues on ${nameNodes(absent)} with the old data, empty the data directory of ${nameNodes(present)} ` +
-  'before the two sides meet. Otherwise, the forced data replaces everything that was confirmed there. ' +
-  'See "If the lost hosts have continued" in docs/operations/incidents.md'
-
-const onlySocket = (): string =>
-  `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
-
-/**
- * Time that `force` waits if the replica reports an ordinary epoch, or the same kind of obstacle as before
- * the order. That report may come from an older round. The round that carries out the order may still
- * succeed.
- */
-const forcedRoundMs = 2_000
-
-/** An order, and whether the operator has confirmed that it is unusual. */
-type Order = ForceOrder & { readonly yes?: boolean | undefined }
-
-export interface ForcedReplica extends Pick<Replica, 'on' | 'status'> {
-  readonly admin: Pick<Replica['admin'], 'force'>
-}
-
-/**
- * Forces a group to continue; see `replica.admin.force`. Returns its members and voters. `primary` is `false`
- * if the order has taken effect, but the group has no majority yet.
+ * Forces a group to continue (see `replica.admin.force`). In the result, `primary` is false if the order has
+ * taken effect but the group has no majority yet.
  *
- * @throws {RequestError} nothing is forced; says why
- * @throws {QuorateError} the replica has ended
+ * @throws {RequestError} if the order did not take effect, with the reason
+ * @throws {QuorateError} if the replica has stopped
  */
-export async function force(
-  replica: ForcedReplica,
-  given: Order,
-  deadlineMs: number,
-): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
-  if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
-  checkOrder(given, replica.status)
-  const { yes: _, ...order } = given
-  const { generation: before } = replica.status
-  const obstacle = await firstOutcome(replica, order, deadlineMs)
+export async function force(replica: ForcedReplica, order: Order, deadlineMs: number): Promise<ForcedGroup> {
+  const initialStatus = replica.status
+  if (initialStatus.members.length === 0) {
+    const outage = explainOutage(initialStatus)
+    throw new RequestError(503, outage.code, describeFinding(outage))
+  }
+  checkOrder(order, initialStatus)
+
+  const { yes: _confirmation, ...replicaOrder } = order
+  const outcome = await submitOrder(replica, replicaOrder, deadlineMs)
+
+  // Only a new generation shows that the order took effect. The group may still be blocked afterwards, for
+  // example because a voter has just left.
   const { primary, members, voters, generation } = replica.status
-  // After the order has taken effect, the group can still have an obstacle, for example if a voter has just
-  // left.
-  if (generation !== before) return { primary, members, voters }
-  if (obstacle === null) throw new RequestError(409, 'rejected', overtaken())
-  if (obstacle === 'undecided') throw new RequestError(504, 'undecided', undecidedMessage(deadlineMs))
-  throw new RequestError(409, obstacle.reason, `Nothing is forced: ${describeObstacle(obstacle)}`)
+  if (generation === initialStatus.generation) throw notForcedError(outcome, deadlineMs)
+
+  return { primary, members, voters }
+}
+
+function notForcedError(outcome: Outcome, deadlineMs: number): RequestError {
+  if (outcome === 'quorum') {
+    const message = `Nothing is forced, because the group has found a quorum in the meantime. Check \`${cliName()} status\`, and repeat the order only if it is still needed`
+    return new RequestError(409, 'rejected', message)
+  }
+
+  if (outcome === 'undecided') {
+    // The replica keeps the order until the view changes, an epoch starts, or a round carries it out or
+    // rejects it (R5.30). If the group still has no majority by then, the operator must repeat it
+    // (docs/protocol/limits.md).
+    const message = `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`
+    return new RequestError(504, 'undecided', message)
+  }
+
+  return new RequestError(409, outcome.reason, `Nothing is forced: ${describeObstacle(outcome)}`)
+}
+
+/** Explains the dangers that the absent voters pose if they come back with their old data. */
+function listAbsenceWarnings(oldVoters: VoterSet, { members }: ForcedGroup): string[] {
+  // `order.missing` would not do, because an order that names a log need not list the missing nodes.
+  const present = [...new Set(members.map(({ nodeid }) => nodeid))]
+  const absent = oldVoters.nodeids.filter((voter) => !present.includes(voter))
+  if (absent.length === 0) return []
+
+  const splitWarnings = oldVoters.policy === 'votequorum' ? absent.map(describeSplitRisk) : []
+  return [...splitWarnings, describeOverwriteRisk(present, absent)]
 }
 
 /**
- * Rejects an order that is needless, cannot work, or lacks a confirmation. Suggests one that the node
- * accepts.
- *
- * @throws {RequestError} `rejected`, `no-quorum`, `siblings`, `unconfirmed`
+ * Under `votequorum`, a single node may be enough to continue the old group (case 2b of R5.21). That depends
+ * on its corosync.conf, which this node cannot see.
  */
-function checkOrder(order: Order, status: ReplicaStatus): void {
-  const { primary, voters, upToDate, conflict } = status
-  if (conflict?.reason === 'siblings') {
-    checkChoice(order, status, conflict)
-    return
-  }
-  const working = upToDate.filter((nodeid) => !order.missing?.includes(nodeid))
-  if (primary && voters.policy === 'majority' && isQuorum(voters, working)) {
-    throw new RequestError(409, 'rejected', needless())
-  }
-  const { why, better } = completeOrder(order, status)
-  if (primary && !order.yes) throw unconfirmed(describeRisks(better, status), { ...better, yes: true })
-  const dropped = listDropped(order, status)
-  if (dropped.length > 0 && !order.yes) {
-    throw unconfirmed(
-      `with the policy votequorum, ${nameNodes(dropped)} would lose the vote for good. If you want that, add --yes. ` +
-        'A missing node can keep its vote, and use it when it returns. To continue that way, give the following order',
-      { ...better, voters: undefined },
-    )
-  }
-  if (why !== null) throw impossible(`${why}. ${primary ? 'Give the following order' : instead}`, better)
-}
-
-/**
- * Checks an order in a view with sibling generations (R5.53). Only a node of the chosen side accepts it,
- * because the others do not know whether the voters of that side are present.
- */
-function checkChoice(
-  order: Order,
-  status: ReplicaStatus,
-  conflict: Extract<Obstacle, { reason: 'siblings' }>,
-): void {
-  if (order.logOf !== status.self.nodeid) {
-    throw new RequestError(409, 'siblings', `Nothing is forced: ${describeObstacle(conflict)}`)
-  }
-  const { why, better } = completeOrder(order, status)
-  if (why !== null) throw impossible(`${why}. ${instead}`, better)
-  const others = conflict.sides.filter((side) => !side.includes(status.self.nodeid)).flat()
-  if (!order.yes) {
-    throw unconfirmed(
-      `the group would lose all changes that were confirmed only on ${nameNodes(others)}. If you want that, give the following order`,
-      { ...order, yes: true },
-    )
-  }
-}
-
-const impossible = (why: string, order: Order): RequestError =>
-  new RequestError(409, 'no-quorum', `Nothing is forced: ${why}`, { details: { order } })
-
-const unconfirmed = (why: string, order: Order): RequestError =>
-  new RequestError(409, 'unconfirmed', `Nothing is forced: ${why}`, { details: { order } })
-
-/** Returns why an order cannot work, or `null`, and the closest order that can. */
-function completeOrder(
-  order: Order,
-  { members, voters }: ReplicaStatus,
-): { why: string | null; better: Order } {
-  const isHere = (nodeid: number): boolean => members.some((member) => member.nodeid === nodeid)
-  const { missing = [], voters: voting = voters.next ?? voters.nodeids, logOf } = order
-  const unnamed = [...new Set([...voters.nodeids, ...(voters.next ?? [])])].filter(
-    (nodeid) => !isHere(nodeid) && !missing.includes(nodeid),
+function describeSplitRisk(nodeid: number): string {
+  return (
+    `keep the host of node ${nodeid} off until this node runs and the network between them works. If it gets a quorum ` +
+    'without this node, it may continue with its old data, and grant the same locks. Never help it to a quorum, even if ' +
+    'it says that it has all data. To start it earlier, see "After force" in docs/operations/pacemaker.md'
   )
-  const present = voting.filter(isHere)
-  // With `votequorum`, a commit needs only the voters that take part.
-  const isMinority = voters.policy === 'majority' && present.length > 0 && present.length * 2 <= voting.length
-  const better = { ...order, missing: [...missing, ...unnamed], voters: isMinority ? present : order.voters }
-  if (unnamed.length > 0 && logOf === undefined) {
-    return { why: `the order does not list all missing nodes (not listed: ${unnamed.join(', ')})`, better }
-  }
-  const why = `a majority of the nodes that would vote (${voting.join(', ')}) must be in the view`
-  return { why: isMinority ? why : null, better }
 }
 
 /**
- * Returns the voters that an order drops for good. With the policy `majority`, the group can add them again.
+ * The forced generation replaces the old one, including anything that was confirmed there in the meantime
+ * (R5.31).
  */
-const listDropped = (order: Order, { voters: { policy, nodeids } }: ReplicaStatus): number[] =>
-  policy === 'majority' ? [] : nodeids.filter((nodeid) => order.voters?.includes(nodeid) === false)
-
-function describeRisks(order: Order, status: ReplicaStatus): string {
-  const dropped = listDropped(order, status)
-  const canLose = (order.missing ?? []).length > 0 || order.logOf !== undefined
-  return [
-    'the group has a quorum',
-    ...(status.voters.policy === 'majority' ? [changeVotersHint()] : []),
-    ...(dropped.length > 0
-      ? [`With the policy votequorum, ${nameNodes(dropped)} would lose the vote for good`]
-      : []),
-    `An order makes clients start their event streams over${canLose ? ', and loses any change that only an ignored node has' : ''}`,
-    'To force the group anyway, give the following order',
-  ].join('. ')
-}
-
-const changeVotersHint = (): string => `To change its voters, see \`${cliName()} members --help\``
-
-const needless = (): string => `Nothing is forced, because the group has a majority. ${changeVotersHint()}`
-
-const overtaken = (): string =>
-  `Nothing is forced, because the group has found a quorum in the meantime. Check \`${cliName()} status\`, and repeat the order only if it is still needed`
-
-const instead =
-  'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
-
-/**
- * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or
- * a round has carried it out or rejected it (R5.30). If the group still has no majority after that, the
- * operator must send the order again (docs/protocol/limits.md).
- */
-const undecidedMessage = (deadlineMs: number): string =>
-  `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`
-
-/**
- * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns
- * its obstacle, or `'undecided'` if it has none at the deadline.
- *
- * @throws {RequestError} `bad-request`
- */
-async function firstOutcome(
-  replica: ForcedReplica,
-  order: ForceOrder,
-  deadlineMs: number,
-): Promise<Obstacle | null | 'undecided'> {
-  const ends: (() => void)[] = []
-  const { obstacle: before, generation } = replica.status
-  try {
-    return await new Promise((resolve) => {
-      const after = (milliseconds: number, act: () => void): void => {
-        const timer = setTimeout(act, milliseconds)
-        ends.push(() => clearTimeout(timer))
-      }
-      const reportObstacle = (): void => {
-        const { obstacle } = replica.status
-        // `null` means that the replica may still become part of a majority before the deadline, for example
-        // in a new view. So keep waiting.
-        if (obstacle !== null) resolve(obstacle)
-      }
-      ends.push(
-        replica.on('quorum', () => {
-          if (replica.status.generation !== generation) resolve(null)
-          else after(forcedRoundMs, () => replica.status.primary && resolve(null))
-        }),
-      )
-      ends.push(
-        replica.on('no-quorum', ({ obstacle }) => {
-          // Without an obstacle, the event only says that there is no epoch yet.
-          if (obstacle === null) return
-          if (obstacle.reason === before?.reason) after(forcedRoundMs, reportObstacle)
-          else resolve(obstacle)
-        }),
-      )
-      // In the same view, the replica does not report an unchanged obstacle again. So read the status at the
-      // deadline.
-      after(deadlineMs, () => resolve(replica.status.obstacle ?? 'undecided'))
-      replica.admin.force(order)
-    })
-  } catch (error) {
-    if (error instanceof QuorateError && error.code === 'BadOption') {
-      throw new RequestError(400, 'bad-request', error.message)
-    }
-    throw error
-  } finally {
-    for (const end of ends) end()
-  }
+function describeOverwriteRisk(present: readonly number[], absent: readonly number[]): string {
+  return (
+    `if the group ever continues on ${nameNodes(absent)} with the old data, empty the data directory of ${nameNodes(present)} ` +
+    'before the two sides meet. Otherwise, the forced data replaces everything that was confirmed there. ' +
+    'See "If the lost hosts have continued" in docs/operations/incidents.md'
+  )
 }

@@ -26,13 +26,16 @@ export const hangMs = 60_000
 export class Hosts {
   readonly nodeids: readonly number[]
   readonly policy: QuorumPolicy
+
   /** Number of writes that were confirmed. */
   confirmed = 0
+
   readonly #network: MemoryNetwork
   readonly #disks = new Map<number, MemoryDisk>()
   readonly #running = new Map<number, Counter>()
   readonly #opened: Counter[] = []
   readonly #off = new Set<number>()
+
   /** The hosts on which `wait_for_all` denies the quorum. */
   readonly #waiting = new Set<number>()
 

@@ -1,79 +1,83 @@
-// The services of a cluster tell each other their voters, so that no host is removed while one of them needs
-// its vote. They share one process group for this. It thus also works on a host that does not run the other
-// service.
+// Lets the services in a cluster announce their voters to each other, so that no host is removed while one of
+// them still needs its vote.
+//
+// Each service forms its own replicated group, but they all send their announcements on one shared Corosync
+// channel. A host therefore also learns about services that it does not run.
+//
+// Corosync identifies a channel's members by node id and process id. Two containers on a host can have the
+// same process id, in which case the second cannot join. It then reports a problem and keeps retrying.
 
 import { parseJson } from '@quorate/client/internal'
 import { CorosyncError } from '@quorate/cmap-config'
 import type { Member, Replica, Transport } from '@quorate/core'
-import type { Channel, TransportEvent } from '@quorate/core/ports'
+import type { Channel, Delivery, TransportEvent } from '@quorate/core/ports'
 import { z } from 'zod'
 import { cliName } from '../../service/cli-name.ts'
 import type { FoundProblem, OtherGroup } from '../../service/reports.ts'
 
-const processGroup = 'quorate:groups'
+const channelName = 'quorate:groups'
 
-/** A message may be missed when two rings merge, so each is repeated at this interval. In milliseconds. */
-const repeatMs = 5_000
+/** Announcements are repeated because a message can be missed when two rings merge. */
+const announceIntervalMs = 5_000
 
-/** Give each new field a default, because the services of a cluster have different builds. */
-const announcement = z.object({
+/** Any new field needs a default, because the services in a cluster run different builds. */
+const announcementSchema = z.object({
   group: z.string(),
   cli: z.string(),
   policy: z.string(),
   voters: z.array(z.int()),
 })
 
-const isTaken = (error: unknown): boolean => error instanceof CorosyncError && error.code === 'CS_ERR_EXIST'
-
-const formatMember = ({ nodeid, pid }: Member): string => `${nodeid}/${pid}`
-
 export class OtherGroups {
   readonly #replica: Replica
-  readonly #group: string
-  /** The last announcement of each member, or `null` before its first. Empty while Corosync is down. */
-  #members = new Map<string, OtherGroup | null>()
+  readonly #ownGroup: string
+
+  /**
+   * Each member's latest announcement, or `null` until its first. The map is empty while Corosync is down.
+   */
+  #announcements = new Map<string, OtherGroup | null>()
+
+  /** Set from a successful join until `close`. */
   #channel: Channel | undefined
-  /** True while Corosync rejects this process, because a member on this host has its process id. */
-  #isExcluded = false
-  /** A further attempt to join, while it runs. */
-  #joining: Promise<unknown> | undefined
+
+  /** Set while a retry of the join is in flight. */
+  #pendingJoin: Promise<void> | undefined
+
+  #hasPidConflict = false
   #timer: NodeJS.Timeout | undefined
   #unsubscribe: (() => void) | undefined
 
-  constructor(replica: Replica, group: string) {
+  constructor(replica: Replica, ownGroup: string) {
     this.#replica = replica
-    this.#group = group
+    this.#ownGroup = ownGroup
   }
 
   /**
-   * Starts to announce the voters of this group. If Corosync takes this process for another member, it keeps
-   * trying.
+   * Starts to announce this group's voters and to listen for those of other groups.
    *
-   * @throws {Error} as `Transport.join`
+   * @throws {Error} if `Transport.join` fails for any reason other than a process id conflict
    */
   async join(transport: Transport): Promise<void> {
     await this.#tryToJoin(transport)
-    this.#timer = setInterval(() => {
-      if (this.#channel !== undefined) return this.#announce()
-      // The problem stays reported, whatever makes this attempt fail.
-      this.#joining ??= this.#tryToJoin(transport)
-        .catch(() => {})
-        .finally(() => (this.#joining = undefined))
-    }, repeatMs).unref()
-    this.#unsubscribe = this.#replica.on('voters', this.#announce)
+
+    this.#timer = setInterval(() => this.#tick(transport), announceIntervalMs).unref()
+    this.#unsubscribe = this.#replica.on('voters', () => this.#announce())
   }
 
-  async #tryToJoin(transport: Transport): Promise<void> {
-    try {
-      this.#channel = await transport.join(processGroup, this.#receive)
-    } catch (error) {
-      if (!isTaken(error)) throw error
-      this.#isExcluded = true
-    }
+  /**
+   * Returns one item for each reachable node of another group, or `null` until every member has announced
+   * itself.
+   */
+  list(): readonly OtherGroup[] | null {
+    const received = [...this.#announcements.values()].filter((announcement) => announcement !== null)
+    if (received.length === 0 || received.length < this.#announcements.size) return null
+
+    return received.filter(({ group }) => group !== this.#ownGroup)
   }
 
   *findProblems(): Iterable<FoundProblem> {
-    if (!this.#isExcluded) return
+    if (!this.#hasPidConflict) return
+
     yield {
       code: 'voters-unprotected',
       message: `Another service on this host has the same process id, ${this.#replica.status.self.pid}, so this node cannot tell the others which hosts it needs. Nothing protects its voters from being removed from the cluster`,
@@ -81,44 +85,86 @@ export class OtherGroups {
     }
   }
 
-  /** Returns one item for each reachable node of another group; `null` until all have reported. */
-  list(): readonly OtherGroup[] | null {
-    const heard = [...this.#members.values()].filter((each) => each !== null)
-    if (heard.length === 0 || heard.length < this.#members.size) return null
-    return heard.filter(({ group }) => group !== this.#group)
-  }
-
   async close(): Promise<void> {
     clearInterval(this.#timer)
-    await this.#joining
+
+    // A join in flight may still open a channel, which has to be closed too.
+    await this.#pendingJoin
+
     const channel = this.#channel
     this.#channel = undefined
     this.#unsubscribe?.()
     await channel?.close()
   }
 
-  readonly #announce = (): void => {
-    const { nodeids, next, policy } = this.#replica.status.voters
-    const voters = [...new Set([...nodeids, ...(next ?? [])])]
-    this.#channel?.send(Buffer.from(JSON.stringify({ group: this.#group, cli: cliName(), policy, voters })))
+  #tick(transport: Transport): void {
+    if (this.#channel !== undefined) {
+      this.#announce()
+      return
+    }
+
+    this.#pendingJoin ??= this.#tryToJoin(transport)
+      .catch(() => {
+        // Whatever made this retry fail, the problem remains in the status and the next tick tries again.
+      })
+      .finally(() => {
+        this.#pendingJoin = undefined
+      })
   }
 
-  readonly #receive = (event: TransportEvent): void => {
-    if (event.type === 'down') {
-      this.#members.clear()
-      // After a restart of Corosync, the other process may have joined first. The channel keeps trying.
-      this.#isExcluded = isTaken(event.error)
-    } else if (event.type === 'view') {
-      this.#isExcluded = false
-      const members = event.members.map(formatMember)
-      this.#members = new Map(members.map((member) => [member, this.#members.get(member) ?? null]))
-      this.#announce()
-    } else if (event.type === 'message') {
-      const { data } = announcement.safeParse(parseJson(new TextDecoder().decode(event.bytes)))
-      const member = formatMember(event.from)
-      if (data !== undefined && this.#members.has(member)) {
-        this.#members.set(member, { node: event.from.nodeid, ...data })
-      }
+  async #tryToJoin(transport: Transport): Promise<void> {
+    try {
+      this.#channel = await transport.join(channelName, (event) => this.#handleEvent(event))
+    } catch (error) {
+      if (!isPidConflict(error)) throw error
+      this.#hasPidConflict = true
     }
   }
+
+  #announce(): void {
+    // While the voters are changing, the group needs both the old and the new ones.
+    const { nodeids, next = [], policy } = this.#replica.status.voters
+    const voters = [...new Set([...nodeids, ...next])]
+
+    const announcement = { group: this.#ownGroup, cli: cliName(), policy, voters }
+    this.#channel?.send(Buffer.from(JSON.stringify(announcement)))
+  }
+
+  #handleEvent(event: TransportEvent): void {
+    if (event.type === 'down') {
+      this.#announcements.clear()
+
+      // After Corosync restarts, the conflicting process may rejoin first. The channel retries automatically.
+      this.#hasPidConflict = isPidConflict(event.error)
+    } else if (event.type === 'view') {
+      this.#hasPidConflict = false
+      this.#updateMembers(event.members)
+      this.#announce()
+    } else if (event.type === 'message') {
+      this.#receive(event)
+    }
+  }
+
+  #updateMembers(members: readonly Member[]): void {
+    const previous = this.#announcements
+    const keys = members.map(toMemberKey)
+    this.#announcements = new Map(keys.map((key) => [key, previous.get(key) ?? null]))
+  }
+
+  #receive({ from, bytes }: Delivery): void {
+    const parsed = announcementSchema.safeParse(parseJson(new TextDecoder().decode(bytes)))
+    const key = toMemberKey(from)
+
+    if (parsed.success && this.#announcements.has(key)) {
+      this.#announcements.set(key, { node: from.nodeid, ...parsed.data })
+    }
+  }
+}
+
+function isPidConflict(error: unknown): boolean {
+  return error instanceof CorosyncError && error.code === 'CS_ERR_EXIST'
+}
+
+function toMemberKey({ nodeid, pid }: Member): string {
+  return `${nodeid}/${pid}`
 }

@@ -1,7 +1,9 @@
-// The safeguard of `force`: asks the other nodes whether they continue as the majority, although Corosync has
-// lost them.
+// Guards the `force` command against splitting the group.
+//
+// Nodes that Corosync has lost are not necessarily down: they may be carrying on as the majority. Before this
+// node is forced, it therefore probes their `/healthz` endpoints, which it may be able to reach even though
+// Corosync cannot.
 
-import { isIPv6 } from 'node:net'
 import type { NodeReport } from '@quorate/client'
 import { errorOf, Node, NoResponse } from '@quorate/client/internal'
 import { findCa } from '../../adapters/tls/ca.ts'
@@ -9,40 +11,32 @@ import type { Endpoint } from '../../adapters/tls/endpoint.ts'
 import { RequestError } from '../../errors.ts'
 import { cliName } from '../../service/cli-name.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
+import { toUrlHost } from '../status/urls.ts'
 
-/** `/healthz` takes up to 2 s. */
+/** Leaves enough time for `/healthz`, which can take up to 2 s. */
 const responseTimeoutMs = 5_000
 
-/** A node is asked in several ways. Of the results, the one that comes first in this list counts. */
-const states = ['majority', 'no-majority', 'unverified', 'unreachable'] as const
+/** A node is probed in several ways. If the verdicts differ, the one that comes first in this list wins. */
+const verdicts = ['majority', 'no-majority', 'unverified', 'unreachable'] as const
 
 interface Probe {
   readonly nodeid: number
-  readonly state: (typeof states)[number]
-  /** The source of this result, such as a URL and its error. */
+  readonly verdict: (typeof verdicts)[number]
+
+  /** The basis for the verdict, such as a URL and the error that it returned. */
   readonly evidence: string
 }
 
 /**
- * Checks that no other node is part of a majority. Returns warnings about what this could not rule out.
+ * Checks that no other node is part of a majority, and returns warnings about the risks that remain.
  *
- * @throws {RequestError} `majority-elsewhere`; `node-unverified`: a node accepts connections, but its state
- * is unknown
+ * @throws {RequestError} `majority-elsewhere` if another node has a majority, or `node-unverified` if one
+ * accepts connections but its state cannot be determined
  */
-export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Promise<string[]> {
-  const { conflict, members } = node.replica.status
-  // Siblings in the view take part in the round that chooses between them, so they cannot continue
-  // separately.
-  const siblings = conflict?.reason === 'siblings' ? conflict.sides.flat() : []
-  const present = [
-    node.nodeid,
-    ...siblings.filter((sibling) => members.some(({ nodeid }) => nodeid === sibling)),
-  ]
-  const others = node.status.nodes.filter(
-    (each) => !present.includes(each.node) && (each.state === 'silent' || each.state === 'ready'),
-  )
-  const probes = await Promise.all(others.map((each) => probeNode(node, endpoint, each)))
-  const working = probes.find(({ state }) => state === 'majority')
+export async function checkOtherNodes(self: ServiceNode, endpoint: Endpoint): Promise<string[]> {
+  const probes = await Promise.all(listNodesToProbe(self).map((peer) => probeNode(self, endpoint, peer)))
+
+  const working = probes.find(({ verdict }) => verdict === 'majority')
   if (working !== undefined) {
     throw new RequestError(
       409,
@@ -50,7 +44,8 @@ export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Pr
       `Nothing is forced: node ${working.nodeid} is part of a majority (${working.evidence}), so the group works without this node. See "${cliName()} status" there. --split would create a second group`,
     )
   }
-  const unverified = probes.find(({ state }) => state === 'unverified')
+
+  const unverified = probes.find(({ verdict }) => verdict === 'unverified')
   if (unverified !== undefined) {
     throw new RequestError(
       409,
@@ -58,52 +53,81 @@ export async function checkOtherNodes(node: ServiceNode, endpoint: Endpoint): Pr
       `Nothing is forced: node ${unverified.nodeid} responds, but cannot be verified (${unverified.evidence}). It may have a majority: see "${cliName()} status" there. Stop that node, or let this host trust its CA. --split skips this check`,
     )
   }
-  const note = endpoint.isSecure
-    ? ''
-    : ' Without TLS, a running node usually accepts no requests from other hosts.'
-  return probes.map(({ nodeid, state, evidence }) =>
-    state === 'unreachable'
-      ? `node ${nodeid} could not be asked whether it has a majority (${evidence}).${note} Make sure that it is off`
-      : `node ${nodeid} still runs, without a majority. Make sure that it cannot form one`,
-  )
+
+  return probes.map((probe) => describeRemainingRisk(probe, endpoint))
 }
 
-async function probeNode(node: ServiceNode, endpoint: Endpoint, report: NodeReport): Promise<Probe> {
-  const { node: nodeid } = report
-  if (report.state === 'ready') return { nodeid, state: 'majority', evidence: 'by its own report' }
-  // The other node may have a certificate of the group's CA, or of one that the system trusts.
-  const cas = [...new Set([undefined, findCa(node.replica)?.cert])]
-  const probes = await Promise.all(
-    listUrls(node, endpoint, report).flatMap((url) => cas.map((ca) => probeUrl(nodeid, url, ca))),
-  )
-  const [best] = probes.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state))
-  return best ?? { nodeid, state: 'unreachable', evidence: 'its address is unknown' }
+/** Returns the nodes that could be part of a separate majority. */
+function listNodesToProbe(self: ServiceNode): NodeReport[] {
+  const { conflict, members } = self.replica.status
+
+  // Nodes with conflicting histories (siblings) cannot continue separately if they are in the view, because
+  // they take part in the round that chooses between them.
+  const siblings = conflict?.reason === 'siblings' ? conflict.sides.flat() : []
+  const siblingsInView = siblings.filter((sibling) => members.some(({ nodeid }) => nodeid === sibling))
+
+  return self.status.nodes
+    .filter(({ node }) => node !== self.nodeid && !siblingsInView.includes(node))
+    .filter(({ state }) => state === 'silent' || state === 'ready')
 }
 
-/** Returns a node's last URL. It may be missing or outdated, so the addresses in the node list follow. */
-function listUrls({ nodeList }: ServiceNode, endpoint: Endpoint, { node, url }: NodeReport): string[] {
+function describeRemainingRisk({ nodeid, verdict, evidence }: Probe, endpoint: Endpoint): string {
+  if (verdict !== 'unreachable') {
+    return `node ${nodeid} still runs, without a majority. Make sure that it cannot form one`
+  }
+
+  const sentences = [`node ${nodeid} could not be asked whether it has a majority (${evidence})`]
+  if (!endpoint.isSecure)
+    sentences.push('Without TLS, a running node usually accepts no requests from other hosts')
+  sentences.push('Make sure that it is off')
+  return sentences.join('. ')
+}
+
+async function probeNode(self: ServiceNode, endpoint: Endpoint, peer: NodeReport): Promise<Probe> {
+  const nodeid = peer.node
+  if (peer.state === 'ready') return { nodeid, verdict: 'majority', evidence: 'by its own report' }
+
+  // The peer's certificate may come from a CA that the system trusts (`undefined`), or from the group's CA.
+  const groupCa = findCa(self.replica)?.cert
+  const trustedCas = groupCa === undefined ? [undefined] : [undefined, groupCa]
+
+  const urls = listCandidateUrls(self, endpoint, peer)
+  const probes = await Promise.all(urls.flatMap((url) => trustedCas.map((ca) => probeUrl(nodeid, url, ca))))
+
+  const [decisive] = probes.sort((a, b) => verdicts.indexOf(a.verdict) - verdicts.indexOf(b.verdict))
+  return decisive ?? { nodeid, verdict: 'unreachable', evidence: 'its address is unknown' }
+}
+
+/**
+ * Returns the URLs at which a peer might listen. Its last known URL may be missing or outdated, so this also
+ * guesses a URL for each of its Corosync addresses, assuming the same protocol and port as on this node.
+ */
+function listCandidateUrls(self: ServiceNode, endpoint: Endpoint, peer: NodeReport): string[] {
   const { protocol, port } = new URL(endpoint.url ?? 'https://localhost')
-  const { addresses = {} } = nodeList.find(({ nodeid }) => nodeid === node) ?? {}
-  const listed = Object.values(addresses).map(
-    (host) => `${protocol}//${isIPv6(host) ? `[${host}]` : host}:${port}`,
-  )
-  return [...new Set([url ?? '', ...listed])].filter((each) => /^https?:/i.test(each) && URL.canParse(each))
+  const addresses = self.nodeList.find(({ nodeid }) => nodeid === peer.node)?.addresses ?? {}
+  const guessedUrls = Object.values(addresses).map((address) => `${protocol}//${toUrlHost(address)}:${port}`)
+
+  return [...new Set([peer.url, ...guessedUrls])].filter(isHttpUrl)
+}
+
+function isHttpUrl(url: string | null): url is string {
+  return url !== null && /^https?:/i.test(url) && URL.canParse(url)
 }
 
 async function probeUrl(nodeid: number, url: string, ca: string | undefined): Promise<Probe> {
-  const node = new Node(url, { ca })
-  const response = await node.attempt({ method: 'GET', path: '/healthz', responseTimeoutMs })
-  node.close()
+  const client = new Node(url, { ca })
+  const response = await client.attempt({ method: 'GET', path: '/healthz', responseTimeoutMs })
+  client.close()
+
   if (response instanceof NoResponse) {
-    return {
-      nodeid,
-      state: response.isAccepted ? 'unverified' : 'unreachable',
-      evidence: `${url}: ${response.message}`,
-    }
+    const verdict = response.isAccepted ? 'unverified' : 'unreachable'
+    return { nodeid, verdict, evidence: `${url}: ${response.message}` }
   }
-  if (response.status === 200) return { nodeid, state: 'majority', evidence: url }
-  // An error alone proves nothing: the majority may be slow, or a proxy may have led to another node.
+  if (response.status === 200) return { nodeid, verdict: 'majority', evidence: url }
+
+  // An error alone proves nothing, because the majority may just be slow, or a proxy may have routed the
+  // request to another node. The peer has to state that it is blocked.
   const { details, message } = errorOf(response)
-  const state = details['blockedNode'] === nodeid ? 'no-majority' : 'unverified'
-  return { nodeid, state, evidence: `${url}: ${message}` }
+  const verdict = details['blockedNode'] === nodeid ? 'no-majority' : 'unverified'
+  return { nodeid, verdict, evidence: `${url}: ${message}` }
 }

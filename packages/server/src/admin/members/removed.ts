@@ -1,25 +1,33 @@
-// The nodes that an operator has removed from the voters. No automatic change gives them a vote.
+// Remembers which nodes an operator has removed from the voters, so that the autopilot does not add them
+// back. The list is stored in the group's replicated metadata.
 
 import type { Replica } from '@quorate/core'
 
 const recordKey = 'voters/removed'
 
-type Host = Pick<Replica, 'metadata'>
+/** Returns the ids of the removed nodes, as this replica currently knows them. */
+export function listRemoved({ metadata }: Pick<Replica, 'metadata'>): readonly number[] {
+  return fromRecord(metadata.records.get(recordKey))
+}
 
-const readRecord = (record: unknown): readonly number[] => (record ?? []) as number[]
-
-export const listRemoved = ({ metadata }: Host): readonly number[] =>
-  readRecord(metadata.records.get(recordKey))
-
-/** @throws {QuorateError} as `replica.metadata.update` */
+/**
+ * Atomically replaces the list with the result of `update`, ignoring duplicates.
+ *
+ * @throws {QuorateError} if `replica.metadata.update` fails
+ */
 export async function updateRemoved(
-  { metadata }: Host,
-  change: (removed: readonly number[]) => readonly number[],
+  { metadata }: Pick<Replica, 'metadata'>,
+  update: (removed: readonly number[]) => readonly number[],
   deadlineMs: number,
 ): Promise<void> {
-  const changeRecord = (record: unknown): number[] | undefined => {
-    const removed = [...new Set(change(readRecord(record)))]
-    return removed.length === 0 ? undefined : removed
-  }
-  await metadata.update(recordKey, changeRecord, { deadlineMs })
+  await metadata.update(recordKey, (record) => toRecord(update(fromRecord(record))), { deadlineMs })
+}
+
+function fromRecord(record: unknown): readonly number[] {
+  return (record ?? []) as number[]
+}
+
+/** An empty list becomes `undefined`, which deletes the record. */
+function toRecord(nodeids: readonly number[]): number[] | undefined {
+  return nodeids.length === 0 ? undefined : [...new Set(nodeids)]
 }

@@ -1,4 +1,4 @@
-// The command with which an operator changes the voters of the group.
+// The command that lets an operator add and remove voters by hand. For automatic changes, see autopilot.ts.
 
 import type { VotersResponse } from '@quorate/client'
 import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
@@ -7,13 +7,13 @@ import { failAfterChange } from '../../dispatch/failures.ts'
 import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
-import { define, nodeid, operatorCommand } from '../define.ts'
+import { define, nodeidSchema, unsequencedCommand } from '../define.ts'
 import { updateRemoved } from './removed.ts'
 
-/** Corosync supports far fewer nodes. */
-const listedMax = 256
+/** Only bounds the size of a request, since Corosync supports far fewer nodes. */
+const nodeidsMax = 256
 
-const given = z.array(nodeid).max(listedMax).optional()
+const optionalNodeids = z.array(nodeidSchema).max(nodeidsMax).optional()
 
 const responseSchema = z
   .object({
@@ -24,16 +24,16 @@ const responseSchema = z
   })
   .meta({
     title: 'VotersResponse',
-    description: 'A change of the voters. All lists are ascending node ids',
+    description: 'A change to the voters. All lists contain node ids in ascending order',
   })
 
 export const changeVotersCommand = define.command({
-  ...operatorCommand,
-  summary: 'Adds and removes voters. While new voters catch up, it is not done: then send it again',
+  ...unsequencedCommand,
+  summary: 'Adds and removes voters. If new voters are still catching up, repeat the request until `isDone`',
   audit: ['add', 'remove', 'dryRun'],
   input: strict({
-    add: given.describe('Nodes that vote after the change'),
-    remove: given.describe('Nodes that do not vote after the change'),
+    add: optionalNodeids.describe('Nodes that vote after the change'),
+    remove: optionalNodeids.describe('Nodes that do not vote after the change'),
     dryRun: z.boolean().optional().describe('Only checks the change'),
   }),
   result: responseSchema,
@@ -41,29 +41,49 @@ export const changeVotersCommand = define.command({
 })
 
 /**
- * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than
- * a request may. A removed node stays a standby until an operator adds it.
+ * Changes the voters on behalf of an operator. A removed node remains a standby until an operator adds it
+ * back.
  *
- * @throws {RequestError} `rejected`, `bad-request`
+ * If nodes have to catch up first, this returns with `isDone: false` and changes nothing, because waiting for
+ * them could take longer than a request is allowed to.
+ *
+ * @throws {RequestError} `rejected` if the group cannot make the change, or `bad-request` if it is invalid
  */
 export async function changeVoters(
   { replica, deadlineMs }: Pick<ServiceNode, 'replica' | 'deadlineMs'>,
   { add = [], remove = [], dryRun = false }: Pick<ChangeVotersOptions, 'add' | 'remove' | 'dryRun'>,
 ): Promise<VotersResponse> {
-  const change = (dryRun: boolean) =>
-    replica.admin.changeVoters({ add, remove, dryRun, deadlineMs }).catch(fail)
-  const planned = await change(true)
-  const isDone = !dryRun && planned.waitingFor.length === 0
-  // The record comes first. Otherwise, the autopilot could add a removed node again immediately.
-  const record = (removed: readonly number[]) => [...removed.filter((each) => !add.includes(each)), ...remove]
-  if (isDone) await updateRemoved(replica, record, deadlineMs)
-  const { from, to, waitingFor } = isDone ? await change(false).catch(failAfterChange) : planned
-  return { from: [...from], to: [...to], waitingFor: [...waitingFor], isDone }
+  const options = { add, remove, deadlineMs }
+
+  const plan = await replica.admin.changeVoters({ ...options, dryRun: true }).catch(rethrowForClient)
+  if (dryRun || plan.waitingFor.length > 0) return { ...copyNodeLists(plan), isDone: false }
+
+  // Record the removals first, or the autopilot could immediately add a removed node back.
+  const applyToRemoved = (removed: readonly number[]): number[] => {
+    const stillRemoved = removed.filter((nodeid) => !add.includes(nodeid))
+    return [...stillRemoved, ...remove]
+  }
+  await updateRemoved(replica, applyToRemoved, deadlineMs)
+
+  const result = await replica.admin
+    .changeVoters({ ...options, dryRun: false })
+    .catch(rethrowForClient)
+    .catch(failAfterChange)
+  return { ...copyNodeLists(result), isDone: true }
 }
 
-function fail(error: unknown): never {
+function copyNodeLists({ from, to, waitingFor }: Record<'from' | 'to' | 'waitingFor', readonly number[]>) {
+  return { from: [...from], to: [...to], waitingFor: [...waitingFor] }
+}
+
+/** Turns the replica's rejections into request errors, and rethrows anything else unchanged. */
+function rethrowForClient(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error
+
+  // Drop the method name, which means nothing to an operator, and capitalize the word that follows it.
   const message = error.message.replace('replica.admin.changeVoters: n', 'N')
+
   if (error.code === 'Rejected') throw new RequestError(409, 'rejected', message)
-  throw error.code === 'BadOption' ? new RequestError(400, 'bad-request', message) : error
+  if (error.code === 'BadOption') throw new RequestError(400, 'bad-request', message)
+  throw error
 }
