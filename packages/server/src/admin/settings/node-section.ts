@@ -1,124 +1,181 @@
-// Settings of one node. The node's map has their values.
+// A section of settings that apply to this node only.
+//
+// Their values are stored in the host's Corosync map. To change one, the section validates it and writes it
+// to the map, from where it takes effect like any other edit to the map.
+//
+// A setting's name is the section's prefix followed by a property of its schema. If that property is a
+// record, a dot and the name of an entry come next, as in `tags.disk`.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Setting, SettingValue } from '@quorate/client'
+import type { SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
 import { RequestError } from '../../errors.ts'
-import { type Field, listFields, readValue, type Values } from './fields.ts'
-import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
+import { type Field, parseFields, readValue, type Values } from './fields.ts'
+import {
+  invalidValueError,
+  recordChange,
+  type Section,
+  type SectionSetting,
+  type SettingsHost,
+} from './section.ts'
 
-/** The code that follows the map, and applies its values. */
+/** The component that follows the map and puts its values into effect. */
 export interface NodeValues {
-  /** Returns the values in force. */
+  /** Returns the values that are currently in effect. */
   read(): Readonly<Record<string, unknown>>
+
   problems(): readonly ConfigProblem[]
+
   /**
-   * Returns why a value does not fit the other values; `null` if it fits. `undefined` stands for the default.
+   * Tries a value in combination with the others, which may already apply it. Returns why it conflicts with
+   * them, or `null` if it is accepted. A value of `undefined` stands for the default.
    */
-  findConflict(property: string, value: SettingValue | undefined): string | null
-  /** Calls `listener` after each change. Returns a function that ends this. */
+  tryValue(property: string, value: SettingValue | undefined): string | null
+
+  /** Calls `listener` after each change. Returns a function that unsubscribes it. */
   subscribe(listener: () => void): () => void
 }
 
-/** Stands for any name of a record's entry. */
-const anyEntry = '*'
+/** The placeholder with which a listing shows that a record accepts entries of any name. */
+const wildcardEntry = '*'
 
-/** Characters of a key in Corosync's map, without the dot, which would start another level. */
-const entryName = /^[\w/:-]{1,100}$/
+/** Allows the same characters as a key in Corosync's map, except for the dot, which separates levels. */
+const entryNamePattern = /^[\w/:-]{1,100}$/
 
 export class NodeSection implements Section {
-  readonly close: () => void
   readonly #host: SettingsHost
   readonly #prefix: string
   readonly #fields: ReadonlyMap<string, Field>
   readonly #values: NodeValues
-  #recorded: ReadonlyMap<string, SettingValue | null>
+  readonly #unsubscribe: () => void
 
-  /** @param prefix starts the names of the settings. It is empty, or ends with a dot */
+  /** The values as of the last change, by setting name. */
+  #snapshot: ReadonlyMap<string, SettingValue | null>
+
+  /** @param prefix either empty or ending with a dot */
   constructor(host: SettingsHost, prefix: string, schema: z.ZodObject, values: NodeValues) {
     this.#host = host
     this.#prefix = prefix
-    this.#fields = listFields(prefix, schema)
+    this.#fields = parseFields(prefix, schema)
     this.#values = values
-    this.#recorded = this.#listValues()
-    this.close = values.subscribe(() => this.#recordChanges())
+
+    this.#snapshot = this.#createSnapshot()
+    this.#unsubscribe = values.subscribe(() => this.#recordChanges())
   }
 
   get problems(): readonly ConfigProblem[] {
     return this.#values.problems()
   }
 
-  list(): Omit<Setting, 'rejection'>[] {
+  list(): SectionSetting[] {
     const values = this.#values.read()
+
     return [...this.#fields].flatMap(([property, { isRecord }]) => {
-      const entries = isRecord ? [anyEntry, ...Object.keys(values[property] as Values)] : [undefined]
-      return entries.map((entry) => this.#show(property, entry))
+      if (!isRecord) return [this.#describe(property)]
+
+      const entries = [wildcardEntry, ...Object.keys(values[property] as Values)]
+      return entries.map((entry) => this.#describe(property, entry))
     })
   }
 
-  find(name: string): Omit<Setting, 'rejection'> | undefined {
-    const [property = '', entry, ...deeper] = name.slice(this.#prefix.length).split('.')
-    const isKnown =
-      name.startsWith(this.#prefix) && this.#fields.get(property)?.isRecord === (entry !== undefined)
-    return isKnown && deeper.length === 0 ? this.#show(property, entry) : undefined
+  find(name: string): SectionSetting | undefined {
+    if (!name.startsWith(this.#prefix)) return undefined
+
+    const [property = '', entry, ...extraLevels] = this.#splitName(name)
+    const field = this.#fields.get(property)
+    if (field === undefined || extraLevels.length > 0) return undefined
+
+    const namesEntry = entry !== undefined
+    return namesEntry === field.isRecord ? this.#describe(property, entry) : undefined
   }
 
-  async change(name: string, given: SettingValue | undefined): Promise<void> {
-    const { map } = this.#host
-    const [property = '', entry] = name.slice(this.#prefix.length).split('.')
-    if (entry !== undefined && (!entryName.test(entry) || entry === '__proto__' || /^\d+$/.test(entry))) {
+  async change(name: string, input: SettingValue | undefined): Promise<void> {
+    const [property = '', entry] = this.#splitName(name)
+    if (entry !== undefined && !isValidEntryName(entry)) {
       const rule = 'a name of up to 100 letters, digits, and any of _ / : -, which is not a number'
-      throw new RequestError(400, 'bad-request', `Replace the end of ${name} by ${rule}`)
+      throw new RequestError(400, 'bad-request', `Replace the end of ${name} with ${rule}`)
     }
-    const field = this.#fields.get(property) as Field
-    const { value, reason = null } =
-      given === undefined ? {} : readValue(entry ?? property, field.schema, given)
-    const rejection = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
-    if (rejection !== null) throw rejectValue(name, given, rejection)
+
+    let value: SettingValue | undefined
+    if (input !== undefined) {
+      const field = this.#fields.get(property) as Field
+      const parsed = readValue(entry ?? property, field.schema, input)
+      if (parsed.reason !== undefined) throw invalidValueError(name, input, parsed.reason)
+      value = parsed.value
+    }
+
+    if (entry === undefined) {
+      const conflict = this.#values.tryValue(property, value)
+      if (conflict !== null) throw invalidValueError(name, input, conflict)
+    }
+
+    const { map } = this.#host
     await map.write(map.prefix + name, value)
-    // `liveConfig` evaluates a change in microtasks.
+
+    // `liveConfig` processes the change in microtasks. Wait for them, so that the caller sees the new value.
     await nextTurn()
   }
 
-  #show(property: string, entry: string | undefined): Omit<Setting, 'rejection'> {
+  close(): void {
+    this.#unsubscribe()
+  }
+
+  #splitName(name: string): string[] {
+    return name.slice(this.#prefix.length).split('.')
+  }
+
+  #describe(property: string, entry?: string): SectionSetting {
     const { map, replica } = this.#host
-    const { description, isAdvanced, type, default: initial } = this.#fields.get(property) as Field
-    const name = `${this.#prefix}${property}${entry === undefined ? '' : `.${entry}`}`
-    const whole = this.#values.read()[property]
-    const found = entry === undefined ? whole : new Map(Object.entries(whole as Values)).get(entry)
+    const field = this.#fields.get(property) as Field
+    const localName = entry === undefined ? property : `${property}.${entry}`
+    const name = this.#prefix + localName
     const key = map.prefix + name
-    const value = (found ?? null) as SettingValue | null
-    const isSet = map.get(key) !== undefined && !this.problems.some((problem) => problem.key === key)
-    const source = isSet || value !== initial ? 'map' : 'default'
-    const node = replica.status.self.nodeid
+
+    const value = this.#currentValue(property, entry) ?? null
+    const isValidInMap = map.get(key) !== undefined && !this.problems.some((problem) => problem.key === key)
+
     return {
       name,
       key,
-      description,
-      isAdvanced,
-      type,
+      description: field.description,
+      isAdvanced: field.isAdvanced,
+      type: field.type,
       scope: 'node',
-      node,
-      default: initial,
+      node: replica.status.self.nodeid,
+      default: field.default,
       value,
-      source,
+      source: isValidInMap || value !== field.default ? 'map' : 'default',
       change: null,
     }
   }
 
-  #listValues(): Map<string, SettingValue | null> {
+  #currentValue(property: string, entry: string | undefined): SettingValue | undefined {
+    const value = this.#values.read()[property]
+    if (entry === undefined) return value as SettingValue | undefined
+
+    const entries = value as Values
+    return Object.hasOwn(entries, entry) ? entries[entry] : undefined
+  }
+
+  #createSnapshot(): Map<string, SettingValue | null> {
     return new Map(this.list().map(({ name, value }) => [name, value]))
   }
 
   #recordChanges(): void {
-    const old = this.#recorded
-    const values = this.#listValues()
-    this.#recorded = values
-    for (const name of new Set([...old.keys(), ...values.keys()])) {
-      const before = old.get(name) ?? null
-      const value = values.get(name) ?? null
+    const previous = this.#snapshot
+    const current = this.#createSnapshot()
+    this.#snapshot = current
+
+    for (const name of new Set([...previous.keys(), ...current.keys()])) {
+      const before = previous.get(name) ?? null
+      const value = current.get(name) ?? null
       if (value !== before) recordChange(this.#host, { name, scope: 'node', value }, before)
     }
   }
+}
+
+function isValidEntryName(entry: string): boolean {
+  const isNumber = /^\d+$/.test(entry)
+  return entryNamePattern.test(entry) && entry !== '__proto__' && !isNumber
 }

@@ -1,13 +1,16 @@
-// The operations that show and change settings.
+// Operations that read and change settings.
+//
+// A setting belongs either to the group, in which case it is replicated, or to a single node, which keeps it
+// in Corosync's map. A per-node setting can only be read or changed on that node.
 
 import type { Setting, SettingValue } from '@quorate/client'
 import { z } from 'zod'
 import { RequestError } from '../../errors.ts'
 import type { Call } from '../../service/call.ts'
 import { strict } from '../../service/schemas.ts'
-import { define, nodeid, once, readCurrent } from '../define.ts'
+import { define, nodeidSchema, onceOptions, readCurrent } from '../define.ts'
 
-const value = z
+const settingValue = z
   .union([z.number(), z.boolean(), z.string()])
   .meta({ title: 'SettingValue', description: 'The value of a setting' })
 
@@ -23,22 +26,19 @@ const setting = z
     isAdvanced: z.boolean().describe('True if few operators need this setting. Listings show it last'),
     type: z.enum(['integer', 'number', 'boolean', 'string']),
     scope: z.enum(['node', 'group']).describe('Whether the setting belongs to one node, or to the group'),
-    node: z
-      .int()
-      .nullable()
-      .describe('The node that the setting belongs to; `null` for a setting of the group'),
-    default: value.nullable().describe('`null` if the setting has no value by default'),
-    value: value
+    node: z.int().nullable().describe('The node that the setting belongs to; `null` for a group setting'),
+    default: settingValue.nullable().describe('`null` if the setting has no value by default'),
+    value: settingValue
       .nullable()
       .describe(
-        'The value in force; `null` if there is none, or if an upgraded node cannot read it until the group switches',
+        'The effective value; `null` if there is none, or if an upgraded node cannot read it until the group switches',
       ),
     source: z
       .enum(['default', 'command', 'file', 'map'])
       .describe(
         'Origin of the value. `command`: `config set` of the CLI, the web page, or an application. `file`: corosync.conf. ' +
           "`map`: Corosync's map, for example by `corosync-cmapctl`. " +
-          'A setting of one node is always `default` or `map`, because the map keeps no origins',
+          'A per-node setting is always `default` or `map`, because the map does not track origins',
       ),
     change: z
       .object({
@@ -47,7 +47,7 @@ const setting = z
         atMs: z.number().describe('Milliseconds since 1970'),
       })
       .nullable()
-      .describe('The last change of a setting of the group; `null` if none is known'),
+      .describe('The last change to a group setting; `null` if none is known'),
     rejection: z
       .string()
       .nullable()
@@ -55,15 +55,15 @@ const setting = z
   })
   .meta({ title: 'Setting', description: 'A setting of the group, or of one node' })
 
-const name = z.string().max(255).describe('Name of the setting, such as http.deadlineMs')
+const settingName = z.string().max(255).describe('Name of the setting, such as http.deadlineMs')
 
-const target = strict({
-  name,
-  node: nodeid.optional().describe('Id of the node to change. Any other node rejects the request'),
+const changeTarget = strict({
+  name: settingName,
+  node: nodeidSchema.optional().describe('Id of the node to change. Any other node rejects the request'),
 })
 
-/** A value of Corosync's map has at most 16 KiB, and a character has up to three bytes. */
-const givenText = z.string().max(4_096)
+/** Corosync's map limits a value to 16 KiB, and each character can take up to three bytes. */
+const stringValue = z.string().max(4_096)
 
 export const settingQueries = {
   settings: define.query({
@@ -80,11 +80,16 @@ export const settingQueries = {
   setting: define.query({
     summary: 'Returns a setting',
     role: 'reader',
-    input: strict({ name }),
+    input: strict({ name: settingName }),
     result: setting,
     run({ name }, call) {
-      const get = (): Setting => call.node.settings.get(name)
-      return get().scope === 'group' ? readCurrent(call, get) : get()
+      const { settings } = call.node
+
+      // A per-node setting is not replicated, so there is no need to wait for the group.
+      const local = settings.get(name)
+      if (local.scope === 'node') return local
+
+      return readCurrent(call, () => settings.get(name))
     },
   }),
 }
@@ -94,9 +99,9 @@ export const settingCommands = {
     role: 'operator',
     summary: 'Changes a setting of the group, or of this node until its Corosync restarts',
     audit: ['name', 'value'],
-    input: target.extend({
+    input: changeTarget.extend({
       value: z
-        .union([z.number(), z.boolean(), givenText])
+        .union([z.number(), z.boolean(), stringValue])
         .describe('The new value. A string may stand for a number, a duration, a size or a boolean'),
     }),
     result: setting,
@@ -107,21 +112,24 @@ export const settingCommands = {
     role: 'operator',
     summary: 'Restores the default of a setting',
     audit: ['name'],
-    input: target,
+    input: changeTarget,
     result: setting,
     run: changeSetting,
   }),
 }
 
+/** Sets a value, or restores the default if the input has no value. */
 function changeSetting(
-  { name, value, node: meant }: z.output<typeof target> & { readonly value?: SettingValue },
+  { name, value, node: targetNodeid }: z.output<typeof changeTarget> & { readonly value?: SettingValue },
   call: Call,
 ): Promise<Setting> {
   const { node, identity } = call
-  if (meant === undefined || meant === node.nodeid) {
-    return node.settings.change(name, value, identity.name, once(call))
+
+  // A load balancer, or a client that fails over, may deliver the request to any node.
+  if (targetNodeid !== undefined && targetNodeid !== node.nodeid) {
+    const message = `This change is for node ${targetNodeid}, but node ${node.nodeid} received it. Send it to node ${targetNodeid}`
+    throw new RequestError(409, 'wrong-node', message)
   }
-  // A client that fails over, or a load balancer, can deliver a request to any node.
-  const message = `This change is for node ${meant}, but node ${node.nodeid} received it. Send it to node ${meant}`
-  throw new RequestError(409, 'wrong-node', message)
+
+  return node.settings.change(name, value, identity.name, onceOptions(call))
 }

@@ -1,13 +1,18 @@
-// The limits and timeouts of a replica as settings. `ReplicaLimits` and `ReplicaTimeouts` explain them in
-// more detail.
+// Exposes a replica's limits and timeouts, together called its bounds, as per-node settings. See
+// `ReplicaLimits` and `ReplicaTimeouts` for the details of each bound.
 
+import type { SettingValue } from '@quorate/client'
 import type { TunableReplica } from '@quorate/cmap-config'
-import type { Replica, ReplicaLimits, ReplicaTimeouts } from '@quorate/core'
+import { QuorateError, type Replica, type ReplicaLimits, type ReplicaTimeouts } from '@quorate/core'
 import { z } from 'zod'
 
+export const boundKinds = ['limits', 'timeouts'] as const
+
+type BoundKind = (typeof boundKinds)[number]
+
 /**
- * The other limits and timeouts are internals of the protocol. They keep the values that the replica was
- * opened with.
+ * Describes the bounds that operators may change. All others are internal to the protocol, and keep the
+ * values that the replica was opened with.
  */
 const descriptions = {
   limits: {
@@ -24,40 +29,67 @@ const descriptions = {
     stateBytesMax:
       'Size of the replicated state at which it stops growing. The lowest value of a voter applies',
   } satisfies Partial<Record<keyof ReplicaLimits, string>>,
+
   timeouts: {
     snapshotMs: 'A snapshot is written once the last one is this old',
     noQuorumMs: 'How long this node may be without a majority before reads fail',
   } satisfies Partial<Record<keyof ReplicaTimeouts, string>>,
 }
 
-export const boundKinds = ['limits', 'timeouts'] as const
-
 /**
- * Returns the schema of the limits or the timeouts. Its defaults are the values with which the replica was
- * opened.
+ * Returns the settings schema for one kind of bound.
+ *
+ * @param defaults the values that the replica was opened with
  */
-export function describeBounds(kind: keyof typeof descriptions, opened: object): z.ZodObject {
-  const properties = Object.entries(descriptions[kind]).map(([name, description]) => [
-    name,
-    z.int().min(1).default(Reflect.get(opened, name)).meta({ description, advanced: true }),
-  ])
-  return z.object(Object.fromEntries(properties))
+export function createBoundsSchema(kind: BoundKind, defaults: object): z.ZodObject {
+  const shape: Record<string, z.ZodType> = {}
+
+  for (const [name, description] of Object.entries(descriptions[kind])) {
+    const defaultValue: number = Reflect.get(defaults, name)
+    shape[name] = z.int().min(1).default(defaultValue).meta({ description, advanced: true })
+  }
+
+  return z.object(shape)
 }
 
-/** Returns a view of a replica that rejects the limits and timeouts that are not settings. */
-export const onlySettings = (replica: Replica): TunableReplica => ({
-  get status() {
-    return replica.status
-  },
-  admin: {
-    tune(changes) {
-      for (const kind of boundKinds) {
-        const names = Object.keys(descriptions[kind])
-        if (Object.keys(changes[kind] ?? {}).some((name) => !names.includes(name))) {
-          throw new Error(`There is no such setting. The ${kind} are ${names.join(', ')}`)
-        }
-      }
-      replica.admin.tune(changes)
+/**
+ * Applies a bound, and returns why the replica rejected it, or `null` on success. There is no other way to
+ * validate a bound, because only the replica knows all the constraints.
+ */
+export function tryBound(
+  replica: Replica,
+  kind: BoundKind,
+  name: string,
+  value: SettingValue | undefined,
+): string | null {
+  try {
+    replica.admin.tune({ [kind]: { [name]: value } })
+    return null
+  } catch (error) {
+    if (error instanceof QuorateError && error.code === 'BadOption') return error.message
+    throw error
+  }
+}
+
+/** Wraps a replica so that it rejects changes to its internal bounds. */
+export function restrictTuning(replica: Replica): TunableReplica {
+  return {
+    get status() {
+      return replica.status
     },
-  },
-})
+
+    admin: {
+      tune(changes) {
+        for (const kind of boundKinds) checkExposed(kind, Object.keys(changes[kind] ?? {}))
+        replica.admin.tune(changes)
+      },
+    },
+  }
+}
+
+function checkExposed(kind: BoundKind, names: readonly string[]): void {
+  const exposedNames = Object.keys(descriptions[kind])
+  if (names.some((name) => !exposedNames.includes(name))) {
+    throw new Error(`There is no such setting. The ${kind} are ${exposedNames.join(', ')}`)
+  }
+}
