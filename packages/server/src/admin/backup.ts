@@ -1,4 +1,4 @@
-// GET /backup: a backup of the running group, in the format that `quorate restore` reads.
+// Serves GET /backup, which streams a backup of the running group in the format that `quorate restore` reads.
 
 import { finished, Readable } from 'node:stream'
 import { backupType } from '@quorate/client/internal'
@@ -12,47 +12,54 @@ import { RequestError } from '../errors.ts'
 import { Quota } from '../overload/limits.ts'
 
 /**
- * Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it
- * ends.
+ * Maximum number of backups that one operator may download from a node concurrently. Each download keeps an
+ * old version of the state in memory until it finishes.
  */
 export const backupsMax = 4
 
-const tooMany = (name: string, most: number): RequestError =>
-  new RequestError(
+const schema = {
+  tags: builtIn,
+  summary: 'Returns a backup with everything that was confirmed before this request. Needs a proven identity',
+  response: { 200: { content: { [backupType]: { schema: z.any() } } }, ...failures },
+}
+
+export function addBackupRoute(app: Routes, { node, keepState }: RouteHost): void {
+  const quota = new Quota(() => backupsMax, tooManyBackupsError)
+  const options = {
+    schema,
+    ...allow('operator', 'unrestricted'),
+    audit: [],
+    // For a HEAD request, Fastify would encode the whole state only to discard it.
+    exposeHeadRoute: false,
+  }
+
+  app.get('/backup', options, async ({ identity, log }, reply) => {
+    checkProven(identity, 'read a backup, which contains all data')
+
+    const releaseQuota = quota.take(identity.name)
+    const captured = await node.replica.admin.capture({ deadlineMs: node.deadlineMs }).catch((error) => {
+      releaseQuota()
+      throw error
+    })
+    keepState(reply)
+
+    // However the response ends, the stream is destroyed, which in turn releases the quota.
+    const stream = Readable.from(encodeBackup(captured), { objectMode: false })
+    stream.once('close', releaseQuota)
+    finished(reply.raw, () => stream.destroy())
+
+    // Once the response has started, the client only sees its connection close, so the cause has to be
+    // logged.
+    stream.once('error', (err) => log.error({ err }, 'A backup has failed'))
+
+    return reply.type(backupType).header('cache-control', 'no-store').send(stream)
+  })
+}
+
+function tooManyBackupsError(identityName: string, limit: number): RequestError {
+  return new RequestError(
     429,
     'too-many-backups',
-    `${name} already reads ${most} backups from this node. Wait until one has finished, or ask another node`,
-  )
-
-export function backupRoute(app: Routes, { node, keepState }: RouteHost): void {
-  const quota = new Quota(() => backupsMax, tooMany)
-  app.get(
-    '/backup',
-    {
-      schema: {
-        tags: builtIn,
-        summary:
-          'Returns a backup with everything that was confirmed before this request. Needs a proven identity',
-        response: { 200: { content: { [backupType]: { schema: z.any() } } }, ...failures },
-      },
-      ...allow('operator', 'unrestricted'),
-      audit: [],
-      // For HEAD, fastify would encode the whole state and discard it.
-      exposeHeadRoute: false,
-    },
-    async ({ identity, log }, reply) => {
-      checkProven(identity, 'read a backup, which contains all data')
-      const giveBack = quota.take(identity.name)
-      const stored = await node.replica.admin.capture({ deadlineMs: node.deadlineMs }).catch((error) => {
-        giveBack()
-        throw error
-      })
-      keepState(reply)
-      const blocks = Readable.from(encodeBackup(stored), { objectMode: false }).once('close', giveBack)
-      finished(reply.raw, () => blocks.destroy())
-      // Once the response has started, the client sees only that its connection closes.
-      blocks.once('error', (err) => log.error({ err }, 'A backup has failed'))
-      return reply.type(backupType).header('cache-control', 'no-store').send(blocks)
-    },
+    `${identityName} is already downloading ${limit} backups from this node. Wait until one has finished, or ask another node`,
   )
 }

@@ -1,26 +1,34 @@
-// The built-in service of each node: status, tokens, TLS, members, settings, the log, and the machine's
-// state.
+// Assembles the built-in `admin` service, which every node offers alongside the application's services. It
+// lets operators manage tokens, TLS, membership and settings, and inspect the status, the log and the
+// machine's state.
 
 import type { Mount } from '../service/define-service.ts'
 import { adminNamespace, defineStatelessService } from '../service/define-service.ts'
-import { backupRoute } from './backup.ts'
+import { addBackupRoute } from './backup.ts'
 import type { AdminContext } from './define.ts'
-import { logOperations } from './log/operations.ts'
+import { createLogOperations } from './log/operations.ts'
 import { machineQueries } from './machine/operations.ts'
-import { drainCommands, getDrain } from './members/drains.ts'
+import { drainCommands, drainQuery } from './members/drains.ts'
 import { reportFencedCommand } from './members/fencing.ts'
 import { forceCommand } from './members/force.ts'
 import { upgradeCommands } from './members/upgrades.ts'
 import { changeVotersCommand } from './members/voters.ts'
-import { monitoringRoutes } from './monitoring/health-and-metrics.ts'
+import { addMonitoringRoutes } from './monitoring/health-and-metrics.ts'
 import { settingCommands, settingQueries } from './settings/operations.ts'
 import { statusQueries, statusWatches } from './status/operations.ts'
-import { caRoute, tlsCommands } from './tls/operations.ts'
+import { addCaRoute, tlsCommands } from './tls/operations.ts'
 import { delegationCommands } from './tokens/delegations.ts'
 import { identityQueries, tokenCommands } from './tokens/operations.ts'
-/** @param prefixKinds kinds of names to which an identity can be restricted */
+
+/**
+ * Creates the admin service for one node.
+ *
+ * @param prefixKinds the kinds of names, such as `keys` or `locks`, that an identity can be restricted to by
+ * prefix
+ */
 export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]): Mount {
-  const log = logOperations()
+  const logOperations = createLogOperations()
+
   const { versions } = defineStatelessService({
     commands: {
       ...tokenCommands(prefixKinds),
@@ -33,22 +41,27 @@ export function mountAdmin(context: AdminContext, prefixKinds: readonly string[]
       reportFenced: reportFencedCommand,
       force: forceCommand,
     },
+
     queries: {
       ...statusQueries,
       ...identityQueries,
-      getDrain,
+      getDrain: drainQuery,
       ...settingQueries,
-      ...log.queries,
+      ...logOperations.queries,
       ...machineQueries,
     },
-    watches: { ...statusWatches, ...log.watches },
+
+    watches: { ...statusWatches, ...logOperations.watches },
+
     setup: () => context,
+
     routes(app, host) {
       const { node } = host
-      monitoringRoutes(app, node, context.collectMetrics)
-      backupRoute(app, host)
-      caRoute(app, node)
+      addMonitoringRoutes(app, node, context.collectMetrics)
+      addBackupRoute(app, host)
+      addCaRoute(app, node)
     },
   })
+
   return { namespace: adminNamespace, part: null, versions }
 }

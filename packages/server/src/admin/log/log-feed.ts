@@ -1,88 +1,126 @@
-// The newest entries of the log, for all its watches. Each entry is converted only once for all of them.
+// Streams newly applied log entries to the clients that watch the log.
+//
+// All watches on a node share one subscription to the replica's history, so that each entry is converted only
+// once. The feed is lossy: it keeps only its latest update, and a watch that falls behind is told how many
+// entries it missed.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { LogRecord } from '@quorate/client'
-import type { History, HistoryBatch } from '@quorate/core'
+import type { History, HistoryBatch, HistoryEntry } from '@quorate/core'
 import type { z } from 'zod'
 import type { WatchCall } from '../../service/call.ts'
 import type { Feed } from '../../service/operation.ts'
-import { recordsOf } from './records.ts'
+import { toLogRecords } from './records.ts'
 import type { logUpdate } from './schemas.ts'
 
-/** Pause between two batches. */
-const pauseMs = 250
+const batchIntervalMs = 250
 
 /**
- * An update starts with the newest entries of a batch. Once it has this many records, the older entries of
- * the batch are left out.
+ * An update is filled from the newest entry backwards, and takes no more entries once it has this many
+ * records.
  */
-const recordsMax = 50
+const recordsPerUpdate = 50
 
 type Update = z.input<typeof logUpdate>
 
-const noNews: Update = { isFirst: false, missed: 0, restarted: false, records: [] }
+/** Tracks how far one watch has read, by the feed's counters at the time of its last update. */
+interface Cursor {
+  isFirst: boolean
+  entryCount: number
+  restartCount: number
+}
+
+const emptyUpdate: Update = { isFirst: false, missed: 0, restarted: false, records: [] }
 
 export class LogFeed {
-  readonly #history: () => History<unknown>
+  readonly #getHistory: () => History<unknown>
   readonly #subscribers = new Set<() => void>()
-  #stop: (() => void) | null = null
-  /** Number of entries so far, including missed ones. */
-  #count = 0
-  /** Number of entries before those in `#update`. */
-  #start = 0
-  /** How often the history has started over. */
-  #restarts = 0
-  /** The last update. The watches that have had the one before it share it. */
-  #update: Update = noNews
 
-  /** @param history returns the history of the replica */
-  constructor(history: () => History<unknown>) {
-    this.#history = history
+  /** Cancels the subscription to the history; `null` while there are no watches. */
+  #stopFollowing: (() => void) | null = null
+
+  /** Number of entries so far, including those that were missed or skipped. */
+  #entryCount = 0
+
+  /** Number of times that the history has started over. */
+  #restartCount = 0
+
+  #latestUpdate: Update = emptyUpdate
+  #entriesBeforeLatestUpdate = 0
+
+  constructor(getHistory: () => History<unknown>) {
+    this.#getHistory = getHistory
   }
 
-  /** Returns the feed of one watch: the entries applied from now on. The first update comes immediately. */
+  /**
+   * Opens a watch on the entries applied from now on. Its first update is sent immediately, even if it is
+   * empty.
+   */
   follow(call: Pick<WatchCall, 'wake' | 'defer'>): Feed<Update> {
-    let isFirst = true
-    let seen = this.#count
-    let restarts = this.#restarts
+    const cursor: Cursor = { isFirst: true, entryCount: this.#entryCount, restartCount: this.#restartCount }
+
     this.#subscribers.add(call.wake)
-    this.#stop ??= this.#history().follow((batch) => this.#take(batch))
-    call.defer(() => {
-      this.#subscribers.delete(call.wake)
-      if (this.#subscribers.size > 0) return
-      this.#stop?.()
-      this.#stop = null
-    })
-    return () => {
-      const hasNews = seen < this.#count
-      if (!hasNews && !isFirst) return []
-      const last = hasNews ? this.#update : noNews
-      const own = {
-        isFirst,
-        missed: hasNews ? this.#start - seen : 0,
-        restarted: restarts < this.#restarts,
-        records: last.records,
-      }
-      isFirst = false
-      seen = this.#count
-      restarts = this.#restarts
-      return [isDeepStrictEqual(own, last) ? last : own]
-    }
+    this.#stopFollowing ??= this.#getHistory().follow((batch) => this.#publish(batch))
+    call.defer(() => this.#unsubscribe(call.wake))
+
+    return () => this.#advance(cursor)
   }
 
-  #take({ entries, missed, restarted }: HistoryBatch): Promise<void> {
-    const records: LogRecord[] = []
-    let left = entries.length
-    while (left > 0 && records.length < recordsMax) {
-      left -= 1
-      records.push(...recordsOf(entries[left] as HistoryBatch['entries'][number]).reverse())
-    }
-    this.#start = this.#count + missed + left
-    this.#count += missed + entries.length
-    if (restarted) this.#restarts += 1
-    this.#update = Object.freeze({ isFirst: false, missed: missed + left, restarted, records })
-    for (const wake of this.#subscribers) wake()
-    return sleep(pauseMs)
+  #unsubscribe(wake: () => void): void {
+    this.#subscribers.delete(wake)
+    if (this.#subscribers.size > 0) return
+
+    this.#stopFollowing?.()
+    this.#stopFollowing = null
   }
+
+  /** Moves a cursor to the end of the feed, and returns the update that its watch should send, if any. */
+  #advance(cursor: Cursor): Update[] {
+    const hasNewEntries = cursor.entryCount < this.#entryCount
+    if (!hasNewEntries && !cursor.isFirst) return []
+
+    const sharedUpdate = hasNewEntries ? this.#latestUpdate : emptyUpdate
+    const update = {
+      isFirst: cursor.isFirst,
+      missed: hasNewEntries ? this.#entriesBeforeLatestUpdate - cursor.entryCount : 0,
+      restarted: cursor.restartCount < this.#restartCount,
+      records: sharedUpdate.records,
+    }
+
+    cursor.isFirst = false
+    cursor.entryCount = this.#entryCount
+    cursor.restartCount = this.#restartCount
+
+    // All watches that have kept up send the very same object.
+    return [isDeepStrictEqual(update, sharedUpdate) ? sharedUpdate : update]
+  }
+
+  #publish({ entries, missed, restarted }: HistoryBatch): Promise<void> {
+    const { records, skipped } = convertNewest(entries)
+
+    this.#entriesBeforeLatestUpdate = this.#entryCount + missed + skipped
+    this.#entryCount += missed + entries.length
+    if (restarted) this.#restartCount += 1
+
+    this.#latestUpdate = Object.freeze({ isFirst: false, missed: missed + skipped, restarted, records })
+    for (const wake of this.#subscribers) wake()
+
+    // The history holds back its next batch until this promise settles.
+    return sleep(batchIntervalMs)
+  }
+}
+
+/** Returns the records for one update, newest first, and the number of older entries that did not fit. */
+function convertNewest(entries: readonly HistoryEntry[]): { records: LogRecord[]; skipped: number } {
+  const records: LogRecord[] = []
+  let remaining = entries.length
+
+  while (remaining > 0 && records.length < recordsPerUpdate) {
+    remaining -= 1
+    const entry = entries[remaining] as HistoryEntry
+    records.push(...toLogRecords(entry).reverse())
+  }
+
+  return { records, skipped: remaining }
 }

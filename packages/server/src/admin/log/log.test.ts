@@ -34,6 +34,7 @@ const machine = combine({ name: 'demo', version: 1, parts: { notes, totals } })
 
 interface Context {
   group: DevGroup<typeof machine>
+
   /** Index of the entry that wrote `b` for the first time. */
   first: number
 }

@@ -1,4 +1,7 @@
-// The last commands, who submitted them, what they did, and the state after each.
+// Operations for browsing the recent log: which commands ran, who submitted them, what they did, and what the
+// state looked like afterwards. They only read this node's history, so they work without a majority.
+//
+// An entry is one position in the log. It contains a record for each thing that it did (see records.ts).
 
 import type { LogRecord, StateChange } from '@quorate/client'
 import { isRenewal } from '@quorate/client/internal'
@@ -10,101 +13,106 @@ import { Quota, searchMs } from '../../overload/limits.ts'
 import { strict } from '../../service/schemas.ts'
 import type { ServiceNode } from '../../service/service-node.ts'
 import { define } from '../define.ts'
-import { findRunning } from '../machine/operations.ts'
+import { findRunningReplica } from '../machine/operations.ts'
 import { LogFeed } from './log-feed.ts'
-import { mentions, recordsOf } from './records.ts'
+import { containsString, toLogRecords } from './records.ts'
 import { changePage, logPage, logUpdate, statePart } from './schemas.ts'
-import { describePart, nothing, partAt, valueLengthMax } from './state-parts.ts'
+import { describePart, findPart, missingPart, valueLengthMax } from './state-parts.ts'
 
-const index = z.int().min(0)
-const before = index.optional().describe('Only entries before this index')
-const limit = (most: number, otherwise: number) => z.int().min(1).max(most).default(otherwise)
+/** A page of changes is cut off after this many characters of JSON, because sending it blocks the node. */
+const changesLengthMax = 500_000
 
-const path = z
+/** Maximum number of concurrent searches per operator. Each holds its results in memory until it finishes. */
+const searchesMax = 8
+
+const indexSchema = z.int().min(0)
+const beforeSchema = indexSchema.optional().describe('Only entries before this index')
+
+const pathSchema = z
   .array(z.string())
   .max(100)
   .default([])
-  .describe('Names on the way to a part of the state, such as ["store","entries"]')
+  .describe('Path to a part of the state, such as ["store","entries"]')
 
-/**
- * A page of changes ends after this many characters of JSON, because the node does nothing else while it
- * sends them.
- */
-const changesLengthMax = 500_000
+const recordSearch = strict({
+  before: beforeSchema,
+  limit: z.int().min(1).max(200).default(100),
+  service: z.string().optional().describe('Only records of this part of the machine'),
+  text: z.string().optional().describe('Only records whose JSON contains this text'),
+  renewals: z.enum(['shown', 'hidden']).default('shown').describe('Records that only keep a lease alive'),
+})
 
-/**
- * Searches that one operator may run at the same time. Each keeps what it has found in memory until it ends.
- */
-const searchesMax = 8
+const changeSearch = strict({
+  path: pathSchema,
+  before: beforeSchema,
+  limit: z.int().min(1).max(100).default(20),
+})
 
-const tooManySearches = (name: string, most: number): RequestError =>
-  new RequestError(
-    429,
-    'too-many-searches',
-    `'${name}' already runs ${most} searches here. Wait until one has finished`,
-  )
+const logStateQuery = define.query({
+  summary: 'Returns a part of the state as it was after an entry',
+  role: 'operator',
+  input: strict({
+    index: indexSchema,
+    path: pathSchema,
+    after: z.string().optional().describe('Only parts after the one with this key'),
+    limit: z.int().min(1).max(1_000).default(100),
+  }),
+  result: statePart,
+  run({ index, path, after, limit }, { node, context }) {
+    const { history } = findRunningReplica(node.replica, context.machine)
+    const state = history.at(index)
+    if (state === undefined) {
+      throw new RequestError(
+        404,
+        'no-such-entry',
+        `The history of this node has entries ${history.first} to ${history.last}, but no state of the running version after entry ${index}`,
+      )
+    }
 
-/** Returns the operations of one node. They work without a majority. */
-export function logOperations() {
-  let feed: LogFeed | undefined
-  const searches = new Quota(() => searchesMax, tooManySearches)
-  const search = <T>(client: string, find: () => Promise<T>): Promise<T> => {
-    const giveBack = searches.take(client)
-    return find().finally(giveBack)
-  }
+    return { index, ...describePart(findPart(state, path), after, limit) }
+  },
+})
 
-  const queries = {
+/** Creates the log operations for one node, which has its own search quota and feed. */
+export function createLogOperations() {
+  return { queries: createQueries(), watches: { log: createLogWatch() } }
+}
+
+function createQueries() {
+  const quota = new Quota(() => searchesMax, tooManySearchesError)
+
+  return {
     log: define.query({
-      summary: 'Returns the last commands, and other records of the log',
+      summary: 'Returns the most recent commands and other log records',
       role: 'operator',
-      input: strict({
-        before,
-        limit: limit(200, 100),
-        service: z.string().optional().describe('Only records of this part of the machine'),
-        text: z.string().optional().describe('Only records whose JSON contains this text'),
-        renewals: z
-          .enum(['shown', 'hidden'])
-          .default('shown')
-          .describe('Records that only keep a lease alive'),
-      }).prefault({}),
+      input: recordSearch.prefault({}),
       result: logPage,
-      run: (input, { node, identity }) => search(identity.name, () => findRecords(node, input)),
-    }),
-
-    logState: define.query({
-      summary: 'Returns a part of the state as it was after an entry',
-      role: 'operator',
-      input: strict({
-        index,
-        path,
-        after: z.string().optional().describe('Only parts after the one with this key'),
-        limit: limit(1_000, 100),
-      }),
-      result: statePart,
-      run({ index, path, after, limit }, { node, context }) {
-        const { history } = findRunning(node.replica, context.machine)
-        const state = history.at(index)
-        if (state !== undefined) return { index, ...describePart(partAt(state, path), after, limit) }
-        const known = `The history of this node has entries ${history.first} to ${history.last}`
-        throw new RequestError(
-          404,
-          'no-such-entry',
-          `${known}, but no state of the running version after entry ${index}`,
-        )
+      run(search, { node, identity }) {
+        const releaseQuota = quota.take(identity.name)
+        return findRecords(node, search).finally(releaseQuota)
       },
     }),
+
+    logState: logStateQuery,
 
     logChanges: define.query({
       summary: 'Finds the entries that changed a part of the state',
       role: 'operator',
-      input: strict({ path, before, limit: limit(100, 20) }).prefault({}),
+      input: changeSearch.prefault({}),
       result: changePage,
-      run: (input, { node, context, identity }) =>
-        search(identity.name, () => findChanges(findRunning(node.replica, context.machine).history, input)),
+      run(search, { node, context, identity }) {
+        const releaseQuota = quota.take(identity.name)
+        const { history } = findRunningReplica(node.replica, context.machine)
+        return findChanges(history, search).finally(releaseQuota)
+      },
     }),
   }
+}
 
-  const log = define.watch({
+function createLogWatch() {
+  let feed: LogFeed | undefined
+
+  return define.watch({
     summary: 'Reports the records of new entries',
     role: 'operator',
     worksWithoutMajority: true,
@@ -116,64 +124,77 @@ export function logOperations() {
       return feed.follow(call)
     },
   })
-  return { queries, watches: { log } }
 }
 
-interface Page {
-  readonly before?: number | undefined
-  readonly limit: number
+function tooManySearchesError(identityName: string, limit: number): RequestError {
+  return new RequestError(
+    429,
+    'too-many-searches',
+    `'${identityName}' is already running ${limit} searches here. Wait until one has finished`,
+  )
 }
 
+/** Searches the log backwards until the page is full, time runs out, or there are no older entries. */
 async function findRecords(
   node: ServiceNode,
-  query: Page & {
-    readonly service?: string | undefined
-    readonly text?: string | undefined
-    readonly renewals: 'shown' | 'hidden'
-  },
+  { before, limit, service, text = '', renewals }: z.output<typeof recordSearch>,
 ): Promise<z.input<typeof logPage>> {
+  const isMatch = (record: LogRecord): boolean => {
+    if (renewals === 'hidden' && isRenewal(record)) return false
+    return text === '' || JSON.stringify(record).includes(text)
+  }
+
   const { history } = node.replica
-  const { service, text = '', renewals } = query
-  const isWanted = (record: LogRecord): boolean =>
-    (renewals === 'shown' || !isRenewal(record)) && (text === '' || JSON.stringify(record).includes(text))
   const { first, last } = history
   const records: LogRecord[] = []
-  const endMs = performance.now() + searchMs
-  for await (const entry of node.yielding(history.entries(query.before))) {
-    const found = recordsOf(entry, ({ part }) => service === undefined || part === service)
-    records.push(...found.filter(isWanted).reverse())
-    const isOver = records.length >= query.limit || performance.now() > endMs
-    if (isOver) return { first, last, before: entry.index > first ? entry.index : null, records }
+  const stopAtMs = performance.now() + searchMs
+
+  for await (const entry of node.yielding(history.entries(before))) {
+    const candidates = toLogRecords(entry, ({ part }) => service === undefined || part === service)
+    records.push(...candidates.filter(isMatch).reverse())
+
+    if (records.length >= limit || performance.now() > stopAtMs) {
+      const hasOlderEntries = entry.index > first
+      return { first, last, before: hasOlderEntries ? entry.index : null, records }
+    }
   }
+
   return { first, last, before: null, records }
 }
 
+/** Searches the log backwards for the entries that changed the state at `search.path`. */
 async function findChanges(
   history: History<unknown>,
-  query: Page & { readonly path: readonly string[] },
+  search: z.output<typeof changeSearch>,
 ): Promise<z.input<typeof changePage>> {
   const { first } = history
+  const selectPart = (state: unknown): unknown => findPart(state, search.path)
   const changes: StateChange[] = []
-  let length = 0
-  const selected = (state: unknown): unknown => partAt(state, query.path)
-  for await (const { entry, before, after } of history.changes(selected, query.before)) {
+  let jsonLength = 0
+
+  for await (const { entry, before: oldValue, after: newValue } of history.changes(
+    selectPart,
+    search.before,
+  )) {
     const change = {
       index: entry.index,
       timeMs: entry.timeOfDayMs,
-      records: causesOf(entry, query.path),
-      ...(before !== nothing && { before: asJson(before, valueLengthMax) }),
-      ...(after !== nothing && { after: asJson(after, valueLengthMax) }),
+      records: findLikelyCauses(entry, search.path),
+      ...(oldValue !== missingPart && { before: asJson(oldValue, valueLengthMax) }),
+      ...(newValue !== missingPart && { after: asJson(newValue, valueLengthMax) }),
     }
     changes.push(change)
-    length += JSON.stringify(change).length
-    const isOver = changes.length === query.limit || length > changesLengthMax
-    if (isOver) return { first, before: entry.index, changes }
+    jsonLength += JSON.stringify(change).length
+
+    const isPageFull = changes.length === search.limit || jsonLength > changesLengthMax
+    if (isPageFull) return { first, before: entry.index, changes }
   }
+
   return { first, before: null, changes }
 }
 
-/** Returns the records that mention a name in the path. If none does, returns all. */
-function causesOf(entry: HistoryEntry, path: readonly string[]): LogRecord[] {
-  const causes = recordsOf(entry, ({ input }) => path.some((name) => mentions(input, name)))
-  return causes.length > 0 ? causes : recordsOf(entry)
+/** Returns the entry's records whose input mentions a name in `path`, or all its records if none does. */
+function findLikelyCauses(entry: HistoryEntry, path: readonly string[]): LogRecord[] {
+  const causes = toLogRecords(entry, ({ input }) => path.some((name) => containsString(input, name)))
+  return causes.length > 0 ? causes : toLogRecords(entry)
 }

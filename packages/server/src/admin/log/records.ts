@@ -1,53 +1,66 @@
-// Converts an entry of the log to records for readers: one for each command, timer, outcome of an effect,
-// membership change and upgrade.
+// Converts log entries to the records that clients see. An entry has one record for each command, timer,
+// effect outcome, membership change and upgrade that it applied.
 
 import type { LogRecord } from '@quorate/client'
 import type { HistoryEntry, HistoryRecord } from '@quorate/core'
 import { asJson } from '@quorate/core/internal/tools'
 
-/** Inputs and results are shortened to this many characters. */
-const lengthMax = 2_000
+/** Inputs and results are truncated to this many characters. */
+const valueLengthMax = 2_000
 
-const shown = (value: unknown): unknown => (value === undefined ? null : asJson(value, lengthMax))
-
-/** @param select returns whether a record is wanted. It gets the record with its whole input */
-export function recordsOf(
-  { index, timeOfDayMs, records }: HistoryEntry,
-  select: (record: HistoryRecord) => boolean = () => true,
+/**
+ * Converts an entry's records, in the order in which they were applied.
+ *
+ * @param isIncluded selects the records to convert. It sees each record before its input is truncated
+ */
+export function toLogRecords(
+  entry: HistoryEntry,
+  isIncluded: (record: HistoryRecord) => boolean = () => true,
 ): LogRecord[] {
-  return records.flatMap((record, place) => {
-    if (!select(record)) return []
+  const logRecords: LogRecord[] = []
+
+  for (const [position, record] of entry.records.entries()) {
+    if (!isIncluded(record)) continue
+
     const { kind, part, name, input, origin, outcome } = record
-    return [
-      {
-        index,
-        place,
-        timeMs: timeOfDayMs,
-        kind,
-        node: origin?.nodeid ?? null,
-        service: part,
-        name,
-        input: shown(input),
-        outcome: outcome.status,
-        detail: detailOf(outcome),
-      },
-    ]
-  })
+    logRecords.push({
+      index: entry.index,
+      place: position,
+      timeMs: entry.timeOfDayMs,
+      kind,
+      node: origin?.nodeid ?? null,
+      service: part,
+      name,
+      input: toTruncatedJson(input),
+      outcome: outcome.status,
+      detail: describeOutcome(outcome),
+    })
+  }
+
+  return logRecords
 }
 
-function detailOf(outcome: HistoryRecord['outcome']): unknown {
-  if (outcome.status === 'done') return shown(outcome.result)
-  if (outcome.status === 'failed') return { message: shown(outcome.error) }
+function describeOutcome(outcome: HistoryRecord['outcome']): unknown {
+  if (outcome.status === 'done') return toTruncatedJson(outcome.result)
+  if (outcome.status === 'failed') return { message: toTruncatedJson(outcome.error) }
+
   const { code, message, data } = outcome
-  return { code, message, ...(data !== undefined && { data: shown(data) }) }
+  if (data === undefined) return { code, message }
+  return { code, message, data: toTruncatedJson(data) }
+}
+
+function toTruncatedJson(value: unknown): unknown {
+  return value === undefined ? null : asJson(value, valueLengthMax)
 }
 
 /**
- * Returns whether a value or one of its parts equals this text, for example the key that a command changes.
+ * Returns whether `value`, or anything nested in it, equals `target`. This tells, for example, whether a
+ * command's input names a certain key.
  */
-export function mentions(value: unknown, text: string): boolean {
-  if (value === text) return true
+export function containsString(value: unknown, target: string): boolean {
+  if (value === target) return true
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false
-  const parts = value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
-  return parts.some((part) => mentions(part, text))
+
+  const children = value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
+  return children.some((child) => containsString(child, target))
 }

@@ -1,13 +1,17 @@
-// The results of the operations on the log.
+// Result schemas for the log operations. Their titles and descriptions appear in the OpenAPI document and in
+// the client's generated types.
+//
+// An entry is one position in the log, and a record is one thing that it did, such as applying a command. A
+// part is any value within the replicated state, addressed by its path.
 
 import { z } from 'zod'
 
-const index = z.int().min(0)
+const entryIndex = z.int().min(0)
 
 const logRecord = z
   .object({
-    index: index.describe('Index of the log entry'),
-    place: z.int().describe('Position within the entry, starting with 0'),
+    index: entryIndex.describe('Index of the log entry'),
+    place: z.int().describe('Position within the entry, starting at 0'),
     timeMs: z.number().describe('Time of day in the group, in milliseconds since 1970'),
     kind: z.enum(['command', 'timer', 'effect', 'membership', 'upgrade']),
     node: z
@@ -24,19 +28,18 @@ const logRecord = z
   })
   .meta({ title: 'LogRecord', description: 'One thing that a log entry did' })
 
-const kind = z.enum(['object', 'table', 'list', 'value', 'none'])
-const size = z.int().nullable()
+const partKind = z.enum(['object', 'table', 'list', 'value', 'none'])
+const partSize = z.int().nullable()
+
+const childPreview = z.object({ key: z.string(), kind: partKind, size: partSize, preview: z.string() })
 
 export const statePart = z
   .object({
-    index: index.describe('Index of the entry after which the state was like this'),
-    kind: kind.describe('`none` if the state has no such part'),
-    size: size.describe('Number of parts inside this part; `null` for a value'),
+    index: entryIndex.describe('Index of the last entry that this state includes'),
+    kind: partKind.describe('`none` if the state has no such part'),
+    size: partSize.describe('Number of parts inside this part; `null` for a value'),
     value: z.unknown().optional(),
-    entries: z
-      .array(z.object({ key: z.string(), kind, size, preview: z.string() }))
-      .readonly()
-      .optional(),
+    entries: z.array(childPreview).readonly().optional(),
     after: z
       .string()
       .nullable()
@@ -46,19 +49,21 @@ export const statePart = z
 
 export const logPage = z
   .object({
-    first: index.describe('Oldest entry that this node still has'),
-    last: index.describe('Last applied entry'),
-    before: index.nullable().describe('For older records, send this as `before`; `null` if there are none'),
+    first: entryIndex.describe('Oldest entry that this node still has'),
+    last: entryIndex.describe('Last applied entry'),
+    before: entryIndex
+      .nullable()
+      .describe('For older records, send this as `before`; `null` if there are none'),
     records: z
       .array(logRecord)
       .readonly()
-      .describe('The newest first. An entry is never split, so there may be a few more records than `limit`'),
+      .describe('Newest first. An entry is never split, so there may be a few more records than `limit`'),
   })
-  .meta({ title: 'LogPage', description: 'The last records of the log' })
+  .meta({ title: 'LogPage', description: 'The most recent log records' })
 
-const change = z
+const stateChange = z
   .object({
-    index,
+    index: entryIndex,
     timeMs: z.number(),
     records: z
       .array(logRecord)
@@ -74,20 +79,22 @@ const change = z
 
 export const changePage = z
   .object({
-    first: index.describe('Oldest entry that this node still has'),
-    before: index.nullable().describe('For earlier changes, send this as `before`; `null` if there are none'),
+    first: entryIndex.describe('Oldest entry that this node still has'),
+    before: entryIndex
+      .nullable()
+      .describe('For earlier changes, send this as `before`; `null` if there are none'),
     changes: z
-      .array(change)
+      .array(stateChange)
       .readonly()
-      .describe('The newest first. If they are long, there may be fewer than `limit`'),
+      .describe('Newest first. If they are long, there may be fewer than `limit`'),
   })
-  .meta({ title: 'ChangePage', description: 'Changes of a part of the state' })
+  .meta({ title: 'ChangePage', description: 'Changes to a part of the state' })
 
 export const logUpdate = z
   .object({
     isFirst: z.boolean().describe('True at the start of each stream. Entries before it may have been missed'),
-    missed: z.int().describe('Number of entries that are left out before these records'),
+    missed: z.int().describe('Number of entries that were skipped before these records'),
     restarted: z.boolean().describe('True if the history has started over, so that indexes may repeat'),
-    records: z.array(logRecord).describe('The newest first'),
+    records: z.array(logRecord).describe('Newest first'),
   })
   .meta({ title: 'LogUpdate', description: 'The records of new entries' })

@@ -1,7 +1,10 @@
-// The current state of any machine, with its timers and effects. Only operators see values, as in the log,
-// because the service's own operations may keep some of them from other roles.
+// Queries that inspect the current state, timers and effects of any machine. A combined machine has one part
+// for each service, which these queries select by name.
+//
+// Readers may see the shape of the state. As in the log, only operators may see its values, because a
+// service's own operations may hide some of them from other roles.
 
-import type { MachineShapes } from '@quorate/client'
+import type { MachineField, MachineShapes } from '@quorate/client'
 import { type Machine, type Replica, Table } from '@quorate/core'
 import { asJson, listIndexes } from '@quorate/core/internal/tools'
 import { z } from 'zod'
@@ -10,55 +13,53 @@ import type { QueryCall } from '../../service/call.ts'
 import { strict } from '../../service/schemas.ts'
 import type { AdminContext } from '../define.ts'
 import { define, readCurrent } from '../define.ts'
-import { nothing, partAt, valueLengthMax } from '../log/state-parts.ts'
+import { findPart, missingPart, valueLengthMax } from '../log/state-parts.ts'
 import { type AnyTable, listEffects, listRows, listTimers } from './lists.ts'
-import { effectList, rowList, shapes, stateValue, timerList } from './schemas.ts'
+import { effectList, machineShapes, rowList, stateValue, timerList } from './schemas.ts'
 
-const name = z.string().max(1_024)
+/** Maximum number of fields listed per service, because a machine may use its whole state as a dictionary. */
+const fieldsMax = 200
 
-const ofService = strict({
-  service: name.optional().describe('Part of a combined machine. Default: the whole machine'),
+const nameSchema = z.string().max(1_024)
+
+const serviceInput = strict({
+  service: nameSchema.optional().describe('Part of a combined machine. Default: the whole machine'),
 })
 
-const searching = (meaning: string) =>
-  ofService.extend({
-    search: name.default('').describe(meaning),
+function searchInput(searchDescription: string) {
+  return serviceInput.extend({
+    search: nameSchema.default('').describe(searchDescription),
     limit: z.int().min(1).max(200).default(100),
   })
-
-/** Reads from the replica of the service that an input names. */
-const readService = <T>(
-  { service }: z.output<typeof ofService>,
-  call: QueryCall<Machine, AdminContext>,
-  select: (replica: Replica) => T,
-) => readCurrent(call, () => select(findService(call.node.replica, call.context.machine, service)))
+}
 
 export const machineQueries = {
   machine: define.query({
     summary: 'Returns the fields of the state of each service, and the sizes of its tables',
     role: 'reader',
     input: z.void(),
-    result: shapes,
+    result: machineShapes,
     run: (_, call) => readCurrent(call, () => describeMachine(call.node.replica, call.context.machine)),
   }),
 
   value: define.query({
     summary: 'Returns the state, a field of it, or a row of a table',
     role: 'operator',
-    input: ofService
+    input: serviceInput
       .extend({
-        field: name.optional().describe('Default: the whole state'),
-        key: name.optional().describe('Key of a row. Default: the whole field'),
+        field: nameSchema.optional().describe('Default: the whole state'),
+        key: nameSchema.optional().describe('Key of a row. Default: the whole field'),
       })
       .prefault({}),
     result: stateValue,
     run: (input, call) =>
       readService(input, call, ({ state }) => {
-        const path = [input.field, input.key].filter((each) => each !== undefined)
-        const value = partAt(state, path)
-        if (value === nothing) {
+        const path = [input.field, input.key].filter((name) => name !== undefined)
+        const value = findPart(state, path)
+        if (value === missingPart) {
           throw new RequestError(404, 'not-found', `The state has no '${path.join("' with the key '")}'`)
         }
+
         return { value: asJson(value, valueLengthMax) }
       }),
   }),
@@ -66,19 +67,19 @@ export const machineQueries = {
   rows: define.query({
     summary: 'Searches a table by key, or by an index',
     role: 'operator',
-    input: searching('Only rows whose key, or key in the index, starts with this text').extend({
-      table: name.describe('Name of a field of the state'),
-      index: name.optional().describe('Search and sort by this index. A number must match exactly'),
+    input: searchInput('Only rows whose key, or key in the index, starts with this text').extend({
+      table: nameSchema.describe('Name of a field of the state'),
+      index: nameSchema.optional().describe('Search and sort by this index. A number must match exactly'),
     }),
     result: rowList,
     run: (input, call) =>
-      readService(input, call, ({ state }) => listRows(findTable(state, input.table, input.index), input)),
+      readService(input, call, ({ state }) => listRows(requireTable(state, input.table, input.index), input)),
   }),
 
   timers: define.query({
-    summary: 'Lists the timers that wait, the next one first',
+    summary: 'Lists the pending timers, soonest first',
     role: 'operator',
-    input: searching('Only timers whose key contains this text').prefault({}),
+    input: searchInput('Only timers whose key contains this text').prefault({}),
     result: timerList,
     run: (input, call) => readService(input, call, (replica) => listTimers(replica, input)),
   }),
@@ -86,64 +87,88 @@ export const machineQueries = {
   effects: define.query({
     summary: 'Lists the effects that have not finished, with their attempts and last errors',
     role: 'operator',
-    input: searching('Only effects whose key contains this text').prefault({}),
+    input: searchInput('Only effects whose key contains this text').prefault({}),
     result: effectList,
     run: (input, call) => readService(input, call, (replica) => listEffects(replica, input)),
   }),
 }
 
-const listParts = (machine: Machine): Readonly<Record<string, Machine>> =>
-  (machine as { readonly parts?: Readonly<Record<string, Machine>> }).parts ?? {}
+/** Runs `read` on the replica of the requested service, with the consistency that the client asked for. */
+function readService<T>(
+  { service }: z.output<typeof serviceInput>,
+  call: QueryCall<Machine, AdminContext>,
+  read: (replica: Replica) => T,
+): T | Promise<T> {
+  return readCurrent(call, () => read(requireService(call.node.replica, call.context.machine, service)))
+}
 
-/** Like `findRunning`, for a service by its name. @throws {RequestError} `not-found` */
-function findService(whole: Replica, machine: Machine, service: string | undefined): Replica {
-  const parts = listParts(machine)
-  if (service !== undefined && Object.hasOwn(parts, service)) {
-    return findRunning(whole.part(service as never), parts[service] as Machine)
+/** Returns a combined machine's parts by name. Any other machine has none. */
+function partsOf(machine: Machine): Readonly<Record<string, Machine>> {
+  return (machine as { readonly parts?: Readonly<Record<string, Machine>> }).parts ?? {}
+}
+
+/**
+ * Returns the replica for the running version of a service, or of the whole machine if no service is named.
+ *
+ * @throws {RequestError} `not-found` if there is no such service
+ */
+function requireService(replica: Replica, machine: Machine, service: string | undefined): Replica {
+  if (service === undefined) return findRunningReplica(replica, machine)
+
+  const parts = partsOf(machine)
+  if (Object.hasOwn(parts, service)) {
+    return findRunningReplica(replica.part(service as never), parts[service] as Machine)
   }
-  if (service === undefined || service === machine.name) return findRunning(whole, machine)
+  if (service === machine.name) return findRunningReplica(replica, machine)
+
   throw new RequestError(404, 'not-found', `There is no service '${service}'. See the query 'machine'`)
 }
 
-/** Returns the replica object for the version that the group runs. */
-export function findRunning(replica: Replica, { version, previous }: Machine): Replica {
-  const isOlder = previous !== undefined && replica.version !== 0 && replica.version < version
-  return isOlder ? findRunning(replica.previous as Replica, previous) : replica
+/**
+ * Returns the replica object for the version that the group is running, which lags behind the build during an
+ * upgrade.
+ */
+export function findRunningReplica(replica: Replica, { version, previous }: Machine): Replica {
+  if (previous === undefined) return replica
+
+  // Version 0 means that the group's version is not known yet.
+  const runsOlderVersion = replica.version !== 0 && replica.version < version
+  return runsOlderVersion ? findRunningReplica(replica.previous as Replica, previous) : replica
 }
 
-function describeMachine(whole: Replica, machine: Machine): MachineShapes {
-  const parts = Object.keys(listParts(machine))
-  const isCombined = parts.length > 0
-  const services = (isCombined ? parts : [machine.name]).map((service) => {
-    const { state, version } = findService(whole, machine, service)
-    const isRecord = typeof state === 'object' && state !== null && !Array.isArray(state)
-    const fields = Object.entries(isRecord ? state : {})
-      .slice(0, fieldsMax)
-      .map(([name, value]) =>
-        value instanceof Table
-          ? { name, rows: value.size, indexes: listIndexes(value) }
-          : { name, rows: null, indexes: [] },
-      )
-    return { service, version, fields }
+function describeMachine(replica: Replica, machine: Machine): MachineShapes {
+  const partNames = Object.keys(partsOf(machine))
+  const isCombined = partNames.length > 0
+  const serviceNames = isCombined ? partNames : [machine.name]
+
+  const services = serviceNames.map((service) => {
+    const { state, version } = requireService(replica, machine, service)
+    return { service, version, fields: describeFields(state) }
   })
   return { isCombined, services }
 }
 
-/** A machine may use its whole state as a dictionary. */
-const fieldsMax = 200
+function describeFields(state: unknown): MachineField[] {
+  if (typeof state !== 'object' || state === null || Array.isArray(state)) return []
 
-/** @throws {RequestError} `not-found` */
-function findTable(state: unknown, name: string, index: string | undefined): AnyTable {
-  const table = partAt(state, [name])
+  const fields = Object.entries(state).slice(0, fieldsMax)
+  return fields.map(([name, value]) => {
+    if (value instanceof Table) return { name, rows: value.size, indexes: listIndexes(value) }
+    return { name, rows: null, indexes: [] }
+  })
+}
+
+/** @throws {RequestError} `not-found` if the table does not exist, or lacks the requested index */
+function requireTable(state: unknown, name: string, index: string | undefined): AnyTable {
+  const table = findPart(state, [name])
   if (!(table instanceof Table)) {
     throw new RequestError(404, 'not-found', `The state has no table '${name}'. See the query 'machine'`)
   }
+
   if (index !== undefined && !listIndexes(table).includes(index)) {
-    throw new RequestError(
-      404,
-      'not-found',
-      `The table '${name}' has no index '${index}'. See the query 'machine'`,
-    )
+    const message = `The table '${name}' has no index '${index}'. See the query 'machine'`
+    throw new RequestError(404, 'not-found', message)
   }
+
   return table as AnyTable
 }

@@ -1,16 +1,21 @@
-// The results of the operations on the machine's state.
+// Result schemas for the queries that inspect a machine's state, timers and effects. Their titles and
+// descriptions appear in the OpenAPI document and in the client's generated types.
 
 import { z } from 'zod'
 
-const shortened = z
+const truncatedJson = z
   .unknown()
   .describe('JSON as in the log: a Date is `{ $date }`, for example, and long values are shortened')
 
-const list = <Item extends z.ZodType>(item: Item) =>
-  z.object({
+/**
+ * Returns the schema of a search result, which is incomplete if the search reached a bound (see lists.ts).
+ */
+function searchResult<Item extends z.ZodType>(item: Item) {
+  return z.object({
     items: z.array(item).readonly(),
-    isCut: z.boolean().describe('True if the node has stopped early, so that further items may match'),
+    isCut: z.boolean().describe('True if the search stopped early, so more items may match'),
   })
+}
 
 const field = z
   .object({
@@ -33,7 +38,7 @@ const shape = z
     description: 'The shape of a machine, or of one part of a combined machine',
   })
 
-export const shapes = z
+export const machineShapes = z
   .object({
     isCombined: z
       .boolean()
@@ -44,34 +49,37 @@ export const shapes = z
   })
   .meta({ title: 'MachineShapes', description: 'The fields of the state of each service' })
 
-export const stateValue = z.object({ value: shortened })
+export const stateValue = z.object({ value: truncatedJson })
 
 const row = z
-  .object({ key: z.string(), value: shortened })
+  .object({ key: z.string(), value: truncatedJson })
   .meta({ title: 'TableRow', description: 'An entry of a table' })
 
-export const rowList = list(row).meta({ title: 'RowList', description: 'The first rows that match a search' })
+export const rowList = searchResult(row).meta({
+  title: 'RowList',
+  description: 'The first rows that match a search',
+})
 
 const timer = z
   .object({
     key: z.string(),
     name: z.string().describe('Name of the function that the timer calls'),
-    input: shortened,
+    input: truncatedJson,
     dueMs: z
       .number()
       .nullable()
       .describe('Milliseconds since 1970; `null` while the next time of a cron expression is not known'),
-    cron: z.string().nullable().describe('Expression by which it repeats; `null` if it fires once'),
+    cron: z.string().nullable().describe('Cron expression of a repeating timer; `null` if it fires once'),
   })
-  .meta({ title: 'TimerInfo', description: 'A timer that waits for its time' })
+  .meta({ title: 'TimerInfo', description: 'A pending timer' })
 
-export const timerList = list(timer)
+export const timerList = searchResult(timer)
 
 const effect = z
   .object({
     key: z.string(),
     name: z.string(),
-    input: shortened,
+    input: truncatedJson,
     labels: z.array(z.string()).readonly().describe('Labels that a node needs to perform the effect'),
     attempt: z.int().describe('Number of the current or last attempt; 0 before the first'),
     node: z.int().nullable().describe('Node that performs it; `null` while it waits'),
@@ -84,8 +92,8 @@ const effect = z
     lastError: z
       .string()
       .nullable()
-      .describe('Why the last unsuccessful attempt has ended; `null` if there was none'),
+      .describe('Reason for the most recent failed attempt; `null` if there was none'),
   })
-  .meta({ title: 'EffectInfo', description: 'An effect that has started, and has not finished' })
+  .meta({ title: 'EffectInfo', description: 'An effect that has started but not finished' })
 
-export const effectList = list(effect)
+export const effectList = searchResult(effect)

@@ -80,6 +80,7 @@ const test = suite('a group with TLS')
 let group: CounterGroup
 let operator: string
 let ca: string
+
 /** Everything that the nodes have logged. */
 let logged = ''
 

@@ -1,5 +1,10 @@
-// The operations with which operators manage identities. A client makes its token itself, and sends only the
-// hash. So the token never crosses the network here, and a request can be repeated safely.
+// Operations that manage identities and their tokens.
+//
+// An identity is a name with permissions: a role, and optionally prefixes that restrict which keys, locks and
+// other names it may use. A client proves its identity with a credential, which is a token or a certificate.
+//
+// The client generates a new token itself and sends only its hash. This keeps the token off the network while
+// it is being created, and makes the request safe to retry.
 
 import type { Permissions } from '@quorate/client'
 import { z } from 'zod'
@@ -9,9 +14,15 @@ import { identityRoles } from '../../access/rules.ts'
 import { tokenPrefix } from '../../access/tokens.ts'
 import { RequestError } from '../../errors.ts'
 import { strict } from '../../service/schemas.ts'
-import { define, once, operatorCommand, readCurrent } from '../define.ts'
+import { define, onceOptions, readCurrent, unsequencedCommand } from '../define.ts'
 
-// A colon is not allowed, because it marks the users of a service, as in `user:ann`.
+const hourMs = 3_600_000
+const yearMs = 365 * 24 * hourMs
+
+const ttlMsMax = 100 * yearMs
+const pageTokenTtlMs = hourMs
+
+/** Colons are not allowed, because they mark a service's own users, as in `user:ann`. */
 export const identityName = z
   .string()
   .regex(
@@ -20,19 +31,19 @@ export const identityName = z
   )
   .describe('Name of the identity')
 
-const prefixes = z.record(z.string(), z.array(z.string()).readonly()).meta({
+const prefixesByKind = z.record(z.string(), z.array(z.string()).readonly()).meta({
   title: 'Prefixes',
   description:
-    "Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It may use no name of a kind that is missing",
+    "Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It has no access to kinds that are omitted",
 })
 
-const permissions = {
+const permissionFields = {
   role: z
     .enum(identityRoles)
     .describe(
       'A reader may read, a client may also change data, and an operator may do everything. A fencer may only report fenced nodes',
     ),
-  prefixes: prefixes.nullable().describe('`null` if the identity may use all names'),
+  prefixes: prefixesByKind.nullable().describe('`null` if the identity may use all names'),
 }
 
 const credentialInfo = z
@@ -46,29 +57,28 @@ const credentialInfo = z
   .meta({ title: 'CredentialInfo', description: 'A token or a client certificate, without its secret' })
 
 export const identityInfo = z
-  .object({ name: z.string(), ...permissions, credentials: z.array(credentialInfo).readonly() })
+  .object({ name: z.string(), ...permissionFields, credentials: z.array(credentialInfo).readonly() })
   .meta({ title: 'IdentityInfo', description: 'An identity with its credentials' })
 
-export const sha256 = z
+export const tokenHash = z
   .string()
   .regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits in lower case')
   .describe(`SHA-256 of the token, which must be long and random, and start with ${tokenPrefix}`)
 
-/** A hundred years. */
-const ttlMsMax = 36_500 * 86_400_000
-
-/** The fields of a request for a new credential. */
+/** Returns the input fields that all requests for a new credential share. */
 export function credentialFields(prefixKinds: readonly string[]) {
-  const list = z.array(z.string().max(1_024)).max(100).optional()
+  const prefixList = z.array(z.string().max(1_024)).max(100).optional()
+  const listsByKind = Object.fromEntries(prefixKinds.map((kind) => [kind, prefixList]))
+
   return {
     role: z
       .enum(identityRoles)
       .optional()
-      .describe('Default: the identity exists, and keeps its permissions'),
-    prefixes: strict(Object.fromEntries(prefixKinds.map((kind) => [kind, list])))
+      .describe('If omitted, the identity must already exist, and keeps its permissions'),
+    prefixes: strict(listsByKind)
       .optional()
       .describe(
-        'Restricts the identity to names with these prefixes. It gets nothing of a kind that is left out',
+        'Restricts the identity to names with these prefixes. It has no access to kinds that are omitted',
       ),
     ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Default: no limit'),
   }
@@ -77,39 +87,43 @@ export function credentialFields(prefixKinds: readonly string[]) {
 type CredentialFields = z.output<z.ZodObject<ReturnType<typeof credentialFields>>>
 
 /**
- * Returns the permissions that a request names, in a form that can be compared; `null` if it names none.
+ * Returns the permissions that a request asks for, or `null` if it specifies none.
  *
- * @throws {RequestError} `bad-request`
+ * @throws {RequestError} `bad-request` if the identity's name is reserved, or there are prefixes but no role
  */
-export function readPermissions(name: string, { role, prefixes }: CredentialFields): Permissions | null {
+export function parsePermissions(name: string, { role, prefixes }: CredentialFields): Permissions | null {
   if (name === operator.name || name === anybody.name || name.startsWith(delegationPrefix)) {
     throw new RequestError(400, 'bad-request', `The name '${name}' is reserved. Choose another one`)
   }
   if (role === undefined && prefixes !== undefined) {
     throw new RequestError(400, 'bad-request', 'Prefixes need a role: reader, client or operator')
   }
+
   if (role === undefined) return null
-  if (prefixes === undefined) return { role, prefixes: null }
-  const lists = Object.entries(prefixes).map(
-    ([kind, list = []]) => [kind, [...new Set(list)].sort()] as const,
-  )
-  return { role, prefixes: Object.fromEntries(lists.filter(([, list]) => list.length > 0)) }
+  return { role, prefixes: prefixes === undefined ? null : normalizePrefixes(prefixes) }
 }
 
-const pageTokenMs = 3_600_000
+/** Sorts the prefixes and drops duplicates and empty lists, so that permissions can be compared. */
+function normalizePrefixes(prefixes: NonNullable<CredentialFields['prefixes']>): Record<string, string[]> {
+  const normalized: Record<string, string[]> = {}
+  for (const [kind, list = []] of Object.entries(prefixes)) {
+    if (list.length > 0) normalized[kind] = [...new Set(list)].sort()
+  }
+  return normalized
+}
 
 const pageAccess = z
   .object({
-    url: z.string().nullable().describe('URL of the web page; `null` if the node does not listen at a port'),
+    url: z.string().nullable().describe('URL of the web page; `null` if the node does not listen on a port'),
     expiresAtMs: z.number().describe('Milliseconds since 1970'),
     isLocal: z.boolean().describe('Whether only this node accepts the token, because it has no majority'),
   })
   .meta({ title: 'PageAccess', description: 'Where and how long a token opens the web page' })
 
-const own = z
+const callerIdentity = z
   .object({
     name: z.string(),
-    ...permissions,
+    ...permissionFields,
     isProven: z
       .boolean()
       .describe(
@@ -124,7 +138,7 @@ export const identityQueries = {
     role: 'reader',
     names: 'scoped',
     input: z.void(),
-    result: own,
+    result: callerIdentity,
     run: (_, { identity }) => identity,
   }),
 
@@ -140,19 +154,20 @@ export const identityQueries = {
   }),
 }
 
-/** @param prefixKinds kinds of names to which an identity can be restricted */
+/** @param prefixKinds the kinds of names that an identity can be restricted to by prefix */
 export const tokenCommands = (prefixKinds: readonly string[]) => ({
   createToken: define.command({
-    ...operatorCommand,
+    ...unsequencedCommand,
     summary: 'Adds a token to an identity, and creates the identity if it is new. Needs a proven identity',
     audit: ['identity', 'role', 'prefixes', 'ttlMs'],
-    input: strict({ identity: identityName, sha256, ...credentialFields(prefixKinds) }),
+    input: strict({ identity: identityName, sha256: tokenHash, ...credentialFields(prefixKinds) }),
     result: identityInfo,
     run({ identity: name, sha256, ...fields }, { identity, node }) {
       checkProven(identity, 'create tokens')
+
       const expiresAtMs = fields.ttlMs === undefined ? null : Date.now() + fields.ttlMs
       const credential = { kind: 'token', sha256, expiresAtMs } as const
-      return node.identities.add(name, readPermissions(name, fields), credential, identity.name)
+      return node.identities.add(name, parsePermissions(name, fields), credential, identity.name)
     },
   }),
 
@@ -168,23 +183,30 @@ export const tokenCommands = (prefixKinds: readonly string[]) => ({
     result: identityInfo,
     run({ identity: name, id }, call) {
       checkProven(call.identity, 'revoke tokens')
-      return call.node.identities.revoke(name, id, once(call))
+      return call.node.identities.revoke(name, id, onceOptions(call))
     },
   }),
 
   createPageToken: define.command({
-    ...operatorCommand,
+    ...unsequencedCommand,
     summary: "Adds a token for one hour to the client's own identity. Needs a proven identity",
-    input: strict({ sha256 }),
+    input: strict({ sha256: tokenHash }),
     result: pageAccess,
     async run({ sha256 }, { identity, address, node }) {
       checkProven(identity, 'create tokens')
+
       const { name, role, prefixes } = identity
-      const expiresAtMs = Date.now() + pageTokenMs
-      // Root needs the page most when the group is broken.
+      const expiresAtMs = Date.now() + pageTokenTtlMs
+
+      // Root needs the web page most when the group is down. A token cannot be replicated then, so it is only
+      // valid on this node.
       const isLocal = address === 'socket' && !node.replica.status.primary
-      if (isLocal) node.identities.addLocally(sha256, { name, role, prefixes, expiresAtMs })
-      else await node.identities.add(name, { role, prefixes }, { kind: 'token', sha256, expiresAtMs }, name)
+      if (isLocal) {
+        node.identities.addLocally(sha256, { name, role, prefixes, expiresAtMs })
+      } else {
+        await node.identities.add(name, { role, prefixes }, { kind: 'token', sha256, expiresAtMs }, name)
+      }
+
       return { url: node.pageUrl, expiresAtMs, isLocal }
     },
   }),
