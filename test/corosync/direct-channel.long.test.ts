@@ -192,12 +192,13 @@ test('the channel can be blocked, delayed and cut while the ring works', async (
 
 test('members connect again after a partition', async () => {
   const [a, b] = await joinPair()
-  await shell(1, 'ip -6 route add prohibit fd00::/120')
+  // A `prohibit` route would not partition the daemon, but hang it (docs/operations/incidents.md).
+  await shell(1, 'ip -6 route add blackhole fd00::/120')
   await cluster.partition([[1], [2, 3]])
   for (const remote of [a, b]) {
     await remote.waitFor('a view alone', () => ofType(remote, 'view').at(-1)?.members.length === 1)
   }
-  await shell(1, 'ip -6 route del prohibit fd00::/120')
+  await shell(1, 'ip -6 route del blackhole fd00::/120')
   await cluster.heal()
   await deliver(a, b)
   await cluster.waitForRing(ids)
