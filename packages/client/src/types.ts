@@ -68,7 +68,7 @@ export interface AdminOperations {
       /** The certificate in PEM. */
       readonly cert: string
     }
-    /** Drains a node until it is resumed: it takes no new work, and finishes what it does. */
+    /** Drains a node until it is resumed: it takes no new work, and finishes its current work. */
     drain(input: { readonly node: number }): DrainResponse
     /** Resumes a node, so that it takes work again. */
     resume(input: { readonly node: number }): DrainResponse
@@ -84,7 +84,7 @@ export interface AdminOperations {
     }): Setting
     /** Restores the default of a setting. */
     unsetSetting(input: { readonly name: string; readonly node?: number | undefined }): Setting
-    /** Adds and removes voters. While new voters catch up, it is not done: then send it again. */
+    /** Adds and removes voters. If new voters are still catching up, repeat the request until `isDone`. */
     changeVoters(input: {
       readonly add?: readonly number[] | undefined
       readonly remove?: readonly number[] | undefined
@@ -104,11 +104,11 @@ export interface AdminOperations {
   readonly queries: {
     /** Describes the group as this node sees it, even without a majority. */
     status(input?: undefined): Status
-    /** Returns `replica.status`: all that the replica of this node knows about itself. */
+    /** Returns `replica.status`: everything that the local replica knows about itself. */
     replica(input?: undefined): Readonly<Record<string, unknown>>
     /** Returns the load of this node in each second of the last ten minutes, oldest first. */
     load(input?: undefined): readonly Sample[]
-    /** Returns the last events of the group that this node has seen since it started, oldest first. */
+    /** Returns the most recent events that this node has seen since it started, oldest first. */
     timeline(input?: undefined): readonly GroupEvent[]
     /** Returns the cluster time, the group's monotonic clock, for the header Quorate-Deadline. */
     time(input?: undefined): {
@@ -119,13 +119,13 @@ export interface AdminOperations {
     identity(input?: undefined): Identity
     /** Lists all identities with their tokens and certificates. Needs a proven identity. */
     identities(input?: undefined): readonly IdentityInfo[]
-    /** Shows whether a node is draining, and what it still does. */
+    /** Shows whether a node is draining, and what work it has left. */
     getDrain(input: { readonly node: number }): DrainResponse
     /** Lists the settings of the group and of this node. */
     settings(input: { readonly prefix?: string | undefined }): readonly Setting[]
     /** Returns a setting. */
     setting(input: { readonly name: string }): Setting
-    /** Returns the last commands, and other records of the log. */
+    /** Returns the most recent commands and other log records. */
     log(input: {
       readonly before?: number | undefined
       readonly limit?: number | undefined
@@ -165,14 +165,14 @@ export interface AdminOperations {
       readonly table: string
       readonly index?: string | undefined
     }): RowList
-    /** Lists the timers that wait, the next one first. */
+    /** Lists the pending timers, soonest first. */
     timers(input: {
       readonly service?: string | undefined
       readonly search?: string | undefined
       readonly limit?: number | undefined
     }): {
       readonly items: readonly TimerInfo[]
-      /** True if the node has stopped early, so that further items may match. */
+      /** True if the search stopped early, so more items may match. */
       readonly isCut: boolean
     }
     /** Lists the effects that have not finished, with their attempts and last errors. */
@@ -182,7 +182,7 @@ export interface AdminOperations {
       readonly limit?: number | undefined
     }): {
       readonly items: readonly EffectInfo[]
-      /** True if the node has stopped early, so that further items may match. */
+      /** True if the search stopped early, so more items may match. */
       readonly isCut: boolean
     }
   }
@@ -637,13 +637,13 @@ export interface AttemptInfo {
   readonly output: { readonly start: number; readonly end: number }
 }
 
-/** Changes of a part of the state. */
+/** Changes to a part of the state. */
 export interface ChangePage {
   /** Oldest entry that this node still has. */
   readonly first: number
   /** For earlier changes, send this as `before`; `null` if there are none. */
   readonly before: number | null
-  /** The newest first. If they are long, there may be fewer than `limit`. */
+  /** Newest first. If they are long, there may be fewer than `limit`. */
   readonly changes: readonly StateChange[]
 }
 
@@ -705,7 +705,7 @@ export type DescribedCause =
       readonly text: string
     }
 
-/** A node takes no new work. */
+/** The state of a draining node, which takes no new work. */
 export interface Drain {
   /** `resume`: an operator has drained the node. `restart`: it is stopping, or has stopped. */
   readonly until: 'resume' | 'restart'
@@ -714,7 +714,7 @@ export interface Drain {
    * prefixes.
    */
   readonly effects: readonly string[]
-  /** Whether the node has not handed its leadership over yet. */
+  /** True until the node has handed over its leadership. */
   readonly isLeading: boolean
 }
 
@@ -725,7 +725,7 @@ export interface DrainResponse {
   readonly drain: Drain | null
 }
 
-/** An effect that has started, and has not finished. */
+/** An effect that has started but not finished. */
 export interface EffectInfo {
   readonly key: string
   readonly name: string
@@ -739,7 +739,7 @@ export interface EffectInfo {
   readonly node: number | null
   /** Earliest time of the next attempt, in milliseconds since 1970; `null` while a node performs it. */
   readonly dueMs: number | null
-  /** Why the last unsuccessful attempt has ended; `null` if there was none. */
+  /** Reason for the most recent failed attempt; `null` if there was none. */
   readonly lastError: string | null
 }
 
@@ -753,7 +753,7 @@ export interface EnabledTls {
   readonly hasOwnCertificate: boolean
 }
 
-/** A group after a report of fencing. */
+/** The state of a group after a fencing report. */
 export interface FencingOutcome {
   /** True if the group already worked without the node. */
   readonly wasWorking: boolean
@@ -795,7 +795,7 @@ export interface ForcedGroup {
   readonly warnings: readonly string[]
 }
 
-/** Something that has happened in the group, as one node has seen it. */
+/** An event in the group, as one node observed it. */
 export interface GroupEvent {
   /** Grows with each event of this node, and starts over when it restarts. */
   readonly id: number
@@ -1143,7 +1143,7 @@ export interface LockInfo {
   readonly waiters: readonly RequestInfo[]
 }
 
-/** The last records of the log. */
+/** The most recent log records. */
 export interface LogPage {
   /** Oldest entry that this node still has. */
   readonly first: number
@@ -1151,7 +1151,7 @@ export interface LogPage {
   readonly last: number
   /** For older records, send this as `before`; `null` if there are none. */
   readonly before: number | null
-  /** The newest first. An entry is never split, so there may be a few more records than `limit`. */
+  /** Newest first. An entry is never split, so there may be a few more records than `limit`. */
   readonly records: readonly LogRecord[]
 }
 
@@ -1159,7 +1159,7 @@ export interface LogPage {
 export interface LogRecord {
   /** Index of the log entry. */
   readonly index: number
-  /** Position within the entry, starting with 0. */
+  /** Position within the entry, starting at 0. */
   readonly place: number
   /** Time of day in the group, in milliseconds since 1970. */
   readonly timeMs: number
@@ -1180,11 +1180,11 @@ export interface LogRecord {
 export interface LogUpdate {
   /** True at the start of each stream. Entries before it may have been missed. */
   readonly isFirst: boolean
-  /** Number of entries that are left out before these records. */
+  /** Number of entries that were skipped before these records. */
   readonly missed: number
   /** True if the history has started over, so that indexes may repeat. */
   readonly restarted: boolean
-  /** The newest first. */
+  /** Newest first. */
   readonly records: readonly LogRecord[]
 }
 
@@ -1229,14 +1229,14 @@ export interface NodeReport {
    * report.
    */
   readonly state: 'ready' | 'catching-up' | 'no-quorum' | 'silent'
-  /** The problems that this node reports of itself, the worst first. */
+  /** The problems that this node reports about itself, worst first. */
   readonly problems: readonly Problem[]
   /** Nodes whose services this node reaches, itself included. */
   readonly reaches: readonly number[]
   /** Nodes in the corosync.conf of this node, in ascending order; `null` if it follows no node list. */
   readonly nodeList: readonly number[] | null
   /**
-   * Settings of this node that do not have their default, by name; `null` while it starts, and for an identity
+   * Settings of this node that differ from their defaults, by name; `null` while it starts, and for an identity
    * with prefixes.
    */
   readonly settings: Readonly<Record<string, string>> | null
@@ -1252,9 +1252,9 @@ export interface NodeReport {
   readonly latencyMs: { readonly p50: number; readonly p99: number } | null
   /** Commands submitted at this node that have no response yet. */
   readonly openCommands: number
-  /** Memory of the process. */
+  /** Resident memory of the process. */
   readonly memoryBytes: number
-  /** Start of the node, in milliseconds since 1970. */
+  /** Time at which the node started, in milliseconds since 1970. */
   readonly startedMs: number
   /** `url`, and then the same URL on each other link of Corosync, if its host is a link's address. */
   readonly urls: readonly string[]
@@ -1266,7 +1266,7 @@ export interface NodeReport {
 
 /** Where and how long a token opens the web page. */
 export interface PageAccess {
-  /** URL of the web page; `null` if the node does not listen at a port. */
+  /** URL of the web page; `null` if the node does not listen on a port. */
   readonly url: string | null
   /** Milliseconds since 1970. */
   readonly expiresAtMs: number
@@ -1275,14 +1275,14 @@ export interface PageAccess {
 }
 
 /**
- * Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It may use no
- * name of a kind that is missing.
+ * Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It has no access
+ * to kinds that are omitted.
  */
 export type Prefixes = Readonly<Record<string, readonly string[]>>
 
 /** Something that needs the attention of an operator. */
 export interface Problem {
-  /** Kind of the problem, for applications, such as `job-failing`. */
+  /** Machine-readable problem code, such as `job-failing`. */
   readonly code: string
   /** The cause, without a full stop at the end. */
   readonly message: string
@@ -1290,7 +1290,7 @@ export interface Problem {
   readonly hint: string
   /** The node that has the problem; `null` if it concerns the whole group. */
   readonly node: number | null
-  /** The thing concerned, such as a job: its `kind` is then `jobs`. */
+  /** The affected object. For a job, for example, `kind` is `jobs`. */
   readonly subject?: { readonly kind: string; readonly name: string } | undefined
   /** True if a node or the group does not work. `Status.standing` is then not `ok`. */
   readonly isCritical: boolean
@@ -1337,7 +1337,7 @@ export type RequestStatus =
 /** The first rows that match a search. */
 export interface RowList {
   readonly items: readonly TableRow[]
-  /** True if the node has stopped early, so that further items may match. */
+  /** True if the search stopped early, so more items may match. */
   readonly isCut: boolean
 }
 
@@ -1478,22 +1478,22 @@ export interface Setting {
   readonly type: 'integer' | 'number' | 'boolean' | 'string'
   /** Whether the setting belongs to one node, or to the group. */
   readonly scope: 'node' | 'group'
-  /** The node that the setting belongs to; `null` for a setting of the group. */
+  /** The node that the setting belongs to; `null` for a group setting. */
   readonly node: number | null
   /** `null` if the setting has no value by default. */
   readonly default: SettingValue | null
   /**
-   * The value in force; `null` if there is none, or if an upgraded node cannot read it until the group
+   * The effective value; `null` if there is none, or if an upgraded node cannot read it until the group
    * switches.
    */
   readonly value: SettingValue | null
   /**
    * Origin of the value. `command`: `config set` of the CLI, the web page, or an application. `file`:
-   * corosync.conf. `map`: Corosync's map, for example by `corosync-cmapctl`. A setting of one node is always
-   * `default` or `map`, because the map keeps no origins.
+   * corosync.conf. `map`: Corosync's map, for example by `corosync-cmapctl`. A per-node setting is always
+   * `default` or `map`, because the map does not track origins.
    */
   readonly source: 'default' | 'command' | 'file' | 'map'
-  /** The last change of a setting of the group; `null` if none is known. */
+  /** The last change to a group setting; `null` if none is known. */
   readonly change: {
     /** Name of the identity; `null` if the change came from Corosync. */
     readonly by: string | null
@@ -1512,7 +1512,7 @@ export type SettingValue = number | boolean | string
 /** The worst problem that a node knows of, in one line. */
 export interface Standing {
   readonly ok: boolean
-  /** Kind of the problem, for applications; `ok` if there is none. */
+  /** Machine-readable problem code; `ok` if there is none. */
   readonly code: string
   /** The problem, and what to do about it. */
   readonly message: string
@@ -1532,7 +1532,7 @@ export interface StateChange {
 
 /** A part of the replicated state, as it was after one entry. */
 export interface StatePart {
-  /** Index of the entry after which the state was like this. */
+  /** Index of the last entry that this state includes. */
   readonly index: number
   /** `none` if the state has no such part. */
   readonly kind: 'object' | 'table' | 'list' | 'value' | 'none'
@@ -1566,7 +1566,7 @@ export interface Status {
    */
   readonly clusterTimeMs: number
   readonly standing: Standing
-  /** Everything that needs attention, the worst first. */
+  /** Everything that needs attention, worst first. */
   readonly problems: readonly Problem[]
   /** Whether this node is part of a majority. */
   readonly quorum: boolean
@@ -1577,7 +1577,7 @@ export interface Status {
     readonly next: readonly number[] | null
   }
   readonly upgrade: UpgradeState
-  /** Id of the node that leads; `null` if there is none. */
+  /** Node id of the leader; `null` if there is none. */
   readonly leader: number | null
   /** Default TTL of a lease, such as a lock session. It follows Corosync's timeouts. */
   readonly leaseMs: number
@@ -1604,12 +1604,12 @@ export interface TaggedLock extends LockInfo {
 
 /** Events of one node, oldest first. */
 export interface TimelineUpdate {
-  /** True if these are all kept events, which replace those of an earlier stream. */
+  /** True if these are all retained events, which replace those of an earlier stream. */
   readonly isFirst: boolean
   readonly events: readonly GroupEvent[]
 }
 
-/** A timer that waits for its time. */
+/** A pending timer. */
 export interface TimerInfo {
   readonly key: string
   /** Name of the function that the timer calls. */
@@ -1618,11 +1618,11 @@ export interface TimerInfo {
   readonly input: unknown
   /** Milliseconds since 1970; `null` while the next time of a cron expression is not known. */
   readonly dueMs: number | null
-  /** Expression by which it repeats; `null` if it fires once. */
+  /** Cron expression of a repeating timer; `null` if it fires once. */
   readonly cron: string | null
 }
 
-/** The version of the group, and whether it may rise. */
+/** The version that the group runs, and whether upgrades are on hold. */
 export interface UpgradeState {
   /** Version of the machine that the group runs; 0 if the node does not know it yet. */
   readonly machineVersion: number
@@ -1630,7 +1630,7 @@ export interface UpgradeState {
   readonly isHeld: boolean
 }
 
-/** A change of the voters. All lists are ascending node ids. */
+/** A change to the voters. All lists contain node ids in ascending order. */
 export interface VotersResponse {
   /** The voters before the change. */
   readonly from: readonly number[]
