@@ -1,4 +1,4 @@
-// Public exports, for applications that run the service. Its client is in `@quorate/client`.
+// The public API, for applications that host the job service. The matching client is in `@quorate/client`.
 
 export { jobs } from './machine/machine.ts'
 export type { JobKind } from './runner/permissions.ts'

@@ -1,4 +1,5 @@
-// Exports of `@quorate/jobs/internal`: what only our own packages need. Any release may change them.
+// The `@quorate/jobs/internal` entry point, which is for Quorate's own packages and may change in any
+// release.
 
 export type { StartedAttempt } from './machine/attempts.ts'
 export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'

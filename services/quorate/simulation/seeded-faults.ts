@@ -175,7 +175,11 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     fault: 'A node that has not assigned an attempt says that it has ended.',
     scenario: 'behind round robin',
     changes: [
-      { file: 'services/jobs/src/server/operations/attempts.ts', text: 'assigner !== own', becomes: 'false' },
+      {
+        file: 'services/jobs/src/server/operations/attempts.ts',
+        text: 'assignedBy !== nodeid',
+        becomes: 'false',
+      },
     ],
   },
   'renews-without-haste': {
@@ -215,8 +219,9 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'services/jobs/src/runner/applications.ts',
-        text: 'this.#begun === null ? Math',
-        becomes: 'true ? Math',
+        text: 'Math.min(firstRenewalTimeoutMs, remainingMs) : remainingMs',
+        becomes:
+          'Math.min(firstRenewalTimeoutMs, remainingMs) : Math.min(firstRenewalTimeoutMs, remainingMs)',
       },
     ],
   },
@@ -226,8 +231,8 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [
       {
         file: 'services/jobs/src/runner/applications.ts',
-        text: 'this.attempt.lend(leftMs)',
-        becomes: 'void leftMs',
+        text: 'this.attempt.lend(remainingMs)',
+        becomes: 'void remainingMs',
       },
     ],
   },

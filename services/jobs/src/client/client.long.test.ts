@@ -13,7 +13,7 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import type { JobsReplica } from '../machine/machine.ts'
 import { type Job, type Run, runKey } from '../machine/state.ts'
-import { infoOf } from '../server/job-info.ts'
+import { toJobInfo } from '../server/job-info.ts'
 import { followRun } from '../server/operations/runs.ts'
 import { type Context, headers, openJobs } from '../server/service.test-support.ts'
 
@@ -147,7 +147,7 @@ test('the next time of a job is known as soon as the job is stored', async ({ cl
   const next: (number | null)[] = []
   const end = replica.changes(
     ({ jobs }) => jobs,
-    ({ after }) => next.push(infoOf(service, after as Job).nextMs),
+    ({ after }) => next.push(toJobInfo(service, after as Job).nextMs),
   )
   await client.put('new', yearly)
   end()

@@ -3,7 +3,7 @@
 import { outputSizeMax } from '@quorate/client/internal/shared'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { forgetExcess } from './history.ts'
+import { deleteExcessRuns } from './history.ts'
 import { defaultSettings } from './settings.ts'
 import { Jobs } from './stage.test-support.ts'
 import { type Draft, initialState, type Run, saveRun } from './state.ts'
@@ -62,9 +62,9 @@ test('the oldest runs are deleted if there are too many', () => {
     saveRun(state, { id, endedMs, output, account: null } as Run)
   }
   state.openRuns = 1
-  forgetExcess(state, 3)
+  deleteExcessRuns(state, 3)
   is(state.runs.size, 4)
-  forgetExcess(state, 1)
+  deleteExcessRuns(state, 1)
   equal(
     [...state.runs].map(([, { endedMs }]) => endedMs),
     [null, 3],

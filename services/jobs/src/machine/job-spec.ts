@@ -1,4 +1,6 @@
-// A job as its author writes it: in a file, in the shell, on the page or over HTTP.
+// The schema of a spec, which is a job's definition as its author writes it: in a file, on the command line,
+// on the web page or over HTTP. `jobFields` validates each field in isolation, and `jobSpec` also checks that
+// the fields agree with each other.
 
 import type { JobSpec } from '@quorate/client'
 import { durationForm, parseDuration, parseSize } from '@quorate/client/base'
@@ -7,8 +9,15 @@ import { lockName } from '@quorate/locks/internal/names'
 import { z } from 'zod'
 import { formatElapsed } from './elapsed.ts'
 
-/** A hundred years. Times that are this far ahead are still exact numbers and valid dates. */
-const durationMsMax = 36_500 * 86_400_000
+const dayMs = 86_400_000
+const mebibyte = 2 ** 20
+const pebibyte = 2 ** 50
+
+/** A hundred years. A timestamp this far ahead is still an exact number and a valid date. */
+const durationMsMax = 36_500 * dayMs
+
+/** Node.js timers last at most 24.8 days. */
+const timeoutMsMax = 24 * dayMs
 
 const duration = z
   .string()
@@ -17,15 +26,12 @@ const duration = z
     error: ({ input }) => `must be a duration such as 90s, 10m, 1h 30m or 7d (got '${input}')`,
     abort: true,
   })
-  .refine((given) => parseDuration(given) <= durationMsMax, { error: 'must be at most 36500d', abort: true })
+  .refine((value) => parseDuration(value) <= durationMsMax, { error: 'must be at most 36500d', abort: true })
 
-const aboveZero = duration.refine((given) => parseDuration(given) > 0, 'must be longer than 0s')
+const positiveDuration = duration.refine((value) => parseDuration(value) > 0, 'must be longer than 0s')
 
-const atLeast = (ms: number, least: string) =>
-  duration.refine((given) => parseDuration(given) >= ms, `must be at least ${least}`)
-
-/** Timers of Node.js last at most 24.8 days. */
-const timeoutMsMax = 24 * 86_400_000
+const durationOfAtLeast = (minimum: string) =>
+  duration.refine((value) => parseDuration(value) >= parseDuration(minimum), `must be at least ${minimum}`)
 
 const localTime = z.iso.datetime({ local: true })
 
@@ -46,7 +52,7 @@ export const jobName = word
   .regex(/^(?!\.{1,2}$)/, "must not be '.' or '..', because browsers remove these from URLs")
   .regex(/^(?!__proto__$)/, 'must not be __proto__, because many parsers lose this key of a file')
 
-/** Text that a command receives as UTF-8. The operating system would end it at a NUL. */
+/** A string that is passed to a command as UTF-8. The operating system would truncate it at a NUL. */
 const commandText = z
   .string()
   .refine(
@@ -55,39 +61,48 @@ const commandText = z
   )
 
 /**
- * Maximum number of nested levels in a spec. Must be below 500, the limit of `@quorate/core`, because an
- * attempt has further levels around its spec.
+ * Maximum nesting depth of a spec. It must stay below the limit of 500 in `@quorate/core`, because an attempt
+ * wraps its spec in additional levels.
  */
 export const levelsMax = 100
 
-/** Returns whether a value has more than this many nested levels. */
-export const isDeeper = (value: unknown, levels: number): boolean =>
-  typeof value === 'object' &&
-  value !== null &&
-  (levels === 0 || Object.values(value).some((each) => isDeeper(each, levels - 1)))
+/** Returns whether a value is nested more than `levels` deep. */
+export function isDeeperThan(value: unknown, levels: number): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  if (levels === 0) return true
 
-/** Returns whether a value has a number that was probably rounded when it was parsed, such as a 64-bit id. */
-const hasHugeNumber = (value: unknown): boolean =>
-  typeof value === 'number'
-    ? !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)
-    : typeof value === 'object' && value !== null && Object.values(value).some(hasHugeNumber)
+  return Object.values(value).some((child) => isDeeperThan(child, levels - 1))
+}
 
 /**
- * Returns whether JSON would lose a part of a value. Typed JSON can carry a bigint, or a Map, for example.
+ * Returns whether a value contains a number that was probably rounded during parsing, such as a 64-bit id.
+ */
+function hasHugeNumber(value: unknown): boolean {
+  if (typeof value === 'number') return Number.isNaN(value) || Math.abs(value) > Number.MAX_SAFE_INTEGER
+  if (typeof value !== 'object' || value === null) return false
+
+  return Object.values(value).some(hasHugeNumber)
+}
+
+/**
+ * Returns whether plain JSON would lose part of a value, such as a bigint or a Map that arrived as typed
+ * JSON.
  */
 function isLostInJson(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
+  if (typeof value === 'bigint') return true
+  if (typeof value !== 'object' || value === null) return false
+
   const isPlain = Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]'
   return !isPlain || Object.hasOwn(value, '__proto__') || Object.values(value).some(isLostInJson)
 }
 
 /**
- * A JSON value. `z.json()` takes about 50 ms for a large value. A list of jobs would then block the replica
- * for seconds.
+ * A JSON value. We avoid `z.json()` because it takes about 50 ms for a large value, and listing the jobs
+ * would block the replica for seconds.
  */
 const json = z
   .unknown()
-  .refine((value) => !isDeeper(value, levelsMax - 1), {
+  .refine((value) => !isDeeperThan(value, levelsMax - 1), {
     error: `must have at most ${levelsMax - 1} nested levels`,
     abort: true,
   })
@@ -137,24 +152,24 @@ const request = z
   .meta({ title: 'JobRequest', description: 'An HTTP request. It succeeds with a status from 200 to 299' })
 
 /**
- * Returns whether a job needs a user of its node: to run its command, or to read the secrets of its request.
+ * Returns whether a job needs a system user, either to run its command or to read its request's secrets.
  */
 export const needsUser = ({ command, request }: Pick<JobSpec, 'command' | 'request'>): boolean =>
   command !== undefined || request?.urlFile !== undefined || request?.headerFiles !== undefined
 
-/** Returns the bytes of `limits.memoryMb`. */
-export const memoryBytes = (memoryMb: number | string): number => parseSize(`${memoryMb}`, 2 ** 20)
+/** Converts `limits.memoryMb` to bytes. */
+export const memoryBytes = (memoryMb: number | string): number => parseSize(`${memoryMb}`, mebibyte)
 
 const limits = z
   .strictObject({
-    cpu: aboveZero
-      .refine((given) => parseDuration(given) % 1_000 === 0, 'must be whole seconds')
+    cpu: positiveDuration
+      .refine((value) => parseDuration(value) % 1_000 === 0, 'must be whole seconds')
       .optional()
       .describe('CPU time. The operating system counts whole seconds'),
     memoryMb: z
       .union([z.int(), z.string().max(40)])
       .refine(
-        (given) => memoryBytes(given) >= 2 ** 20 && memoryBytes(given) <= 2 ** 50,
+        (value) => memoryBytes(value) >= mebibyte && memoryBytes(value) <= pebibyte,
         'must be a size from 1MiB to 1024TiB, such as 512MiB',
       )
       .optional()
@@ -186,7 +201,7 @@ export const jobFields = z.strictObject({
     .max(100)
     .optional()
     .describe('Time zone of `cron`, such as `Europe/Berlin`. Default: UTC'),
-  every: atLeast(1_000, '1s').optional().describe('Time between two starts, at least 1s'),
+  every: durationOfAtLeast('1s').optional().describe('Time between two starts, at least 1s'),
   at: instant.optional().describe('Runs once, at this time, such as `2027-01-01T02:00:00Z`'),
   after: z
     .union([jobName, z.literal('*')])
@@ -252,7 +267,7 @@ export const jobFields = z.strictObject({
         'A time is not missed if its run is at most a minute late, and starts before the next time. ' +
         'Default: once',
     ),
-  missedFor: atLeast(60_000, '1m')
+  missedFor: durationOfAtLeast('1m')
     .optional()
     .describe('Missed times that are longer ago than this get no run. Minimum: 1m. Default: 1d'),
   retries: z
@@ -264,8 +279,8 @@ export const jobFields = z.strictObject({
   retryAfter: duration
     .optional()
     .describe('Time before the first retry. It doubles with each further retry, up to an hour. Default: 10s'),
-  timeout: aboveZero
-    .refine((given) => parseDuration(given) <= timeoutMsMax, 'must be at most 24d')
+  timeout: positiveDuration
+    .refine((value) => parseDuration(value) <= timeoutMsMax, 'must be at most 24d')
     .optional()
     .describe('Longest time of an attempt. Default: 1d, or 5m for a request'),
   whenLost: z
@@ -280,7 +295,7 @@ export const jobFields = z.strictObject({
     .optional()
     .describe('Maximum of a random delay before each run, unless a person starts it. Default: 0s'),
   expires: instant.optional().describe('No run starts after this time'),
-  overdueAfter: atLeast(60_000, '1m')
+  overdueAfter: durationOfAtLeast('1m')
     .optional()
     .describe('The job is overdue if no run has succeeded for this long. Minimum: 1m'),
 
@@ -293,13 +308,15 @@ export const jobFields = z.strictObject({
     .describe(
       'Number of ended runs to keep, and as many failed ones besides. With `nodes: every`, it counts for each node. Default: 20',
     ),
-  keepFor: aboveZero.optional().describe('How long to keep ended runs. Default: 30d'),
+  keepFor: positiveDuration.optional().describe('How long to keep ended runs. Default: 30d'),
 })
 
 export const jobSpec = jobFields
   .superRefine((spec, context) => {
-    for (const message of problemsOf(spec)) context.addIssue(message)
-    if (context.issues.length === 0) for (const message of timingProblemsOf(spec)) context.addIssue(message)
+    for (const message of findContradictions(spec)) context.addIssue(message)
+    if (context.issues.length > 0) return
+
+    for (const message of findTimingProblems(spec)) context.addIssue(message)
   })
   .meta({
     title: 'JobSpec',
@@ -307,50 +324,68 @@ export const jobSpec = jobFields
       'A job. It needs exactly one of `command`, `request` and `handler`. Durations are strings such as `1h 30m`',
   })
 
-/** Jobs by name, as a file has them. */
+/** The contents of a jobs file: specs by job name. */
 export const jobSpecs = z.record(jobName, jobSpec.safeExtend({ paused: z.boolean().optional() }))
 
-/** Returns the contradictions within a job, as sentences. */
-function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> {
-  const given = (names: readonly string[]): string[] => names.filter((name) => spec[name] !== undefined)
-  const times = given(['cron', 'every', 'at', 'after'])
-  if (times.length > 1) {
-    yield `a job can have only one of 'cron', 'every', 'at' and 'after' (got ${times.join(', ')})`
-  }
-  const works = given(['command', 'request', 'handler'])
-  if (works.length !== 1) {
-    yield `a job needs exactly one of 'command', 'request' and 'handler' (got ${works.length})`
-  }
-  for (const [name, needed] of [
-    ['timeZone', 'cron'],
-    ['on', 'after'],
-    ['directory', 'command'],
-    ['env', 'command'],
-    ['envFiles', 'command'],
-    ['limits', 'command'],
-    ['input', 'handler'],
-  ] as const) {
-    if (spec[name] !== undefined && spec[needed] === undefined) yield `'${name}' needs '${needed}'`
-  }
-  if (spec['user'] !== undefined && !needsUser(spec)) {
-    yield "'user' needs 'command', or a 'request' with 'urlFile' or 'headerFiles'"
-  }
-  const { cron, timeZone } = spec as { cron?: string; timeZone?: string }
-  const problem = cron === undefined ? undefined : cronProblem(cron, timeZone)
-  if (problem !== undefined) yield problem
+type JobFields = z.output<typeof jobFields>
+
+const scheduleFields = ['cron', 'every', 'at', 'after']
+const workFields = ['command', 'request', 'handler']
+
+/** Maps a field to the field without which it would be meaningless. */
+const prerequisites = {
+  timeZone: 'cron',
+  on: 'after',
+  directory: 'command',
+  env: 'command',
+  envFiles: 'command',
+  limits: 'command',
+  input: 'handler',
 }
 
-/** Returns the times of a valid job that do not fit its schedule, as sentences. */
-function* timingProblemsOf(spec: z.output<typeof jobFields>): Iterable<string> {
+/** Yields a message for each invalid combination of fields. */
+function* findContradictions(spec: Readonly<Record<string, unknown>>): Iterable<string> {
+  const isSet = (field: string): boolean => spec[field] !== undefined
+
+  const schedules = scheduleFields.filter(isSet)
+  if (schedules.length > 1) {
+    yield `a job can have only one of 'cron', 'every', 'at' and 'after' (got ${schedules.join(', ')})`
+  }
+
+  const workCount = workFields.filter(isSet).length
+  if (workCount !== 1) {
+    yield `a job needs exactly one of 'command', 'request' and 'handler' (got ${workCount})`
+  }
+
+  for (const [field, prerequisite] of Object.entries(prerequisites)) {
+    if (isSet(field) && !isSet(prerequisite)) yield `'${field}' needs '${prerequisite}'`
+  }
+  if (isSet('user') && !needsUser(spec)) {
+    yield "'user' needs 'command', or a 'request' with 'urlFile' or 'headerFiles'"
+  }
+
+  const { cron, timeZone } = spec as JobFields
+  if (cron !== undefined) {
+    const problem = cronProblem(cron, timeZone)
+    if (problem !== undefined) yield problem
+  }
+}
+
+/** Yields a message for each time or duration that conflicts with the schedule of an otherwise valid spec. */
+function* findTimingProblems(spec: JobFields): Iterable<string> {
   const { at, expires, delay, overlap, overdueAfter } = spec
   if (at !== undefined && expires !== undefined && Date.parse(expires) < Date.parse(at)) {
     yield "'expires' is before 'at', so the job would never run"
   }
+
   if (delay === undefined && overdueAfter === undefined) return
-  const intervals = listIntervals(spec)
-  if (intervals.length === 0) return
-  const shortestMs = Math.min(...intervals)
+
+  const intervalsMs = sampleIntervalsMs(spec)
+  if (intervalsMs.length === 0) return
+
+  const shortestMs = Math.min(...intervalsMs)
   const interval = `the time between two runs (${formatElapsed(shortestMs)})`
+
   if (delay !== undefined && overlap !== 'allow' && parseDuration(delay) > shortestMs) {
     yield `'delay' must not be longer than ${interval}, or runs would be skipped (got ${delay})`
   }
@@ -360,11 +395,16 @@ function* timingProblemsOf(spec: z.output<typeof jobFields>): Iterable<string> {
 }
 
 /**
- * Returns some intervals of a schedule in milliseconds. They depend neither on today nor on daylight saving
- * time.
+ * Cron times are sampled in UTC from a fixed date, so that neither today's date nor daylight saving matters.
  */
-function listIntervals({ cron, every }: Pick<z.output<typeof jobFields>, 'cron' | 'every'>): number[] {
-  if (cron === undefined) return every === undefined ? [] : [parseDuration(every)]
-  const times = timesOfCron(cron, { after: Date.UTC(2026, 0), max: 25 })
-  return times.slice(1).map((timeMs, place) => timeMs - (times[place] as number))
+const cronSample = { after: Date.UTC(2026, 0), max: 25 }
+
+/** Returns a sample of the intervals between a job's due times, which is empty if the job does not repeat. */
+function sampleIntervalsMs({ cron, every }: JobFields): number[] {
+  if (cron !== undefined) {
+    const times = timesOfCron(cron, cronSample)
+    return times.slice(1).map((timeMs, index) => timeMs - (times[index] as number))
+  }
+
+  return every === undefined ? [] : [parseDuration(every)]
 }

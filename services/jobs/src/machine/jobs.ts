@@ -1,181 +1,74 @@
-// Jobs and their schedules.
+// The commands that create, change, start, pause and delete jobs, and the quotas that they must respect.
 
 import type { Condition, JobSpec } from '@quorate/client'
-import type { Context } from '@quorate/core'
-import { estimateRowBytes } from '@quorate/core'
-import { restartWaiting, stop } from './attempts.ts'
-import {
-  checkAfter,
-  type StartAfter,
-  scheduleDependents,
-  scheduleOverdue,
-  watchOverdue,
-} from './dependents.ts'
-import { forget, recordNotBegun } from './history.ts'
-import { isDeeper, jobName, levelsMax } from './job-spec.ts'
-import { checkLabels, labelsOf } from './nodes.ts'
-import { policyOf, whenDue } from './policy.ts'
+import { type Context, estimateRowBytes } from '@quorate/core'
+import { restartWaiting, stopRun } from './attempts.ts'
+import { checkAfter, resetOverdue, scheduleOverdue } from './dependents.ts'
+import { deleteRun } from './history.ts'
+import { isDeeperThan, jobName, levelsMax } from './job-spec.ts'
+import { checkLabels, requiredLabels } from './nodes.ts'
+import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
 import { countRunsPerMinute } from './run-rate.ts'
-import { isFull, startJob, startNext } from './runs.ts'
+import { startJob, startNext } from './runs.ts'
+import { chooseScheduleStart, isSameSchedule, setDueTimer } from './schedule.ts'
 import type { Settings } from './settings.ts'
-import { charge, type GroupLimit, roomOf } from './shares.ts'
+import { charge, type GroupLimit, remainingShare } from './shares.ts'
 import {
-  changeJob,
   type Draft,
   dueTimer,
   isOpen,
   type Job,
+  overdueTimer,
   type ReadonlyJobsState,
   saveRun,
+  updateJob,
 } from './state.ts'
 
-/** If the last due time is further in the future than this, a changed cron schedule does not wait for it. */
-const clockErrorMs = 3 * 3_600_000
+export interface RunInput {
+  /** Name of the job. */
+  readonly name: string
+
+  /** Name of the client. */
+  readonly by: string
+}
+
+export interface StartInput extends RunInput {
+  /** Whether the client is limited to its share (see shares.ts). Default: false. */
+  readonly hasShare?: boolean
+}
 
 export interface PutInput extends StartInput {
   readonly spec: JobSpec
   readonly condition: Condition
-  /** Default: a new job is not paused, and an existing one stays as it is. */
+
+  /** By default, a new job is not paused and an existing job stays as it is. */
   readonly isPaused?: boolean | undefined
 }
 
-/** Shortens the name of a client, because commands in the log may bypass the limits of the HTTP interface. */
-export const clientName = (by: string): string => `${by}`.slice(0, 200)
-
-const accountOf = ({ by, hasShare }: StartInput): string | null => (hasShare === true ? clientName(by) : null)
-
-/** Creates or changes a job. Its runs continue, and their next attempts follow the new spec. */
-export function put(state: Draft, input: PutInput, ctx: Context) {
-  const result = putSpec(state, input, ctx)
-  const { isPaused } = input
-  if (isPaused === undefined || isPaused === state.jobs.get(input.name)?.isPaused) return result
-  setPaused(state, { ...input, isPaused }, ctx)
-  return { ...result, changed: true }
+export interface PauseInput extends RunInput {
+  readonly isPaused: boolean
 }
 
-function putSpec(state: Draft, input: PutInput, ctx: Context) {
-  const { name, spec: given, condition, by } = input
-  if (!jobName.safeParse(name).success) reject('invalid', `'${name}' cannot be the name of a job`)
-  const before = findJob(state, name, condition)
-  if (isDeeper(given, levelsMax)) reject('invalid', `A job can have at most ${levelsMax} nested levels`)
-  // The log can hold values that JSON cannot express. Clients could not read a job that contains them.
-  const json = JSON.stringify(given)
-  const spec = JSON.parse(json) as JobSpec
-  const beforeJson = before === undefined ? '' : JSON.stringify(before.spec)
-  if (json === beforeJson) return { revision: before?.revision as number, created: false, changed: false }
-  checkSpec(state, name, spec)
-  checkAfter(state, name, spec)
-  for (const { setting, growth, room } of measureChange(state, input, ctx)) {
-    if (growth > Math.max(0, room)) {
-      reject(
-        'full',
-        `There is no room for '${name}': delete jobs that you do not need, or raise the setting jobs.${setting}`,
-      )
-    }
-  }
-  state.specBytes += estimateSpecBytes(spec) - estimateSpecBytes(before?.spec)
-  state.revision += 1
-  const isRescheduled = before === undefined || scheduleOf(before.spec) !== scheduleOf(spec)
-  const job: Job = {
-    name,
-    isPaused: false,
-    lastSuccessMs: null,
-    isBroken: false,
-    isOverdue: false,
-    ...before,
-    lastDueMs: isRescheduled ? beginOf(spec, before, ctx.timeOfDay) : before.lastDueMs,
-    spec,
-    revision: state.revision,
-    by: clientName(by),
-    account: accountOf(input),
-    changedMs: ctx.timeOfDay,
-  }
-  if (before !== undefined) chargeJob(state, before, -1)
-  chargeJob(state, job, 1)
-  state.jobs.set(name, job)
-  if (isRescheduled) schedule(ctx, job)
-  if (before !== undefined) {
-    if (workOf(before.spec) !== workOf(spec)) restartWaiting(state, ctx, name)
-    // More runs may now be allowed at the same time.
-    startNext(state, name, ctx)
-  }
-  // If the job had expired, the timer of `overdueAfter` may have fired without effect. So set the timer
-  // again.
-  const hadExpired = before?.isOverdue === false && ctx.timeOfDay > policyOf(before.spec).expiresMs
-  const hasOtherLimit = (before && policyOf(before.spec).overdueAfterMs) !== policyOf(spec).overdueAfterMs
-  if (hasOtherLimit || hadExpired) watchOverdue(state, ctx, name)
-  return { revision: job.revision, created: before === undefined, changed: true }
+export interface RemoveInput extends RunInput {
+  readonly condition: Condition
 }
 
-/** Makes the checks that do not depend on other jobs. @throws {Rejection} `invalid`, `full` */
-export function checkSpec(
-  { settings: { jobSizeMax } }: ReadonlyJobsState,
-  name: string,
-  spec: JobSpec,
-): void {
-  policyOf(spec)
-  checkLabels(labelsOf(spec))
-  if (sizeOf(spec) > jobSizeMax) {
-    reject(
-      'full',
-      `The specification of '${name}' has ${sizeOf(spec)} characters, but at most ${jobSizeMax} are allowed: move long values into a file that the job reads`,
-    )
-  }
+/** The effect of a change on one quota. */
+interface QuotaUse {
+  readonly setting: keyof Settings
+
+  /** The amount that the change adds, which is negative if it frees up room. */
+  readonly growth: number
+
+  /** The amount that is left before the change, which is negative if the quota is already exceeded. */
+  readonly room: number
 }
 
-const sizeOf = (spec: JobSpec | undefined): number => JSON.stringify(spec)?.length ?? 0
+const clientNameLengthMax = 200
 
-export const estimateSpecBytes = (spec: JobSpec | undefined): number =>
-  spec === undefined ? 0 : estimateRowBytes('', spec)
-
-/**
- * Returns for each quota how much a change adds, and how much is left before it. Both can be negative.
- *
- * @param input without `spec`, the change deletes the job
- */
-export function measureChange(
-  state: ReadonlyJobsState,
-  input: StartInput & { readonly spec?: JobSpec | undefined },
-  limit: GroupLimit,
-): { setting: keyof Settings; growth: number; room: number }[] {
-  const { jobs, settings, specBytes } = state
-  const account = accountOf(input)
-  const before = jobs.get(input.name)
-  const compareWith = (old: JobSpec | undefined) => ({
-    jobs: Number(input.spec !== undefined) - Number(old !== undefined),
-    specBytes: estimateSpecBytes(input.spec) - estimateSpecBytes(old),
-    runsPerMinute: countRunsPerMinute(input.spec) - countRunsPerMinute(old),
-  })
-  const all = compareWith(before?.spec)
-  const own = compareWith(before?.account === account ? before.spec : undefined)
-  return [
-    { setting: 'jobsMax', growth: all.jobs, room: settings.jobsMax - jobs.size },
-    { setting: 'specBytesMax', growth: all.specBytes, room: settings.specBytesMax - specBytes },
-    ...(account === null ? [] : (['jobs', 'specBytes', 'runsPerMinute'] as const)).map((field) => ({
-      setting: `${field}PerClientMax` as const,
-      growth: own[field],
-      room: roomOf(state, account, field, limit),
-    })),
-  ]
-}
-
-/** Adds a job to its account, or subtracts it. */
-function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
-  charge(state, account, 'jobs', sign)
-  charge(state, account, 'specBytes', sign * estimateSpecBytes(spec))
-  charge(state, account, 'runsPerMinute', sign * countRunsPerMinute(spec))
-}
-
-/** The meaning of a schedule. Writing `1h` as `60m` must neither restart an interval nor repeat a run. */
-function scheduleOf(spec: JobSpec): string {
-  const { cron, timeZone = 'UTC' } = spec
-  const { everyMs, atMs } = policyOf(spec)
-  return JSON.stringify([cron?.toLowerCase().match(/\S+/g), timeZone, everyMs, atMs])
-}
-
-/** Fields that an attempt uses, or that decide how long it waits for a node. */
-const workFields = [
+/** The fields of a spec that an attempt uses, or that determine how long it waits for a node. */
+const attemptFields = [
   'command',
   'user',
   'directory',
@@ -192,142 +85,273 @@ const workFields = [
   'missedFor',
 ] as const
 
-const workOf = (spec: JobSpec): string => JSON.stringify(workFields.map((field) => spec[field]))
+/** Creates or changes a job. Its open runs continue, and use the new spec from their next attempt on. */
+export function putJob(state: Draft, input: PutInput, ctx: Context) {
+  const result = putSpec(state, input, ctx)
 
-/**
- * Returns when a new schedule starts. Normally, this is now. If the clocks were set back a little, a cron
- * schedule starts at the last due time, so that the job does not run twice for the same time.
- */
-function beginOf({ cron }: JobSpec, before: Job | undefined, nowMs: number): number {
-  const lastDueMs = before?.lastDueMs ?? nowMs
-  const mayRepeat = cron !== undefined && lastDueMs > nowMs && lastDueMs - nowMs <= clockErrorMs
-  return mayRepeat ? lastDueMs : nowMs
+  const { name, isPaused } = input
+  if (isPaused === undefined || isPaused === state.jobs.get(name)?.isPaused) return result
+
+  setPaused(state, { ...input, isPaused }, ctx)
+  return { ...result, changed: true }
 }
 
-/** Sets the timer for the next time after `job.lastDueMs`. */
-function schedule(ctx: Context, { name, spec, lastDueMs }: Job): void {
-  const { everyMs, atMs } = policyOf(spec)
-  const { cron, timeZone = 'UTC' } = spec
-  const timer = dueTimer(name)
-  if (cron !== undefined) {
-    ctx.schedule(timer, { cron, timeZone, missed: 'all', after: lastDueMs }, 'due', name)
-  } else if (everyMs !== null) {
-    ctx.schedule(timer, { afterMs: lastDueMs + everyMs - ctx.timeOfDay }, 'due', name)
-  } else if (atMs !== null) ctx.schedule(timer, { at: atMs }, 'due', name)
-  else ctx.cancel(timer)
-}
+function putSpec(state: Draft, input: PutInput, ctx: Context) {
+  const { name, condition } = input
+  if (!jobName.safeParse(name).success) reject('invalid', `'${name}' cannot be the name of a job`)
 
-/** Handles a time at which a job is due. */
-export function due(state: Draft, name: string, ctx: Context): void {
-  const job = state.jobs.get(name) as Job
-  const { everyMs } = policyOf(job.spec)
-  const nowMs = ctx.timeOfDay
-  // With `every`, `ctx.dueAt` is in cluster time, and is converted to a time of day.
-  const dueMs = everyMs === null ? (ctx.dueAt as number) : nowMs - ctx.now + (ctx.dueAt as number)
-  const [nextMs = Number.POSITIVE_INFINITY] =
-    everyMs === null ? ctx.timesOf(dueTimer(name)) : [dueMs + everyMs]
-  // If `untilMs` is not null, this call also handles all later due times until then.
-  const { untilMs, ending } = whenDue(job, { dueMs, nextMs, nowMs, isFull: isFull(state, job) })
-  // With `every`, the next due time is counted from `lastDueMs`. So round `untilMs` down to a due time.
-  const passedMs = untilMs === null ? 0 : untilMs - dueMs
-  const lastDueMs = dueMs + passedMs - (everyMs === null ? 0 : passedMs % everyMs)
-  changeJob(state, name, { lastDueMs })
-
-  const occasion = { dueMs, untilMs, cause: { type: 'schedule' }, account: job.account } as const
-  if (ending === null) startJob(state, ctx, job, occasion)
-  else recordNotBegun(state, ctx, job, { ...occasion, target: null }, ending)
-
-  // A cron timer repeats automatically. Set it again only if it must skip the due times until `untilMs`. This
-  // comes last, because it discards the known times, which `isLastTime` reads.
-  if (everyMs !== null || (untilMs !== null && job.spec.cron !== undefined)) {
-    schedule(ctx, { ...job, lastDueMs })
+  const oldJob = state.jobs.get(name)
+  checkCondition(name, oldJob, condition)
+  if (isDeeperThan(input.spec, levelsMax)) {
+    reject('invalid', `A job can have at most ${levelsMax} nested levels`)
   }
-}
 
-/** Starts the first of the jobs that follow an event, and sets a timer for the rest. */
-export function startAfter(
-  state: Draft,
-  { jobs: [name = '', ...others], cause }: StartAfter,
-  ctx: Context,
-): void {
-  scheduleDependents(ctx, { jobs: others, cause })
-  const job = state.jobs.get(name)
-  if (job !== undefined) {
-    startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause, account: job.account })
+  // The round trip removes values that the log can hold but JSON cannot, which clients would be unable to
+  // read.
+  const json = JSON.stringify(input.spec)
+  const spec = JSON.parse(json) as JobSpec
+  if (oldJob !== undefined && json === JSON.stringify(oldJob.spec)) {
+    return { revision: oldJob.revision, created: false, changed: false }
   }
-}
 
-export interface RunInput {
-  readonly name: string
-  /** Name of the client. */
-  readonly by: string
-}
+  checkSpec(state, name, spec)
+  checkAfter(state, name, spec)
+  checkQuotas(state, input, ctx)
 
-export interface StartInput extends RunInput {
-  /** Whether the client may use only its share: see shares.ts. Default: false. */
-  readonly hasShare?: boolean
+  const { revision } = storeJob(state, ctx, { ...input, spec }, oldJob)
+
+  if (oldJob !== undefined) {
+    if (affectsAttempts(oldJob.spec, spec)) restartWaiting(state, ctx, name)
+
+    // The new spec may allow more concurrent runs.
+    startNext(state, name, ctx)
+  }
+  if (needsOverdueReset(oldJob, spec, ctx)) resetOverdue(state, ctx, name)
+
+  return { revision, created: oldJob === undefined, changed: true }
 }
 
 /**
- * Starts a job by hand, even if it is paused. Returns the id of its run, or several if it runs on every node.
+ * Stores a validated spec under a new revision, updates the usage counters, and reschedules the job if
+ * necessary.
  */
-export function run(state: Draft, input: StartInput, ctx: Context): { runs: number[] } {
-  const job = findJob(state, input.name, 'present') as Job
-  const cause = { type: 'person', by: clientName(input.by) } as const
+function storeJob(state: Draft, ctx: Context, input: PutInput, oldJob: Job | undefined): Job {
+  const { name, spec, by } = input
+  state.specBytes += estimateSpecBytes(spec) - estimateSpecBytes(oldJob?.spec)
+  state.revision += 1
+
+  const isRescheduled = oldJob === undefined || !isSameSchedule(oldJob.spec, spec)
+  const job: Job = {
+    name,
+    isPaused: false,
+    lastSuccessMs: null,
+    isBroken: false,
+    isOverdue: false,
+    ...oldJob,
+    lastDueMs: isRescheduled ? chooseScheduleStart(spec, oldJob, ctx.timeOfDay) : oldJob.lastDueMs,
+    spec,
+    revision: state.revision,
+    by: truncateClientName(by),
+    account: accountOf(input),
+    changedMs: ctx.timeOfDay,
+  }
+
+  if (oldJob !== undefined) chargeJob(state, oldJob, -1)
+  chargeJob(state, job, 1)
+
+  state.jobs.set(name, job)
+  if (isRescheduled) setDueTimer(ctx, job)
+  return job
+}
+
+function affectsAttempts(oldSpec: JobSpec, newSpec: JobSpec): boolean {
+  const encode = (spec: JobSpec): string => JSON.stringify(attemptFields.map((field) => spec[field]))
+  return encode(oldSpec) !== encode(newSpec)
+}
+
+function needsOverdueReset(oldJob: Job | undefined, newSpec: JobSpec, ctx: Context): boolean {
+  if (oldJob === undefined) return true
+
+  // The overdue timer has no effect if it fires after the job has expired.
+  const oldPolicy = policyOf(oldJob.spec)
+  const mayHaveIgnoredTimer = !oldJob.isOverdue && ctx.timeOfDay > oldPolicy.expiresMs
+  return mayHaveIgnoredTimer || oldPolicy.overdueAfterMs !== policyOf(newSpec).overdueAfterMs
+}
+
+/**
+ * Starts a job manually, even if it is paused. Returns the id of its run, or one per node with
+ * `nodes: every`.
+ */
+export function runJob(state: Draft, input: StartInput, ctx: Context): { runs: number[] } {
+  const job = state.jobs.get(input.name)
+  if (job === undefined) rejectUnknownJob(input.name)
+
+  const cause = { type: 'person', by: truncateClientName(input.by) } as const
   const account = accountOf(input) ?? job.account
   return { runs: startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause, account }) }
 }
 
-export interface PauseInput extends RunInput {
-  readonly isPaused: boolean
-}
-
 /**
- * A paused job starts only by hand, and does not become overdue. Runs that have started continue, with their
- * retries.
+ * Pauses or resumes a job. A paused job can only be started manually and does not become overdue. Runs that
+ * have already started continue, including their retries.
  */
 export function setPaused(state: Draft, { name, isPaused, by }: PauseInput, ctx: Context): void {
-  const job = findJob(state, name, 'present') as Job
+  const job = state.jobs.get(name)
+  if (job === undefined) rejectUnknownJob(name)
   if (job.isPaused === isPaused) return
-  changeJob(state, name, { isPaused: isPaused === true, by: clientName(by), changedMs: ctx.timeOfDay })
-  // A resumed job gets the full time to succeed.
+
+  updateJob(state, name, {
+    isPaused: isPaused === true,
+    by: truncateClientName(by),
+    changedMs: ctx.timeOfDay,
+  })
+
+  // A resumed job gets its full `overdueAfter` to succeed.
   scheduleOverdue(state, ctx, name, ctx.timeOfDay)
 }
 
-export interface RemoveInput extends RunInput {
-  readonly condition: Condition
-}
+/** Deletes a job and its history, and stops its open runs. */
+export function removeJob(state: Draft, { name, condition }: RemoveInput, ctx: Context): void {
+  const job = state.jobs.get(name)
+  checkCondition(name, job, condition)
+  if (job === undefined) rejectUnknownJob(name)
 
-/** Deletes a job and its history, and ends its runs. */
-export function remove(state: Draft, { name, condition }: RemoveInput, ctx: Context): void {
-  const job = findJob(state, name, condition) ?? reject('not-found', `There is no job '${name}'`)
   ctx.allowGrowth()
   ctx.cancel(dueTimer(name))
-  ctx.cancel(`overdue ${name}`)
+  ctx.cancel(overdueTimer(name))
+
   state.jobs.delete(name)
   state.specBytes -= estimateSpecBytes(job.spec)
   chargeJob(state, job, -1)
+
   for (const [, run] of state.runs.where('job', name)) {
     if (isOpen(run)) {
       const orphan = { ...run, isJobDeleted: true }
       saveRun(state, orphan)
-      stop(state, ctx, orphan, { status: 'stopped', message: 'The job was deleted' })
-    } else forget(state, run)
+      stopRun(state, ctx, orphan, { status: 'stopped', message: 'The job was deleted' })
+    } else {
+      deleteRun(state, run)
+    }
   }
 }
 
-/** Returns a job, or `undefined` if it does not exist. @throws {Rejection} the condition does not hold */
-function findJob({ jobs }: Draft, name: string, condition: Condition): Job | undefined {
-  const job = jobs.get(name)
+/** @throws {Rejection} `not-found` or `revision-mismatch` if the condition does not hold */
+function checkCondition(name: string, job: Job | undefined, condition: Condition): void {
   const data = { revision: job?.revision ?? null }
-  if (condition === 'any') return job
+
+  if (condition === 'present' && job === undefined) rejectUnknownJob(name)
   if (condition === 'absent' && job !== undefined) {
     reject('revision-mismatch', `The job '${name}' exists`, data)
   }
-  if (condition === 'present' && job === undefined) reject('not-found', `There is no job '${name}'`)
-  if (typeof condition === 'number' && job?.revision !== condition) {
-    const now = job === undefined ? 'does not exist' : `has revision ${job.revision} now, not ${condition}`
-    reject('revision-mismatch', `The job '${name}' ${now}`, data)
+
+  if (typeof condition === 'number') {
+    if (job === undefined) reject('revision-mismatch', `The job '${name}' does not exist`, data)
+    if (job.revision !== condition) {
+      reject(
+        'revision-mismatch',
+        `The job '${name}' has revision ${job.revision} now, not ${condition}`,
+        data,
+      )
+    }
   }
-  return job
+}
+
+function rejectUnknownJob(name: string): never {
+  reject('not-found', `There is no job '${name}'`)
+}
+
+/**
+ * Runs the checks on a spec that do not depend on other jobs.
+ *
+ * @throws {Rejection} `invalid` if it is malformed, or `full` if it is too large
+ */
+export function checkSpec(state: ReadonlyJobsState, name: string, spec: JobSpec): void {
+  // Parsing the policy validates the fields that it is made from.
+  policyOf(spec)
+  checkLabels(requiredLabels(spec))
+
+  const { jobSizeMax } = state.settings
+  const size = JSON.stringify(spec).length
+  if (size > jobSizeMax) {
+    reject(
+      'full',
+      `The specification of '${name}' has ${size} characters, but at most ${jobSizeMax} are allowed: ` +
+        'move long values into a file that the job reads',
+    )
+  }
+}
+
+/**
+ * Rejects a change that does not fit into a quota. A change that adds nothing passes even an exceeded quota.
+ */
+function checkQuotas(state: Draft, input: PutInput, ctx: Context): void {
+  for (const { setting, growth, room } of measureChange(state, input, ctx)) {
+    if (growth > Math.max(0, room)) {
+      reject(
+        'full',
+        `There is no room for '${input.name}': delete jobs that you do not need, or raise the setting jobs.${setting}`,
+      )
+    }
+  }
+}
+
+/** Returns how a change would affect each quota. An input without a `spec` stands for deleting the job. */
+export function measureChange(
+  state: ReadonlyJobsState,
+  input: StartInput & { readonly spec?: JobSpec | undefined },
+  limit: GroupLimit,
+): QuotaUse[] {
+  const { jobs, settings, specBytes } = state
+  const account = accountOf(input)
+  const oldJob = jobs.get(input.name)
+
+  const groupGrowth = measureGrowth(oldJob?.spec, input.spec)
+  const quotas: QuotaUse[] = [
+    { setting: 'jobsMax', growth: groupGrowth.jobs, room: settings.jobsMax - jobs.size },
+    { setting: 'specBytesMax', growth: groupGrowth.specBytes, room: settings.specBytesMax - specBytes },
+  ]
+  if (account === null) return quotas
+
+  // A job that is taken over from another account counts as new for this one.
+  const chargedSpec = oldJob?.account === account ? oldJob.spec : undefined
+  const accountGrowth = measureGrowth(chargedSpec, input.spec)
+
+  for (const resource of ['jobs', 'specBytes', 'runsPerMinute'] as const) {
+    quotas.push({
+      setting: `${resource}PerClientMax`,
+      growth: accountGrowth[resource],
+      room: remainingShare(state, account, resource, limit),
+    })
+  }
+  return quotas
+}
+
+function measureGrowth(oldSpec: JobSpec | undefined, newSpec: JobSpec | undefined) {
+  return {
+    jobs: Number(newSpec !== undefined) - Number(oldSpec !== undefined),
+    specBytes: estimateSpecBytes(newSpec) - estimateSpecBytes(oldSpec),
+    runsPerMinute: countRunsPerMinute(newSpec) - countRunsPerMinute(oldSpec),
+  }
+}
+
+export function estimateSpecBytes(spec: JobSpec | undefined): number {
+  return spec === undefined ? 0 : estimateRowBytes('', spec)
+}
+
+/** Charges a job to its account, or refunds it if `sign` is -1. */
+function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
+  charge(state, account, 'jobs', sign)
+  charge(state, account, 'specBytes', sign * estimateSpecBytes(spec))
+  charge(state, account, 'runsPerMinute', sign * countRunsPerMinute(spec))
+}
+
+function accountOf({ by, hasShare }: StartInput): string | null {
+  return hasShare === true ? truncateClientName(by) : null
+}
+
+/**
+ * Makes a client's name safe to store, because a command in the log may have bypassed the HTTP API's checks.
+ */
+export function truncateClientName(name: string): string {
+  return `${name}`.slice(0, clientNameLengthMax)
 }

@@ -1,5 +1,5 @@
-// The replicated machine of the jobs, with all its commands and timers. It decides when runs start, and what
-// follows when they end. The runner of each node performs the attempts (../runner).
+// The job service's replicated state machine, with all of its commands, timers and effects. It decides when
+// runs start and what happens when they end, while the runner on each node (../runner) does the actual work.
 
 import {
   type Context,
@@ -13,16 +13,17 @@ import {
   beginAttempt,
   giveUp,
   lockAwaited,
-  noteBegun,
   type StartedAttempt,
-  stop,
+  stopRun,
+  tryStartAttempt,
 } from './attempts.ts'
-import { overdue } from './dependents.ts'
-import { clientName, due, type PauseInput, put, remove, run, setPaused, startAfter } from './jobs.ts'
-import { announce, labelsOf, noteMembers, resumeRestored } from './nodes.ts'
+import { markOverdue } from './dependents.ts'
+import { type PauseInput, putJob, removeJob, runJob, setPaused, truncateClientName } from './jobs.ts'
+import { announce, recordMembership, requiredLabels, resumeRestored } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject, rejections } from './rejections.ts'
 import { startNext, startNextFor } from './runs.ts'
+import { handleDueTime, startNextDependent } from './schedule.ts'
 import { settings, timersMax } from './settings.ts'
 import {
   type AttemptInput,
@@ -46,12 +47,17 @@ const timersPerEntryMax = 500
  */
 const reportPartsMax = 2_000
 
+/** A batch of updates from a node's runner. */
 export interface ReportInput {
   /**
    * Attempts that are about to start. The runner starts them only after the response, so that the history
    * contains every attempt that has started.
    */
   readonly begun: readonly StartedAttempt[]
+
+  /**
+   * New output from running attempts. `omitted` counts the characters that are missing just before `text`.
+   */
   readonly output: readonly {
     readonly run: number
     readonly token: number
@@ -62,14 +68,17 @@ export interface ReportInput {
 
 export interface StopInput {
   readonly run: number
+
   /** Name of the client. */
   readonly by: string
-  /** Runs of jobs that start with none of these prefixes count as unknown. Default: all runs are known. */
+
+  /** If set, the run is reported as not found unless its job's name starts with one of these prefixes. */
   readonly prefixes?: readonly string[]
 }
 
+/** Tells the group which nodes may perform a run's effects, and which of those it should avoid. */
 const placement = {
-  labels: ({ spec, target }: AttemptInput) => labelsOf(spec, target),
+  labels: ({ spec, target }: AttemptInput) => requiredLabels(spec, target),
   avoid: ({ avoid }: AttemptInput) => avoid,
 }
 
@@ -80,10 +89,20 @@ export const jobs = defineMachine({
   initial: initialState,
   rejections,
   limits: { timersMax, timersPerEntryMax },
-  timers: { due, startAfter, startNext, startNextFor, beginAttempt, giveUp, overdue },
+
+  timers: {
+    due: handleDueTime,
+    startAfter: startNextDependent,
+    startNext,
+    startNextFor,
+    beginAttempt,
+    giveUp,
+    overdue: markOverdue,
+  },
+
   effects: {
     attempt: {
-      // The job's own policy decides about further attempts.
+      // Retries follow the job's own policy, so the effect itself is never retried.
       retry: { attempts: 1 },
       whenLost: 'fail',
       ...placement,
@@ -98,42 +117,56 @@ export const jobs = defineMachine({
         lockAwaited(state, input, outcome, ctx),
     },
   },
+
   reducers: {
-    put,
-    remove,
+    put: putJob,
+    remove: removeJob,
+
     setPaused(state, input: PauseInput, ctx) {
       ctx.allowGrowth()
       setPaused(state, input, ctx)
     },
-    run,
+
+    run: runJob,
     announce,
     resumeRestored,
 
+    /** Stops a run at a client's request. Does nothing if the run has already ended. */
     stopRun(state, { run: id, by, prefixes = [''] }: StopInput, ctx) {
       const run = state.runs.get(runKey(id))
-      if (run === undefined || !prefixes.some((prefix) => run.job.startsWith(prefix))) {
-        reject('not-found', `There is no run ${id}`)
-      }
+      const isVisible = run !== undefined && prefixes.some((prefix) => run.job.startsWith(prefix))
+      if (!isVisible) reject('not-found', `There is no run ${id}`)
+
       ctx.allowGrowth()
-      if (isOpen(run)) stop(state, ctx, run, { status: 'stopped', message: `Stopped by ${clientName(by)}` })
+      if (isOpen(run)) {
+        stopRun(state, ctx, run, { status: 'stopped', message: `Stopped by ${truncateClientName(by)}` })
+      }
     },
 
-    /** Takes the reports of a node's runner. Returns the runs of `begun` whose attempts may start. */
+    /** Applies a runner's report, and returns the ids of the runs in `begun` whose attempts may go ahead. */
     report(state, { begun, output }: ReportInput, ctx) {
-      // If a forged list has no length, the sum is NaN. This condition rejects NaN, but `>` would accept it.
-      if (!(begun.length + output.length <= reportPartsMax)) {
-        reject('invalid', `A report can have at most ${reportPartsMax} parts`)
-      }
+      // A forged list may have no length, which makes the sum NaN. Testing with `>` would let that through.
+      const isWithinLimit = begun.length + output.length <= reportPartsMax
+      if (!isWithinLimit) reject('invalid', `A report can have at most ${reportPartsMax} parts`)
+
       ctx.allowGrowth()
-      const accepted = begun.filter((each) => noteBegun(state, each, ctx)).map(({ run }) => run)
+
+      const startedRuns: number[] = []
+      begun.forEach((attempt) => {
+        const hasStarted = tryStartAttempt(state, attempt, ctx)
+        if (hasStarted) startedRuns.push(attempt.run)
+      })
+
       for (const { run: id, token, text, omitted } of output) {
-        const run = state.runs.get(runKey(id))
-        if (run?.token === token && typeof text === 'string') addOutput(state, ctx, id, text, omitted)
+        const isLatestAttempt = state.runs.get(runKey(id))?.token === token
+        if (isLatestAttempt && typeof text === 'string') addOutput(state, ctx, id, text, omitted)
       }
-      return { begun: accepted }
+
+      return { begun: startedRuns }
     },
   },
-  onMembership: (state, change: MembershipChange, ctx) => noteMembers(state, change, ctx),
+
+  onMembership: (state, change: MembershipChange, ctx) => recordMembership(state, change, ctx),
 })
 
 export type JobsReplica = Replica<typeof jobs>

@@ -3,7 +3,7 @@
 import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { concurrencyMax, policyOf, whenBusy } from './policy.ts'
+import { concurrencyMax, decideWhenBusy, policyOf } from './policy.ts'
 import { isFull } from './runs.ts'
 import { defaultSettings } from './settings.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
@@ -183,7 +183,7 @@ test('missed `all`: times at which no node could run the job get their runs late
 test('missed `all`: a time that was due before the present run began is not skipped', () => {
   const run = { dueMs: 20_000, cause: { type: 'schedule' } } as const
   const decide = (startedMs: number) =>
-    whenBusy(policyOf({ missed: 'all' }), run, [{ startedMs } as Run], 22_000)
+    decideWhenBusy(policyOf({ missed: 'all' }), run, [{ startedMs } as Run], 22_000)
   equal([19_000, 21_000].map(decide), ['skip', 'wait'])
 })
 

@@ -5,12 +5,12 @@ import { nextCronTimes, Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit/internal/simulation'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { effectOf } from './attempts.ts'
+import { effectKey } from './attempts.ts'
 import { jobEvent } from './job-spec.ts'
 import { estimateSpecBytes } from './jobs.ts'
 import { policyOf } from './policy.ts'
 import { Jobs } from './stage.test-support.ts'
-import { isOpen, isQueued, type Run, shareNode } from './state.ts'
+import { canShareNode, isOpen, isQueued, type Run } from './state.ts'
 
 const test = suite('random runs of jobs')
 
@@ -98,17 +98,17 @@ function assertOrderly(played: Jobs, when: string): void {
   equal(openRuns, open.length, when)
   equal(specBytes, sum([...jobs].map(([, { spec }]) => estimateSpecBytes(spec))), when)
   const attempted = open.filter(({ attempt, nextAttemptMs }) => attempt > 0 && nextAttemptMs === null)
-  equal(new Set(stage.effects), new Set(attempted.map(effectOf)), when)
+  equal(new Set(stage.effects), new Set(attempted.map(effectKey)), when)
   for (const [name, job] of jobs) {
     const own = open.filter((run) => run.job === name)
     const begun = own.filter((run) => !isQueued(run))
     const { concurrency } = policyOf(job.spec)
     for (const run of begun) {
-      ok(begun.filter((other) => shareNode(run, other)).length <= concurrency, `${when}: ${name} overlaps`)
+      ok(begun.filter((other) => canShareNode(run, other)).length <= concurrency, `${when}: ${name} overlaps`)
     }
     for (const run of own.filter(isQueued)) {
       ok(
-        begun.some((other) => shareNode(run, other)),
+        begun.some((other) => canShareNode(run, other)),
         `${when}: run ${run.id} is stuck`,
       )
     }

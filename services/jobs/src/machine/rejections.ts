@@ -1,4 +1,5 @@
-// Reasons why the machine rejects a command.
+// The codes with which the machine rejects a command. Their doc comments are published in the error
+// reference.
 
 import { Rejection } from '@quorate/core'
 
@@ -6,15 +7,15 @@ export const rejections = [
   /** There is no such job or run. */
   'not-found',
   /**
-   * The job does not have the expected revision, or exists already. `revision` is the job's revision, or
+   * The job does not have the expected revision, or already exists. `revision` is the job's revision, or
    * `null` if there is no such job.
    */
   'revision-mismatch',
-  /** The definition of the job, or another input, is not valid. */
+  /** The job's definition, or some other input, is invalid. */
   'invalid',
-  /** A limit is reached. */
+  /** A limit has been reached. */
   'full',
-  /** The job cannot be started by hand now. */
+  /** The job cannot be started manually at the moment. */
   'not-startable',
   /** The job's `after` would lead back to the job itself. */
   'cycle',
@@ -22,7 +23,9 @@ export const rejections = [
 
 export type RejectionCode = (typeof rejections)[number]
 
-/** Like `throw ctx.rejection(…)`, for the many checks that have no context. */
+/**
+ * Rejects the current command. Equivalent to `throw ctx.rejection(…)`, for code that has no `ctx` at hand.
+ */
 export function reject(code: RejectionCode, message: string, data?: unknown): never {
   throw new Rejection(code, message, data)
 }

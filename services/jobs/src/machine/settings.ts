@@ -1,55 +1,65 @@
-// The settings of the job service. They are part of the replicated state, so that all nodes apply the same
-// limits. A lower limit ends no run and deletes no job. Old runs and output go when new ones come.
+// The job service's settings, which are part of the replicated state so that all nodes apply the same limits.
+// Lowering a limit neither stops runs nor deletes jobs. Excess history and output are pruned as more arrives.
 
 import { z } from 'zod'
 
-const advanced = { advanced: true }
-const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
-  z.int().min(1).max(most).default(value).describe(description)
-
 const mebi = 1024 * 1024
 
-/** Maximum values allowed for `jobsMax` and `openRunsMax`. */
-const highest = { jobs: 100_000, openRuns: 250_000 }
+/** The highest values to which `jobsMax` and `openRunsMax` can be set. */
+const jobsCeiling = 100_000
+const openRunsCeiling = 250_000
 
-/**
- * Limit of the machine's timers. Each job has up to four timers. Each open run has one, and so may its
- * account.
- */
-export const timersMax = 4 * highest.jobs + 2 * highest.openRuns
+const timersPerJob = 4
 
-/**
- * Sizes are in UTF-16 code units. The limits for each client leave room for others, and their defaults are
- * capped: see shares.ts.
- */
+/** An open run has one timer, and its account may have another. */
+const timersPerOpenRun = 2
+
+/** The machine's limit on timers, which is sufficient even for the highest settings. */
+export const timersMax = timersPerJob * jobsCeiling + timersPerOpenRun * openRunsCeiling
+
+/** Defines a setting that is a positive integer, up to `ceiling`. */
+function limit(defaultValue: number, description: string, ceiling = Number.MAX_SAFE_INTEGER) {
+  return z.int().min(1).max(ceiling).default(defaultValue).describe(description)
+}
+
+function advancedLimit(defaultValue: number, description: string, ceiling?: number) {
+  return limit(defaultValue, description, ceiling).meta({ advanced: true })
+}
+
+/** The schema of the settings. Sizes are in UTF-16 code units. */
 export const settings = z.object({
-  jobsMax: count(20_000, 'Number of jobs', highest.jobs),
-  jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000).meta(advanced),
-  specBytesMax: count(64 * mebi, 'Estimated memory of the specifications of all jobs together').meta(
-    advanced,
-  ),
-  openRunsMax: count(50_000, 'Runs that have not ended', highest.openRuns).meta(advanced),
-  openRunsPerJobMax: count(1_000, 'Runs of one job that have not ended', 10_000).meta(advanced),
-  endedRunsMax: count(
+  // Limits on jobs.
+  jobsMax: limit(20_000, 'Number of jobs', jobsCeiling),
+  jobSizeMax: advancedLimit(100_000, "Characters of one job's specification, as JSON", 1_000_000),
+  specBytesMax: advancedLimit(64 * mebi, 'Estimated memory of the specifications of all jobs together'),
+
+  // Limits on runs and their output.
+  openRunsMax: advancedLimit(50_000, 'Runs that have not ended', openRunsCeiling),
+  openRunsPerJobMax: advancedLimit(1_000, 'Runs of one job that have not ended', 10_000),
+  endedRunsMax: limit(
     500_000,
     'Ended runs that are kept. Each takes 3 KB on every node, or more with retries',
   ),
-  outputSizeMax: count(
+  outputSizeMax: limit(
     64 * mebi,
     'Characters of the output of all runs together. The oldest output is dropped',
   ),
-  jobsPerClientMax: count(5_000, 'Jobs of one client').meta(advanced),
-  specBytesPerClientMax: count(16 * mebi, "Estimated memory of the specifications of one client's jobs").meta(
-    advanced,
+
+  // Each client's share, which leaves room for other clients. The group's memory caps the defaults
+  // (shares.ts).
+  jobsPerClientMax: advancedLimit(5_000, 'Jobs of one client'),
+  specBytesPerClientMax: advancedLimit(
+    16 * mebi,
+    "Estimated memory of the specifications of one client's jobs",
   ),
-  runsPerMinutePerClientMax: count(
+  runsPerMinutePerClientMax: advancedLimit(
     6_000,
     "Scheduled runs of one client's jobs, each in its busiest minute",
-  ).meta(advanced),
-  openRunsPerClientMax: count(5_000, 'Runs of one client that have not ended').meta(advanced),
-  launchedRunsPerClientMax: count(100, 'Runs of one client that are attempted at the same time', 10_000),
-  endedRunsPerClientMax: count(100_000, 'Ended runs of one client that are kept').meta(advanced),
-  outputSizePerClientMax: count(16 * mebi, "Characters of the output of one client's runs").meta(advanced),
+  ),
+  openRunsPerClientMax: advancedLimit(5_000, 'Runs of one client that have not ended'),
+  launchedRunsPerClientMax: limit(100, 'Runs of one client that are attempted at the same time', 10_000),
+  endedRunsPerClientMax: advancedLimit(100_000, 'Ended runs of one client that are kept'),
+  outputSizePerClientMax: advancedLimit(16 * mebi, "Characters of the output of one client's runs"),
 })
 
 export type Settings = Readonly<z.infer<typeof settings>>

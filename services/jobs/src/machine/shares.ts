@@ -1,6 +1,9 @@
-// The shares of clients. A job counts to the account of the client that has put it last. A run counts to the
-// client that has started it by hand, or else to the account of its job. Clients without a share have no
-// account.
+// Keeps one client from using up the service. A client's share is the amount of each resource that it may
+// use, and its account tracks how much it does use. A client that is not limited to a share has no account
+// (`null`).
+//
+// A job is charged to the client that last put it. A run is charged to the client that started it manually,
+// or else to its job's account.
 
 import { type Context, shareMemory } from '@quorate/core'
 import { defaultSettings } from './settings.ts'
@@ -8,27 +11,13 @@ import type { Draft, ReadonlyJobsState, Usage } from './state.ts'
 
 export type GroupLimit = Pick<Context, 'stateBytesMax'>
 
-const nothing: Usage = { jobs: 0, specBytes: 0, runsPerMinute: 0, openRuns: 0, endedRuns: 0, outputSize: 0 }
+const noUsage: Usage = { jobs: 0, specBytes: 0, runsPerMinute: 0, openRuns: 0, endedRuns: 0, outputSize: 0 }
 
-/** Adds to what an account uses, or subtracts if `amount` is negative. */
-export function charge(
-  { accounts }: Draft,
-  account: string | null,
-  field: keyof Usage,
-  amount: number,
-): void {
-  if (account === null) return
-  const before = accounts.get(account) ?? nothing
-  const usage = { ...before, [field]: before[field] + amount }
-  if (Object.values(usage).some((used) => used !== 0)) accounts.set(account, usage)
-  else accounts.delete(account)
-}
+/** The fraction of the group's memory that a default share of one resource may occupy. */
+const memoryFraction = 1 / 16
 
-/** The part of the group's memory that each default share may take. */
-const fraction = 1 / 16
-
-/** The memory of one unit of each share. That of a job or a run includes its indexes and timers. */
-const unitBytes: Usage = {
+/** Estimated memory per unit of each resource. For jobs and runs, this includes their indexes and timers. */
+const bytesPerUnit: Usage = {
   jobs: 3_000,
   specBytes: 1,
   runsPerMinute: 0,
@@ -37,26 +26,52 @@ const unitBytes: Usage = {
   outputSize: 2,
 }
 
-/**
- * Returns how much more an account may use. The result is negative if it uses too much.
- * The group's limit (R10.11) caps the shares that no operator has set.
- */
-export function roomOf(
+/** Adds `amount`, which may be negative, to an account's usage. An account that uses nothing is deleted. */
+export function charge(
+  { accounts }: Draft,
+  account: string | null,
+  resource: keyof Usage,
+  amount: number,
+): void {
+  if (account === null) return
+
+  const oldUsage = accounts.get(account) ?? noUsage
+  const usage = { ...oldUsage, [resource]: oldUsage[resource] + amount }
+
+  if (Object.values(usage).every((used) => used === 0)) {
+    accounts.delete(account)
+  } else {
+    accounts.set(account, usage)
+  }
+}
+
+/** Returns how much more of a resource an account may use, which is negative if it exceeds its share. */
+export function remainingShare(
   { accounts, settings }: ReadonlyJobsState,
   account: string | null,
-  field: keyof Usage,
+  resource: keyof Usage,
   { stateBytesMax }: GroupLimit,
 ): number {
   if (account === null) return Number.POSITIVE_INFINITY
-  const setting = `${field}PerClientMax` as const
-  const most = Math.floor(shareMemory(stateBytesMax, fraction) / unitBytes[field])
-  const share =
-    settings[setting] === defaultSettings[setting] ? Math.min(settings[setting], most) : settings[setting]
-  return share - (accounts.get(account) ?? nothing)[field]
+
+  const setting = `${resource}PerClientMax` as const
+  let share = settings[setting]
+
+  // Unless an operator has changed the setting, the group's memory limit (R10.11) caps it.
+  if (share === defaultSettings[setting]) {
+    const unitsThatFit = Math.floor(shareMemory(stateBytesMax, memoryFraction) / bytesPerUnit[resource])
+    share = Math.min(share, unitsThatFit)
+  }
+
+  const usage = accounts.get(account) ?? noUsage
+  return share - usage[resource]
 }
 
-/** Returns whether another run of this account may be attempted now. Attempts take up the places of nodes. */
-export const mayLaunch = (
-  { runs, settings: { launchedRunsPerClientMax: limit } }: Draft,
-  account: string | null,
-): boolean => account === null || [...runs.where('launchedFor', account, { limit })].length < limit
+/** Returns whether an account may launch another run now. Launched runs compete for the nodes' slots. */
+export function mayLaunch({ runs, settings }: Draft, account: string | null): boolean {
+  if (account === null) return true
+
+  const limit = settings.launchedRunsPerClientMax
+  const launchedRuns = [...runs.where('launchedFor', account, { limit })]
+  return launchedRuns.length < limit
+}

@@ -5,7 +5,7 @@ import type { JobSpec } from '@quorate/client'
 import { parseDuration } from '@quorate/client/base'
 import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
-import { effectOf } from './attempts.ts'
+import { effectKey } from './attempts.ts'
 import { jobs } from './machine.ts'
 import { label } from './nodes.ts'
 import { outputOf } from './output.ts'
@@ -77,7 +77,7 @@ export class Jobs {
   }
 
   /** Returns the key of a run's effect. */
-  effect = (run: number): string => effectOf(this.get(run))
+  effect = (run: number): string => effectKey(this.get(run))
 
   /** Ids of the runs that have an effect, as strings. */
   get attempted(): string[] {

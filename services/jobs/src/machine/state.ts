@@ -1,4 +1,9 @@
-// The replicated state of the jobs. Fields that end with `Ms` are times in milliseconds since 1970.
+// The job service's replicated state. A job gets a run each time it is due or is started, and a run makes one
+// or more attempts to do the work on a node. A run is open until it ends. An open run is queued while it
+// waits for other runs, and launched from then on.
+//
+// Fields that end in `Ms` hold a time of day, in milliseconds since 1970. Those that end in `At` hold cluster
+// time.
 
 import type { AttemptInfo, DescribedCause, JobSpec, RunStatus } from '@quorate/client'
 import { type DraftState, type ReadonlyState, Table, type WithSettings } from '@quorate/core'
@@ -7,44 +12,60 @@ import type { settings } from './settings.ts'
 export interface JobsState {
   /** Jobs by name. The index `after` finds the jobs that run after another one. */
   readonly jobs: Table<Job, { after: string }>
-  /**
-   * Runs by `runKey(id)`. The index `job` finds all runs of a job. `open` finds its runs that have not ended,
-   * and `queued` those that wait for other runs. `endedMs` and `keepUntilMs` sort the ended runs of all jobs
-   * by the field of the same name. The indexes that end with `For` find runs by their account.
-   */
+
+  /** Runs by `runKey(id)`. */
   readonly runs: Table<
     Run,
     {
+      // By job name: all runs, the open runs and the queued runs.
       job: string
       open: string
       queued: string
+
+      // Ended runs, sorted by the field of the same name.
       endedMs: number
       keepUntilMs: number
+
+      // By account: the runs that are queued, are launched, have ended or have stored output.
       queuedFor: string
       launchedFor: string
       endedFor: string
       outputFor: string
     }
   >
-  /** Output of runs, in pieces. A key is `outputKey(id of the run, position of the first character)`. */
+
+  /** Chunks of output by `outputKey`. */
   readonly outputs: Table<string>
+
   /** Nodes by id. */
   readonly nodes: Table<JobNode>
-  /** Usage by the name of the client: see shares.ts. */
+
+  /** Resource usage by client name (see shares.ts). */
   readonly accounts: Table<Usage>
-  /** Id of the group that may run the jobs; `null` before the first node. A restored group has another id. */
+
+  /**
+   * Id of the group that may run the jobs; `null` until a node announces itself. A group that was restored
+   * from a backup has a different id.
+   */
   readonly groupId: number | null
-  /** Grows by one with each change of a spec. */
+
+  /** Incremented whenever a spec changes. */
   readonly revision: number
+
+  /** Id of the most recently created run. */
   readonly lastRun: number
+
   /** Number of runs that have not ended. */
   readonly openRuns: number
+
   /** Estimated memory of all specs. */
   readonly specBytes: number
+
   /** Size of all outputs, in UTF-16 code units. */
   readonly outputSize: number
 }
 
+/** The resources that are charged to one client's account. */
 export interface Usage {
   readonly jobs: number
   readonly specBytes: number
@@ -57,25 +78,34 @@ export interface Usage {
 export interface Job {
   readonly name: string
   readonly spec: JobSpec
-  /** Revision of the state after the last change of the spec. */
+
+  /** The state's revision when the spec last changed. */
   readonly revision: number
-  /** Name of the client that has changed the job last. */
+
+  /** Name of the client that last changed the job. */
   readonly by: string
-  /** Client to whose share the job counts; `null` if that client has no share. */
+
+  /** Account that the job is charged to; `null` if its client is not limited to a share. */
   readonly account: string | null
+
   readonly changedMs: number
   readonly isPaused: boolean
+
   /** The latest due time so far. Before the first one, this is the time at which the schedule was set. */
   readonly lastDueMs: number
+
   readonly lastSuccessMs: number | null
+
   /** Whether a run has failed since the last success. */
   readonly isBroken: boolean
+
+  /** Whether `overdueAfter` has passed without a success. */
   readonly isOverdue: boolean
 }
 
 /**
- * An event of another job. It has copies of what alerts report, because the run may be deleted before they
- * arrive.
+ * An event of another job. It holds a copy of everything that an alert reports, because the run may be
+ * deleted before the alert is sent.
  */
 export type JobCause = Omit<Extract<DescribedCause, { type: 'job' }>, 'link' | 'text'>
 
@@ -85,76 +115,99 @@ export type Cause = Exclude<DescribedCause, { type: 'job' }> | JobCause
 export interface Run {
   readonly id: number
   readonly job: string
+
   /**
    * The time at which the run was due. A schedule starts at most one run for each due time. A job that runs
    * on every node gets one run for each node.
    */
   readonly dueMs: number
-  /** The record stands for all due times from `dueMs` to `untilMs`; `null` if it stands only for `dueMs`. */
+
+  /** If not `null`, this record covers all due times from `dueMs` to `untilMs`. */
   readonly untilMs: number | null
+
   readonly cause: Cause
-  /** Client to whose share the run counts; `null` if that client has no share. */
+
+  /** Account that the run is charged to; `null` if its client is not limited to a share. */
   readonly account: string | null
+
   readonly status: RunStatus
-  /** Why it waits, was skipped or has failed; may be empty. */
+
+  /** The reason why the run is waiting, was skipped or failed. May be empty. */
   readonly message: string
+
   /**
-   * Node that must run it, if the job has one run for each node. `null` if the run is not bound to a node.
+   * Node that the run is bound to if its job has `nodes: every`, and `null` otherwise.
    */
   readonly target: number | null
+
   /** Node of the current or last attempt. Before the first, the same as `target`. */
   readonly node: number | null
-  /** Nodes on which attempts have started, the latest last. The next attempt avoids them. */
+
+  /** Nodes on which attempts have started, most recent last. The next attempt avoids them. */
   readonly tried: readonly number[]
+
   /** Number of the current or last attempt; 0 before the first. */
   readonly attempt: number
-  /** The last attempts after which the run went on, the oldest first. See `listAttempts`. */
+
+  /** The most recent attempts that were followed by a retry, oldest first. See `listAttempts`. */
   readonly retried: readonly AttemptInfo[]
+
   /** Number of attempts that have failed. */
   readonly failures: number
+
   /**
-   * Number of attempts that have started, and then lost their node, application or lock. `failures` excludes
+   * Number of attempts that started and then lost their node, application or lock. `failures` excludes
    * them.
    */
   readonly losses: number
-  /** When the next attempt starts; `null` unless the run waits for this time. */
+
+  /** When the next attempt starts; `null` unless the run is waiting out a delay. */
   readonly nextAttemptMs: number | null
+
   /**
    * Cluster time at which the run ends if no node has started the current attempt; `null` once a node has
    * started it.
    */
   readonly giveUpAt: number | null
+
   /** Fencing token of the current or last attempt; 0 before the first. */
   readonly token: number
+
   /** When the current or last attempt started. */
   readonly startedMs: number | null
+
   readonly endedMs: number | null
   readonly exitCode: number | null
+
   /**
    * Status that the run gets once its node has stopped it; `null` unless it is being stopped. The value
    * `waiting` means that the run then starts over, because its job has changed.
    */
   readonly stopAs: RunStatus | null
+
   /**
-   * Whether its job was deleted. There may be a new job with the same name, for which this run does not
-   * count.
+   * Whether its job was deleted. If so, the run does not count toward a new job with the same name.
    */
   readonly isJobDeleted: boolean
+
   /** Positions in the output, in UTF-16 code units. Everything before `start` was dropped. */
   readonly output: { readonly start: number; readonly end: number }
+
   /** When the record can be deleted; `null` before the run has ended. */
   readonly keepUntilMs: number | null
 }
 
-/** How a run has ended. */
+/** The outcome of a run or an attempt. */
 export type Ending = Pick<Run, 'status' | 'message'> & Partial<Pick<Run, 'exitCode'>>
 
 /** A node and the labels that it has announced. */
 export interface JobNode {
   readonly nodeid: number
   readonly host: string
+
   /** See `label` in nodes.ts. */
   readonly labels: readonly string[]
+
   /** Cluster time at which it left the group; `null` while it is a member. */
   readonly leftAt: number | null
 }
@@ -164,7 +217,8 @@ export interface AttemptInput extends Pick<Run, 'dueMs' | 'cause' | 'target' | '
   readonly run: number
   readonly job: string
   readonly spec: JobSpec
-  /** Nodes that get the attempt only if no other has a free place. */
+
+  /** Nodes that get the attempt only if no other node has a free slot. */
   readonly avoid: readonly number[]
 }
 
@@ -172,27 +226,34 @@ export interface AttemptInput extends Pick<Run, 'dueMs' | 'cause' | 'target' | '
 export interface AttemptResult {
   readonly ok: boolean
   readonly exitCode: number | null
-  /** Why it has failed; may be empty. */
+
+  /** The reason for a failure. May be empty. */
   readonly message: string
+
   readonly isTimeout?: boolean
-  /** Whether it lost its application or its lock. */
+
+  /** Whether the attempt lost its application or its lock. */
   readonly isLost?: boolean
+
   /** The end of the output, if it was not reported yet. */
   readonly output?: string
+
   /** Number of characters that are missing just before `output`. */
   readonly omitted?: number
+
   /**
-   * Present if the attempt has not started because its lock is busy: the node through which it should wait.
+   * Set if the attempt did not start because its lock is busy. Names the node that should wait for the lock.
    */
   readonly awaitsLockOn?: number
 }
 
 /** Result of the effect `awaitLock`. */
 export interface LockTurn {
-  /** Node that keeps the lock for the attempt; `null` if the node had no place, and has released the lock. */
+  /** Node that is holding the lock for the attempt; `null` if it had no free slot and released the lock. */
   readonly keptOn: number | null
 }
 
+/** The mutable state that reducers and timer handlers receive. */
 export type Draft = WithSettings<DraftState<JobsState>, typeof settings>
 
 /** The state for code that only reads, inside or outside of reducers. */
@@ -201,42 +262,63 @@ export type ReadonlyJobsState = WithSettings<ReadonlyState<JobsState>, typeof se
 /** Key of the timer that fires when a job is due. */
 export const dueTimer = (name: string): string => `due ${name}`
 
-/** Returns a key that sorts runs by id. */
-export const runKey = (id: number): string => `${id}`.padStart(12, '0')
+/** Key of the timer that fires when a job becomes overdue. */
+export const overdueTimer = (name: string): string => `overdue ${name}`
 
-export const outputKey = (id: number, position: number): string =>
-  `${runKey(id)}/${`${position}`.padStart(15, '0')}`
+// Numbers in keys are padded with zeros, so that the keys sort in numeric order.
+export const runKeyLength = 12
+const positionLength = 15
 
-export const isOpen = ({ endedMs }: Pick<Run, 'endedMs'>): boolean => endedMs === null
-
-/** Whether a run waits for the end of other runs. */
-export const isQueued = ({ endedMs, attempt, nextAttemptMs }: Run): boolean =>
-  endedMs === null && attempt === 0 && nextAttemptMs === null
-
-/** Whether two runs of a job can be on the same node. With `nodes: every`, each run is bound to one node. */
-export const shareNode = (one: Pick<Run, 'target'>, other: Pick<Run, 'target'>): boolean =>
-  one.target === other.target || one.target === null || other.target === null
-
-/** Yields the runs of a job that have not ended, the oldest first. */
-export function* openRuns({ runs }: Draft, job: string): Iterable<Run> {
-  for (const [, run] of runs.where('open', job)) yield run
+export function runKey(id: number): string {
+  return `${id}`.padStart(runKeyLength, '0')
 }
 
-export const changeJob = ({ jobs }: Draft, name: string, change: Partial<Job>): void => {
-  jobs.set(name, { ...(jobs.get(name) as Job), ...change })
+/** Returns the key for the chunk of a run's output that starts at `position`. */
+export function outputKey(id: number, position: number): string {
+  const paddedPosition = `${position}`.padStart(positionLength, '0')
+  return `${runKey(id)}/${paddedPosition}`
 }
 
-export const saveRun = ({ runs }: Draft, run: Run): void => {
+export function isOpen({ endedMs }: Pick<Run, 'endedMs'>): boolean {
+  return endedMs === null
+}
+
+/** Returns whether a run is waiting for other runs to end. */
+export function isQueued({ endedMs, attempt, nextAttemptMs }: Run): boolean {
+  return endedMs === null && attempt === 0 && nextAttemptMs === null
+}
+
+/**
+ * Returns whether two runs could end up on the same node, which they can unless they have different targets.
+ */
+export function canShareNode(a: Pick<Run, 'target'>, b: Pick<Run, 'target'>): boolean {
+  return a.target === b.target || a.target === null || b.target === null
+}
+
+/** Yields a job's open runs, oldest first. */
+export function* openRuns({ runs }: Draft, jobName: string): Iterable<Run> {
+  for (const [, run] of runs.where('open', jobName)) yield run
+}
+
+/** Changes some fields of an existing job. */
+export function updateJob({ jobs }: Draft, name: string, changes: Partial<Job>): void {
+  const job = jobs.get(name) as Job
+  jobs.set(name, { ...job, ...changes })
+}
+
+export function saveRun({ runs }: Draft, run: Run): void {
   runs.set(runKey(run.id), run)
 }
 
-/** Returns the job of a run. If that job was deleted, returns `undefined` or a new job with the same name. */
-export const jobOf = ({ jobs }: Draft, { job }: Pick<Run, 'job'>): Job | undefined => jobs.get(job)
+/** Returns a run's job. If that job was deleted, returns `undefined` or a new job with the same name. */
+export function jobOf({ jobs }: Draft, run: Pick<Run, 'job'>): Job | undefined {
+  return jobs.get(run.job)
+}
 
-const byAccount =
-  (isIndexed: (run: Run) => boolean) =>
-  (run: Run): string | undefined =>
-    run.account !== null && isIndexed(run) ? run.account : undefined
+/** Defines an index by account over the runs that match `predicate`. */
+function byAccount(predicate: (run: Run) => boolean): (run: Run) => string | undefined {
+  return (run) => (run.account !== null && predicate(run) ? run.account : undefined)
+}
 
 export const initialState = (): JobsState => ({
   jobs: new Table<Job>().indexedBy({ after: ({ spec }) => spec.after }),

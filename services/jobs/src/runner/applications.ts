@@ -1,12 +1,12 @@
-// An application is a separate process that performs jobs with its own functions, the handlers. It connects
-// to one node, which hands runs over to it.
+// Hands runs over to applications. An application is a separate process that connects to one node and
+// performs jobs with its own functions, which are called handlers.
 //
-// An application has a lease on each of its runs. It must renew the lease before it starts the run, and then
-// regularly. If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can
-// start elsewhere.
+// An application holds a lease on each of its runs, which it must renew once before it starts the handler and
+// regularly after that. If it cannot, it aborts the handler when the lease expires. The run then counts as
+// lost and can start elsewhere.
 //
-// The lease is the rest of this node's own. So a handler survives the same stalls and pauses as any other
-// attempt, and its renewals need no log entry.
+// Each renewal grants the time that remains on this node's own lease, so a handler survives the same stalls
+// and pauses as any other attempt, and renewals need no log entry.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
@@ -14,16 +14,18 @@ import { type Identity, Scope } from '@quorate/server'
 import { hasShare } from '@quorate/server/conventions'
 import { labelsMax } from '../machine/nodes.ts'
 import type { AttemptResult } from '../machine/state.ts'
-import { lost, type RunAttempt } from './attempt.ts'
+import { lostResult, type RunAttempt } from './attempt.ts'
 
 /** Sends messages to an application. */
 export interface Application {
   /** Hands a run over. The application must not start before it has renewed the lease. */
   run(run: Omit<HandlerRun, 'node'>): void
-  /** Asks the application to end a run, and to report the outcome. */
+
+  /** Asks the application to stop a run and report the outcome. */
   stop(run: number): void
+
   /**
-   * Asks the application to connect again, if possible to another node. Until then, it gets no further runs.
+   * Asks the application to reconnect, preferably to another node. Until then, it gets no further runs.
    */
   reconnect(): void
 }
@@ -31,244 +33,307 @@ export interface Application {
 /** Result of a handler, as its application reports it. */
 export interface HandlerOutcome {
   readonly ok: boolean
-  /** Why it has failed. */
+
+  /** The reason for a failure. */
   readonly message?: string | undefined
+
   readonly output?: string | undefined
+
+  /** Number of characters that are missing just before `output`. */
   readonly omitted?: number | undefined
 }
 
-/** An application that has not asked for its first lease within this time gets no run, in milliseconds. */
-const claimMs = 5_000
-
-/**
- * If the group has not recorded the start of a run within this time, in milliseconds, the application gets a
- * lease of 0 ms and asks again. So it can tell a group that is stalled from a node that is gone.
- */
-const startResponseMs = 1_000
-
-/** Names an attempt, and the identity that claims it. */
+/** Identifies an attempt, and the client that claims to be performing it. */
 export interface Claim {
   readonly run: number
   readonly token: number
   readonly client: string
 }
 
-/**
- * Maximum number of different handlers that one identity may offer on a node: a quarter of the node's labels.
- */
-const handlersShare = labelsMax / 4
+interface ApplicationsOptions {
+  readonly arePermitted: boolean
 
-interface Connected extends Application {
-  /** Name of its identity, to which its attempts belong. */
+  /** Returns the maximum number of distinct handlers on this node. */
+  readonly handlersMax: () => number
+
+  /** Called with the names of all handlers whenever an application connects or disconnects. */
+  readonly onHandlersChange: (handlers: readonly string[]) => void
+}
+
+interface ConnectedApplication extends Application {
+  /** Name of the application's identity, which owns its attempts. */
   readonly client: string
+
   /** The jobs whose runs it may receive. */
   readonly jobs: Scope
+
   readonly handlers: readonly string[]
 }
 
-export class Applications {
-  /** Whether this node runs jobs with handlers. Otherwise, no application may connect. */
-  readonly arePermitted: boolean
-  #isDraining = false
-  readonly #handlersMax: () => number
-  readonly #connected = new Set<Connected>()
-  readonly #runs = new Map<number, ApplicationRun>()
-  readonly #changed: (handlers: readonly string[]) => void
+/** An application loses a run if it does not renew the lease within this time of the handover. */
+const firstRenewalTimeoutMs = 5_000
 
-  /**
-   * @param handlersMax returns the maximum number of different handlers
-   * @param changed receives the names of all handlers when they change
-   */
-  constructor(
-    arePermitted: boolean,
-    handlersMax: () => number,
-    changed: (handlers: readonly string[]) => void,
-  ) {
-    this.arePermitted = arePermitted
-    this.#handlersMax = handlersMax
-    this.#changed = changed
+/**
+ * If the group has not recorded the start of a run within this time, the application gets a lease of 0 ms and
+ * asks again. This lets it tell a stalled group from a dead node.
+ */
+const startResponseTimeoutMs = 1_000
+
+/** Each distinct handler uses one of the node's labels, and one identity may use a quarter of them. */
+const handlersPerClientMax = labelsMax / 4
+
+const nsPerMs = 1e6
+
+/** The applications that are connected to this node, and the runs that they are performing. */
+export class Applications {
+  /** Whether this node runs jobs with handlers. If not, no application may connect. */
+  readonly arePermitted: boolean
+
+  readonly #options: ApplicationsOptions
+  readonly #connected = new Set<ConnectedApplication>()
+  readonly #runsById = new Map<number, ApplicationRun>()
+  #isDraining = false
+
+  constructor(options: ApplicationsOptions) {
+    this.arePermitted = options.arePermitted
+    this.#options = options
   }
 
-  /** Whether this node takes no new runs. Applications should then connect to another node. */
+  /** True while this node accepts no new runs, so that applications should connect to another node. */
   get isDraining(): boolean {
     return this.#isDraining
   }
 
-  /**
-   * When a drain starts, asks all applications to connect again. They can complete the runs that they have.
-   */
+  /** Asks all applications to reconnect when a drain starts. They can still complete their current runs. */
   setDraining(isDraining: boolean): void {
     this.#isDraining = isDraining
-    if (isDraining) for (const application of [...this.#connected]) this.#sendAway(application)
+    if (!isDraining) return
+
+    for (const application of [...this.#connected]) this.#evict(application)
   }
 
-  #sendAway(application: Connected): void {
-    this.#disconnect(application)
-    application.reconnect()
-  }
-
-  /** Returns why there is no room for an application with these handlers; `null` if it can connect. */
+  /**
+   * Returns the reason why there is no room for an application with these handlers, or `null` if it can
+   * connect.
+   */
   findObstacle(identity: Identity, handlers: readonly string[]): string | null {
-    const own = [...this.#connected].flatMap((each) => (each.client === identity.name ? each.handlers : []))
-    if (hasShare(identity) && new Set([...own, ...handlers]).size > handlersShare) {
-      return `'${identity.name}' may offer at most ${handlersShare} different handlers on one node`
+    const clientHandlers = [...this.#connected]
+      .filter((application) => application.client === identity.name)
+      .flatMap((application) => application.handlers)
+
+    if (hasShare(identity) && new Set([...clientHandlers, ...handlers]).size > handlersPerClientMax) {
+      return `'${identity.name}' may offer at most ${handlersPerClientMax} different handlers on one node`
     }
-    if (new Set([...this.#handlers(), ...handlers]).size > this.#handlersMax()) {
+    if (new Set([...this.#allHandlers(), ...handlers]).size > this.#options.handlersMax()) {
       return 'The applications that are connected to this node have too many different handlers'
     }
     return null
   }
 
   /**
-   * Lets an application perform jobs, until the returned function is called. After that, it gets no further
-   * runs, but can complete those that it has.
+   * Makes an application available for runs, and returns a function that disconnects it. A disconnected
+   * application can still complete its current runs.
    */
   connect(identity: Identity, handlers: readonly string[], application: Application): () => void {
     const connected = { ...application, handlers, client: identity.name, jobs: new Scope(identity, 'jobs') }
     this.#connected.add(connected)
     this.#reportHandlers()
+
     return () => this.#disconnect(connected)
   }
 
-  #disconnect(application: Connected): void {
-    if (this.#connected.delete(application)) this.#reportHandlers()
+  /** Hands an attempt to the least busy application that can perform it, and waits for the result. */
+  async perform(attempt: RunAttempt): Promise<AttemptResult> {
+    const handler = `${attempt.spec.handler}`
+    const application = this.#chooseApplication(attempt.job, handler)
+
+    // After an outage, for example, the group may not know yet that the last suitable application has left.
+    if (application === undefined) {
+      return lostResult(`No application with the handler '${handler}' and access to this job is connected`)
+    }
+
+    const run = new ApplicationRun(application, attempt)
+    this.#runsById.set(attempt.run, run)
+    try {
+      const result = await run.ended
+      if (result.isLost === true) this.#evict(application)
+      return result
+    } finally {
+      this.#runsById.delete(attempt.run)
+    }
   }
 
   /**
-   * Renews the lease on a run, and takes the next part of its output. Returns `null` if the run does not
-   * exist here, has ended, or belongs to another identity.
+   * Renews the lease on a run and appends to its output. Returns `null` if the run is unknown here, has
+   * ended, or belongs to another identity.
    */
   async renew(claim: Claim, output = '', omitted = 0): Promise<RunLease | null> {
-    const found = this.#find(claim)
-    found?.attempt.output.add(output, omitted)
-    const hasBegun = await Promise.race([found?.begin(), sleep(startResponseMs, 'later', { ref: false })])
-    if (hasBegun === 'later') return { leaseMs: 0, isStopped: false }
-    // The run may have ended meanwhile.
-    return hasBegun === true ? (this.#find(claim)?.renew() ?? null) : null
+    const run = this.#findRun(claim)
+    run?.attempt.output.add(output, omitted)
+
+    const started = await Promise.race([
+      run?.start(),
+      sleep(startResponseTimeoutMs, 'pending', { ref: false }),
+    ])
+    if (started === 'pending') return { leaseMs: 0, isStopped: false }
+    if (started !== true) return null
+
+    // Look the run up again, because it may have ended in the meantime.
+    return this.#findRun(claim)?.renew() ?? null
   }
 
-  /** Receives the outcome of a run. Returns false in the cases in which `renew` returns `null`. */
+  /** Ends a run with its handler's outcome. Returns false wherever `renew` would return `null`. */
   end(claim: Claim, outcome: HandlerOutcome): boolean {
-    const found = this.#find(claim)
-    found?.end(outcome)
-    return found !== undefined
+    const run = this.#findRun(claim)
+    if (run === undefined) return false
+
+    run.end(outcome)
+    return true
   }
 
-  /** Lets an application perform an attempt. */
-  async perform(attempt: RunAttempt): Promise<AttemptResult> {
-    const { run, job, spec } = attempt
-    const handler = `${spec.handler}`
-    const able = [...this.#connected].filter(
+  #findRun(claim: Claim): ApplicationRun | undefined {
+    const run = this.#runsById.get(claim.run)
+    const isOwner = run?.attempt.token === claim.token && run.application.client === claim.client
+    return isOwner ? run : undefined
+  }
+
+  #chooseApplication(job: string, handler: string): ConnectedApplication | undefined {
+    const candidates = [...this.#connected].filter(
       ({ handlers, jobs }) => handlers.includes(handler) && jobs.has(job),
     )
-    const load = (each: Connected): number =>
-      [...this.#runs.values()].filter(({ application }) => application === each).length
-    const [application] = able.sort((a, b) => load(a) - load(b))
-    // The group may not know yet that the last application with this handler has left, for example after an
-    // outage.
-    if (application === undefined) {
-      return lost(`No application with the handler '${handler}' and access to this job is connected`)
-    }
-    const started = new ApplicationRun(application, attempt)
-    this.#runs.set(run, started)
-    try {
-      const result = await started.ended
-      if (result.isLost === true) this.#sendAway(application)
-      return result
-    } finally {
-      this.#runs.delete(run)
-    }
+    const [leastBusy] = candidates.sort((a, b) => this.#countRuns(a) - this.#countRuns(b))
+    return leastBusy
   }
 
-  #find({ run, token, client }: Claim): ApplicationRun | undefined {
-    const found = this.#runs.get(run)
-    return found?.attempt.token === token && found.application.client === client ? found : undefined
+  #countRuns(application: ConnectedApplication): number {
+    return [...this.#runsById.values()].filter((run) => run.application === application).length
+  }
+
+  #evict(application: ConnectedApplication): void {
+    this.#disconnect(application)
+    application.reconnect()
+  }
+
+  #disconnect(application: ConnectedApplication): void {
+    const wasConnected = this.#connected.delete(application)
+    if (wasConnected) this.#reportHandlers()
   }
 
   #reportHandlers(): void {
-    this.#changed([...this.#handlers()])
+    this.#options.onHandlersChange([...this.#allHandlers()])
   }
 
-  /** Returns the names of all handlers. */
-  #handlers(): ReadonlySet<string> {
+  #allHandlers(): ReadonlySet<string> {
     return new Set([...this.#connected].flatMap(({ handlers }) => handlers))
   }
 }
 
-/** A run that an application performs. */
+/**
+ * A run that was handed to an application. It is unclaimed, and safe to repeat elsewhere, until the
+ * application first renews the lease. It ends when the application reports an outcome or the lease expires.
+ */
 class ApplicationRun {
-  readonly application: Connected
+  readonly application: ConnectedApplication
   readonly attempt: RunAttempt
   readonly ended: Promise<AttemptResult>
-  #resolve: (result: AttemptResult) => void = () => {}
-  #timer: NodeJS.Timeout | undefined
-  #begun: Promise<boolean> | null = null
-  /** When the lease of the application ends, on the clock of `performance.now()`. */
-  #leaseEndMs = 0
 
-  constructor(application: Connected, attempt: RunAttempt) {
-    const { run, job, dueMs, attempt: number, cause, token, lockToken, spec, lease } = attempt
+  #resolveEnded: (result: AttemptResult) => void = () => {}
+
+  /** Resolves to whether the group allowed the attempt to start. `null` while the run is unclaimed. */
+  #started: Promise<boolean> | null = null
+
+  /** Expiry of the application's lease, on the `performance.now()` clock. */
+  #expiresAtMs = 0
+
+  #expiryTimer: NodeJS.Timeout | undefined
+
+  /** Sends the run to the application, and starts the timeout for its first renewal. */
+  constructor(application: ConnectedApplication, attempt: RunAttempt) {
     this.application = application
     this.attempt = attempt
-    const stop = (): void => application.stop(run)
-    lease.signal.addEventListener('abort', stop)
+
+    const { signal } = attempt.lease
+    const requestStop = (): void => application.stop(attempt.run)
+    signal.addEventListener('abort', requestStop)
+
     this.ended = new Promise<AttemptResult>((resolve) => {
-      this.#resolve = resolve
+      this.#resolveEnded = resolve
     }).finally(() => {
-      clearTimeout(this.#timer)
-      lease.signal.removeEventListener('abort', stop)
+      clearTimeout(this.#expiryTimer)
+      signal.removeEventListener('abort', requestStop)
     })
-    const { handler = '', input = null } = spec
-    application.run({ run, job, dueMs, attempt: number, cause, token, lockToken, handler, input })
+
+    application.run(toHandlerRun(attempt))
     this.renew()
   }
 
   /**
-   * Starts the attempt when the application asks for its first lease. Until then, the attempt can be repeated
-   * safely. Returns false if the attempt must not start.
+   * Reports the start to the group, unless that was already done. Resolves to false if the attempt must not
+   * start.
    */
-  begin(): Promise<boolean> {
-    // The application has responded, and now waits for the group. Its run must not count as lost if the group
-    // is slow.
-    if (this.#begun === null) clearTimeout(this.#timer)
-    this.#begun ??= this.attempt.begin().then(
+  start(): Promise<boolean> {
+    if (this.#started !== null) return this.#started
+
+    // The application has responded, and must not lose its run just because the group is slow.
+    clearTimeout(this.#expiryTimer)
+
+    this.#started = this.attempt.begin().then(
       () => {
-        // This sets the timer again, even if the application is no longer asking.
+        // Restart the expiry timer, even if the application has stopped asking.
         this.renew()
         return true
       },
       ({ message }: Error) => {
-        this.#resolve({ ok: false, exitCode: null, message })
+        this.#resolveEnded({ ok: false, exitCode: null, message })
         return false
       },
     )
-    return this.#begun
+    return this.#started
   }
 
   renew(): RunLease {
-    const { lease } = this.attempt
     const nowMs = performance.now()
-    const isStopped = lease.signal.aborted
-    // After a stop, the application keeps its lease, but cannot extend it. If it reports no outcome, the run
-    // ends when the lease expires. It must not end earlier, because an application that is cut off may still
-    // work on it.
-    if (!isStopped) {
-      const leftMs = Number(lease.expiresAtNs() - process.hrtime.bigint()) / 1e6
-      this.#leaseEndMs = nowMs + (this.#begun === null ? Math.min(claimMs, leftMs) : leftMs)
-      if (this.#begun !== null) this.attempt.lend(leftMs)
-    }
-    const leaseMs = Math.max(0, Math.floor(this.#leaseEndMs - nowMs))
-    clearTimeout(this.#timer)
-    const message = 'The application that performed the run does not respond'
-    this.#timer = setTimeout(() => {
-      const isLost = this.#begun === null || !lease.signal.aborted
-      this.#resolve({ ok: false, exitCode: null, message, isLost })
-    }, leaseMs)
+    const isStopped = this.attempt.lease.signal.aborted
+
+    // After a stop, the application keeps its lease but cannot extend it. Unless it reports an outcome, the
+    // run must last until the lease expires, because an application that is cut off may still be working on
+    // it.
+    if (!isStopped) this.#extendLease(nowMs)
+
+    const leaseMs = Math.max(0, Math.floor(this.#expiresAtMs - nowMs))
+    clearTimeout(this.#expiryTimer)
+    this.#expiryTimer = setTimeout(() => this.#expire(), leaseMs)
+
     return { leaseMs, isStopped }
   }
 
   end({ ok, message = '', output = '', omitted }: HandlerOutcome): void {
     this.attempt.output.add(output, omitted)
-    this.#resolve({ ok, exitCode: null, message })
+    this.#resolveEnded({ ok, exitCode: null, message })
   }
+
+  get #isUnclaimed(): boolean {
+    return this.#started === null
+  }
+
+  #extendLease(nowMs: number): void {
+    const remainingMs = Number(this.attempt.lease.expiresAtNs() - process.hrtime.bigint()) / nsPerMs
+    const grantedMs = this.#isUnclaimed ? Math.min(firstRenewalTimeoutMs, remainingMs) : remainingMs
+    this.#expiresAtMs = nowMs + grantedMs
+
+    // We cannot kill a handler, so the attempt must stay open for as long as the handler may work (R14.5).
+    if (!this.#isUnclaimed) this.attempt.lend(remainingMs)
+  }
+
+  #expire(): void {
+    const message = 'The application that performed the run does not respond'
+    const isLost = this.#isUnclaimed || !this.attempt.lease.signal.aborted
+    this.#resolveEnded({ ok: false, exitCode: null, message, isLost })
+  }
+}
+
+function toHandlerRun(runAttempt: RunAttempt): Omit<HandlerRun, 'node'> {
+  const { run, job, dueMs, attempt, cause, token, lockToken, spec } = runAttempt
+  const { handler = '', input = null } = spec
+  return { run, job, dueMs, attempt, cause, token, lockToken, handler, input }
 }

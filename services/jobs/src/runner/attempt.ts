@@ -1,4 +1,5 @@
-// One attempt of a run.
+// The context that the runner passes to the code that performs an attempt, be it a command, request or
+// handler.
 
 import type { DescribedCause, JobSpec } from '@quorate/client'
 import type { HeldLease } from '@quorate/lease'
@@ -8,20 +9,34 @@ import type { AttemptOutput } from './output.ts'
 export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'cause'> {
   readonly cause: DescribedCause
   readonly spec: JobSpec
-  /** Fencing token. It is higher than those of all earlier attempts of any run. */
+
+  /** Fencing token, which is higher than that of every earlier attempt of any run. */
   readonly token: number
+
   /** Fencing token of the job's lock; `null` if it has none. */
   readonly lockToken: number | null
-  /** All work of the attempt must have ended when the lease expires. */
+
+  /** All work on the attempt must have stopped by the time this lease expires. */
   readonly lease: HeldLease
-  /** As in `EffectLease`. */
+
+  /**
+   * Declares that a process that we cannot kill may work for another `ms` milliseconds. See `EffectLease`.
+   */
   lend(ms: number): void
+
   readonly output: AttemptOutput
-  /** Tells the group that the attempt starts. @throws {Error} it must not start */
+
+  /**
+   * Tells the group that the attempt is about to start, and waits for its consent.
+   *
+   * @throws {Error} if the attempt must not start
+   */
   begin(): Promise<void>
 }
 
 /**
- * Returns the result of an interrupted attempt. If it had started, the job's `whenLost` decides what follows.
+ * Returns the result for an interrupted attempt. If it had started, `whenLost` decides whether it is retried.
  */
-export const lost = (message: string): AttemptResult => ({ ok: false, exitCode: null, message, isLost: true })
+export function lostResult(message: string): AttemptResult {
+  return { ok: false, exitCode: null, message, isLost: true }
+}

@@ -1,10 +1,11 @@
-// Describes why a run takes place, for its command, request or handler.
+// Tells a command, request or handler why its run was started. If the cause is another job's event, this
+// includes a ready-made alert text.
 
 import { stripVTControlCharacters } from 'node:util'
 import type { DescribedCause } from '@quorate/client'
-import type { AttemptInput } from '../machine/state.ts'
+import type { AttemptInput, JobCause } from '../machine/state.ts'
 
-const events = {
+const eventPhrases = {
   success: 'has succeeded',
   failure: 'has failed',
   broken: 'has started to fail',
@@ -12,31 +13,71 @@ const events = {
   overdue: 'is overdue',
 }
 
-/** @param pageUrl URL of the web page; `null` if there is none */
-export function describeCause(
-  { cause, dueMs, attempt }: AttemptInput,
-  pageUrl: string | null,
-): DescribedCause {
+/** Matches control characters other than newline and tab, and unpaired surrogates. */
+const unsafeCharacters = /[^\P{Cc}\n\t]|\p{Cs}/gu
+
+const codeFence = '```'
+
+/**
+ * Returns the cause of an attempt. Another job's event is sanitized, and gets a link and an alert text.
+ *
+ * @param pageUrl URL of the web page, or `null` if there is none
+ */
+export function describeCause(input: AttemptInput, pageUrl: string | null): DescribedCause {
+  const { cause } = input
   if (cause.type !== 'job') return cause
-  const { job, on, run, node } = cause
-  const message = clean(cause.message)
-  const output = clean(cause.output)
-  const host = cause.host && clean(cause.host)
-  const address = ['jobs', encodeURIComponent(job), ...(run === null ? [] : [run])].join('/')
-  const link = pageUrl && `${pageUrl.replace(/\/$/, '')}/#/${address}`
-  const ids = [node !== null && `node ${node}`, run !== null && `run ${run}`].filter(Boolean).join(', ')
-  const lines = [
-    `The job ${job} ${events[on]}${host ? ` on ${host}` : ''}${ids && ` (${ids})`}${message && `: ${message}`}`,
-    // A retry can arrive hours late, and after the alert of a later event.
-    attempt > 1 && `This happened at ${new Date(dueMs).toISOString().replace(/\.\d+/, '')}.`,
-    output.trim() && `\`\`\`\n${output.trimEnd()}\n\`\`\``,
-    link,
-  ]
-  return { ...cause, message, output, host, link, text: lines.filter(Boolean).join('\n') }
+
+  const sanitized: JobCause = {
+    ...cause,
+    message: sanitize(cause.message),
+    output: sanitize(cause.output),
+    host: cause.host && sanitize(cause.host),
+  }
+  const link = pageUrl && formatLink(pageUrl, cause)
+
+  return { ...sanitized, link, text: formatAlert(sanitized, input, link) }
+}
+
+/** Returns a link to the run that caused the event, or to the job if no run did. */
+function formatLink(pageUrl: string, { job, run }: JobCause): string {
+  const baseUrl = pageUrl.replace(/\/$/, '')
+  const jobUrl = `${baseUrl}/#/jobs/${encodeURIComponent(job)}`
+  return run === null ? jobUrl : `${jobUrl}/${run}`
+}
+
+function formatAlert(cause: JobCause, { attempt, dueMs }: AttemptInput, link: string | null): string {
+  const lines = [formatHeadline(cause)]
+
+  // A retry can arrive hours late, even after the alert for a later event.
+  if (attempt > 1) {
+    const timeInWholeSeconds = new Date(dueMs).toISOString().replace(/\.\d+/, '')
+    lines.push(`This happened at ${timeInWholeSeconds}.`)
+  }
+
+  const output = cause.output.trimEnd()
+  if (output !== '') lines.push(codeFence, output, codeFence)
+  if (link) lines.push(link)
+
+  return lines.join('\n')
+}
+
+/** Returns a line such as `The job backup has failed on db2 (node 2, run 17): Exit code 1`. */
+function formatHeadline({ job, on, host, node, run, message }: JobCause): string {
+  const ids: string[] = []
+  if (node !== null) ids.push(`node ${node}`)
+  if (run !== null) ids.push(`run ${run}`)
+
+  let headline = `The job ${job} ${eventPhrases[on]}`
+  if (host) headline += ` on ${host}`
+  if (ids.length > 0) headline += ` (${ids.join(', ')})`
+  if (message) headline += `: ${message}`
+  return headline
 }
 
 /**
- * Removes colours and control characters, except line breaks and tabs. No environment variable can contain a
- * NUL. Also removes the halves of characters that were cut, for which strict parsers reject the whole JSON.
+ * Removes terminal colours and unsafe characters. An environment variable cannot contain a NUL, and strict
+ * parsers reject a whole JSON document if truncation has left half of a surrogate pair in it.
  */
-const clean = (text: string): string => stripVTControlCharacters(text).replace(/[^\P{Cc}\n\t]|\p{Cs}/gu, '')
+function sanitize(text: string): string {
+  return stripVTControlCharacters(text).replace(unsafeCharacters, '')
+}

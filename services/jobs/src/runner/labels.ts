@@ -1,41 +1,62 @@
-// Tells the group what this node can run.
+// Publishes this node's labels, which say what it can run, in two ways. Offering them to the replica
+// determines which attempts the node can get. Announcing them to the machine determines which jobs with
+// `nodes: every` get a run on this node, and makes the labels visible to users.
 
 import { hostname } from 'node:os'
 import type { JobsReplica } from '../machine/machine.ts'
 
 /**
- * True after a restore, until an operator resumes the group. The old group may still be running the same
- * jobs.
+ * Returns whether the jobs are on hold, which they are from a restore until an operator resumes the group,
+ * because the old group may still be running the same jobs.
  */
-export const isOnHold = ({ state, status }: Pick<JobsReplica, 'state' | 'status'>): boolean =>
-  state.groupId !== null && status.groupId !== null && state.groupId !== status.groupId
+export function isOnHold({ state, status }: Pick<JobsReplica, 'state' | 'status'>): boolean {
+  return state.groupId !== null && status.groupId !== null && state.groupId !== status.groupId
+}
 
-/**
- * Returns a function that replaces the labels of this node. They are needed twice. `setLabels` determines
- * which attempts this node can get. `announce` determines which jobs with `nodes: every` get a run on this
- * node, and shows the labels to people.
- */
-export function labelSetter(replica: JobsReplica): (labels: readonly string[]) => void {
-  let labels: readonly string[] = []
-  const offer = (): void => {
+/** Keeps the group informed of this node's labels, across outages and restores. */
+export class LabelPublisher {
+  readonly #replica: JobsReplica
+  #labels: readonly string[] = []
+
+  constructor(replica: JobsReplica) {
+    this.#replica = replica
+
+    replica.on('current', () => this.publish(this.#labels))
+    replica.on('warning', ({ notice }) => {
+      if (notice === 'archived') this.#offer()
+    })
+    replica.subscribe(
+      ({ groupId }) => groupId,
+      () => this.#offer(),
+    )
+  }
+
+  /** Replaces this node's labels. */
+  publish(labels: readonly string[]): void {
+    this.#labels = labels
+    this.#offer()
+    this.#announce()
+  }
+
+  #offer(): void {
+    const replica = this.#replica
     const { groupId, ended } = replica.status
-    // An application can disconnect after the replica was closed. If the group runs another version, that
-    // sets the labels.
-    if (ended !== null || (replica.hasQuorum && !replica.hasState)) return
-    // A node that has no state yet may be about to receive a restored one.
-    const isResumed = groupId !== null && replica.hasState && groupId === replica.state.groupId
-    replica.setLabels(isResumed ? labels : [])
+
+    // The labels can still change after the replica was closed, when an application disconnects.
+    if (ended !== null) return
+
+    // If the group is running another version of the machine, that version sets the labels.
+    if (replica.hasQuorum && !replica.hasState) return
+
+    // A node without state offers nothing yet, because it may be about to receive a restored state.
+    const mayRunJobs = groupId !== null && replica.hasState && groupId === replica.state.groupId
+    replica.setLabels(mayRunJobs ? this.#labels : [])
   }
-  const announce = (): void => {
-    offer()
-    // The command fails if the replica is closed or cut off. It is sent again at the event `current`.
-    replica.submit.announce({ labels, host: hostname(), groupId: replica.status.groupId }).catch(() => {})
-  }
-  replica.on('current', announce)
-  replica.on('warning', ({ notice }) => notice === 'archived' && offer())
-  replica.subscribe(({ groupId }) => groupId, offer)
-  return (given) => {
-    labels = given
-    announce()
+
+  #announce(): void {
+    const input = { labels: this.#labels, host: hostname(), groupId: this.#replica.status.groupId }
+
+    // This fails if the replica is closed or cut off. It is sent again on the next `current` event.
+    this.#replica.submit.announce(input).catch(() => {})
   }
 }

@@ -1,41 +1,52 @@
-// The locks of runs. An attempt takes a place of its node, so it never waits for its lock. If the lock is
-// busy, the attempt ends, and the effect `awaitLock` joins the queue of the lock. When its turn has come, the
-// node keeps the lock until the attempt is back. So other clients of a lock cannot starve a run.
+// Acquires the locks that runs need. An attempt occupies one of its node's slots, so it never waits for a
+// lock. If the lock is busy, the attempt returns, and the `awaitLock` effect joins the lock's queue instead.
+// Once that effect has the lock, the node reserves it until the attempt comes back, so that the lock's other
+// clients cannot starve the run.
 
 import { Rejection } from '@quorate/core'
 import type { HeldLock, HoldLock } from '@quorate/locks'
 import type { AttemptInput } from '../machine/state.ts'
 
-/**
- * How long a node keeps a lock for an attempt. The attempt may have been stopped, or may have gone to another
- * node.
- */
-const keepMs = 3_000
+/** Reservations expire, because the attempt may have been stopped or assigned to another node. */
+const reservationTtlMs = 3_000
 
-const noLocks: HoldLock = async (lock) => {
+/** A lock that this node is holding for an attempt that has not arrived yet. */
+interface Reservation {
+  readonly lock: HeldLock
+  readonly expiryTimer: NodeJS.Timeout
+}
+
+const rejectWithoutLockService: HoldLock = async (lock) => {
   throw new Rejection('no-locks', `This process has no lock service, so it cannot hold the lock '${lock}'`)
 }
 
 export class RunLocks {
   readonly #holdLock: HoldLock
-  readonly #kept = new Map<string, { readonly lock: HeldLock; readonly timer: NodeJS.Timeout }>()
+  readonly #reservations = new Map<string, Reservation>()
 
-  constructor(holdLock: HoldLock = noLocks) {
+  constructor(holdLock: HoldLock = rejectWithoutLockService) {
     this.#holdLock = holdLock
   }
 
-  /** Number of locks that are kept for attempts. */
-  get keptCount(): number {
-    return this.#kept.size
+  get reservationCount(): number {
+    return this.#reservations.size
   }
 
-  /** Returns the lock of an attempt, or `null` if it is busy. @throws as `HoldLock` */
-  async take(input: AttemptInput, signal: AbortSignal): Promise<HeldLock | null> {
-    const kept = this.#takeKept(input)
-    if (kept?.signal.aborted === false) return kept
-    kept?.release()
+  /**
+   * Acquires an attempt's lock without waiting, or returns `null` if it is busy.
+   *
+   * @throws any other error from `HoldLock`
+   */
+  async tryAcquire(input: AttemptInput, signal: AbortSignal): Promise<HeldLock | null> {
+    const reservedLock = this.#removeReservation(input)
+    if (reservedLock !== undefined) {
+      const isStillHeld = !reservedLock.signal.aborted
+      if (isStillHeld) return reservedLock
+      reservedLock.release()
+    }
+
     try {
-      return await this.#hold(input, signal, false)
+      return await this.#acquire(input, { signal, wait: false })
     } catch (error) {
       if (error instanceof Rejection && error.code === 'busy') return null
       throw error
@@ -43,41 +54,57 @@ export class RunLocks {
   }
 
   /**
-   * Waits for the lock of an attempt. Keeps it if this node has a place for the attempt then, and returns
-   * whether it does so.
+   * Waits for an attempt's lock and reserves it. If the node has no free slot by then, releases the lock and
+   * returns false.
    *
-   * @throws as `HoldLock`
+   * @throws any error from `HoldLock`
    */
-  async awaitTurn(input: AttemptInput, signal: AbortSignal, hasPlace: () => boolean): Promise<boolean> {
-    const lock = await this.#hold(input, signal, true)
-    if (!hasPlace()) {
+  async reserve(input: AttemptInput, signal: AbortSignal, hasFreeSlot: () => boolean): Promise<boolean> {
+    const lock = await this.#acquire(input, { signal, wait: true })
+    if (!hasFreeSlot()) {
       lock.release()
       return false
     }
-    this.#takeKept(input)?.release()
-    this.#kept.set(keyOf(input), { lock, timer: setTimeout(() => this.#takeKept(input)?.release(), keepMs) })
+
+    this.#cancelReservation(input)
+
+    const expiryTimer = setTimeout(() => this.#cancelReservation(input), reservationTtlMs)
+    this.#reservations.set(reservationKey(input), { lock, expiryTimer })
     return true
   }
 
-  /** Releases the locks that are kept for attempts, because this node gets no more attempts. */
-  releaseKept(): void {
-    for (const { lock, timer } of this.#kept.values()) {
-      clearTimeout(timer)
+  /** Releases all reserved locks. Call this when the node stops receiving attempts. */
+  cancelAllReservations(): void {
+    for (const { lock, expiryTimer } of this.#reservations.values()) {
+      clearTimeout(expiryTimer)
       lock.release()
     }
-    this.#kept.clear()
+    this.#reservations.clear()
   }
 
-  #hold({ run, job, spec }: AttemptInput, signal: AbortSignal, wait: boolean): Promise<HeldLock> {
-    return this.#holdLock(spec.lock as string, `run ${run} of ${job}`, { signal, wait })
+  #acquire(
+    { run, job, spec }: AttemptInput,
+    options: { signal: AbortSignal; wait: boolean },
+  ): Promise<HeldLock> {
+    return this.#holdLock(spec.lock as string, `run ${run} of ${job}`, options)
   }
 
-  #takeKept(input: AttemptInput): HeldLock | undefined {
-    const kept = this.#kept.get(keyOf(input))
-    this.#kept.delete(keyOf(input))
-    clearTimeout(kept?.timer)
-    return kept?.lock
+  #cancelReservation(input: AttemptInput): void {
+    this.#removeReservation(input)?.release()
+  }
+
+  /** Removes an attempt's reservation, if any, and returns its lock, which the caller must release. */
+  #removeReservation(input: AttemptInput): HeldLock | undefined {
+    const key = reservationKey(input)
+    const reservation = this.#reservations.get(key)
+    if (reservation === undefined) return undefined
+
+    this.#reservations.delete(key)
+    clearTimeout(reservation.expiryTimer)
+    return reservation.lock
   }
 }
 
-const keyOf = ({ run, spec }: AttemptInput): string => `${run} ${spec.lock}`
+function reservationKey({ run, spec }: AttemptInput): string {
+  return `${run} ${spec.lock}`
+}

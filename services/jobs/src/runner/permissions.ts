@@ -1,10 +1,11 @@
-// Decides which jobs this node may run. Every user whom Corosync admits can write jobs to the log. So this
-// node runs a job only if its own options permit the job.
+// Decides which jobs this node may run. Any user that Corosync admits can write jobs to the log, so the node
+// trusts only its own options. It advertises what they permit as labels, and checks each job again on
+// arrival.
 
 import type { JobSpec } from '@quorate/client'
 import { z } from 'zod'
 import { jobFields } from '../machine/job-spec.ts'
-import { label, labelsOf } from '../machine/nodes.ts'
+import { label, requiredLabels } from '../machine/nodes.ts'
 
 export const jobKinds = ['command', 'request', 'handler'] as const
 export type JobKind = (typeof jobKinds)[number]
@@ -15,8 +16,10 @@ export interface PermissionOptions {
    * Default: commands run as the user of this process.
    */
   readonly privileged?: string | undefined
+
   /** Kinds of jobs that this node runs. Default: all, except for commands if they would run as root. */
   readonly kinds?: readonly JobKind[] | undefined
+
   /** Tags of this node, which jobs can require. Default: none. */
   readonly tags?: readonly string[] | undefined
 }
@@ -24,64 +27,80 @@ export interface PermissionOptions {
 export class Permissions {
   readonly permitsHandlers: boolean
   readonly permitsCommands: boolean
+
   readonly #nodeid: number
-  /** Labels that never change. */
-  readonly #labels: readonly string[]
+  readonly #fixedLabels: readonly string[]
+
+  /** Tags that can come and go at run time, in addition to those from the options. */
   #liveTags: readonly string[] = []
-  /** Labels of all tags that have ever been live. */
-  readonly #formerLabels = new Set<string>()
+
+  /** The labels for all live tags that this node has ever had. */
+  readonly #seenTagLabels = new Set<string>()
 
   constructor(nodeid: number, { privileged, kinds, tags = [] }: PermissionOptions) {
-    const wouldBeRoot = privileged === undefined && process.getuid?.() === 0
     this.#nodeid = nodeid
-    this.permitsCommands = kinds?.includes('command') ?? !wouldBeRoot
-    this.permitsHandlers = kinds?.includes('handler') ?? true
-    this.#labels = [
-      label.node(nodeid),
-      ...((kinds?.includes('request') ?? true) ? [label.request] : []),
-      ...tags.map(label.tag),
-    ]
+
+    const wouldRunAsRoot = privileged === undefined && process.getuid?.() === 0
+    const defaultKinds: readonly JobKind[] = wouldRunAsRoot ? ['request', 'handler'] : jobKinds
+    const permittedKinds = kinds ?? defaultKinds
+    this.permitsCommands = permittedKinds.includes('command')
+    this.permitsHandlers = permittedKinds.includes('handler')
+
+    const labels = [label.node(nodeid)]
+    if (permittedKinds.includes('request')) labels.push(label.request)
+    labels.push(...tags.map(label.tag))
+    this.#fixedLabels = labels
   }
 
   /**
-   * Returns the labels of this node while its launcher has these users. The runner adds one for each handler.
+   * Returns this node's labels, except those for handlers, which the runner adds.
+   *
+   * @param users the users that the launcher can currently run commands as
    */
   labels(users: readonly string[]): readonly string[] {
-    const runsCommands = this.permitsCommands && users.length > 0
-    const commands = runsCommands ? [label.command, ...users.map(label.user)] : []
-    return [...this.#labels, ...commands, ...this.#liveTags.map(label.tag)]
+    const labels = [...this.#fixedLabels]
+    if (this.permitsCommands && users.length > 0) labels.push(label.command, ...users.map(label.user))
+    labels.push(...this.#liveTags.map(label.tag))
+    return labels
   }
 
-  /** Replaces the tags that this node has besides those of its options. */
   setLiveTags(tags: readonly string[]): void {
     this.#liveTags = tags
-    for (const tag of tags) this.#formerLabels.add(label.tag(tag))
+    for (const tag of tags) this.#seenTagLabels.add(label.tag(tag))
   }
 
-  /** Returns whether this node has the tag at present, or the job needs none. */
+  /** Returns whether this node currently has the job's tag. Always true for a job without one. */
   hasTag({ tag }: JobSpec): boolean {
     return tag === undefined || this.labels([]).includes(label.tag(tag))
   }
 
   /**
-   * Checks a job from the log. Its user is checked later, by the launcher, and a tag that comes and goes by
-   * `hasTag`.
+   * Validates a spec from the log, checks that this node permits it, and returns it in parsed form.
    *
-   * @param target the only node that may run it, or `null`
-   * @throws {Error} it is not valid, or this node does not permit it
+   * @param target the only node that may run the job, or `null`
+   * @throws {Error} if the spec is invalid or not permitted
    */
-  check(given: unknown, target: number | null): JobSpec {
+  check(untrustedSpec: unknown, target: number | null): JobSpec {
     // Unlike `jobSpec`, `jobFields` accepts contradictory fields, which do no harm here. It also accepts a
-    // cron expression without a future time, because such a job can still run by hand.
-    const { data: spec, error } = jobFields.safeParse(given)
+    // cron expression without a future time, because such a job can still be started manually.
+    const { data: spec, error } = jobFields.safeParse(untrustedSpec)
     if (spec === undefined) throw new Error(`The job is not valid: ${z.prettifyError(error)}`)
-    const labels = [...this.labels([spec.user ?? '']), ...this.#formerLabels]
-    const isPermitted = (needed: string): boolean =>
-      labels.includes(needed) || (this.permitsHandlers && needed === label.handler(`${spec.handler}`))
-    const rejected = labelsOf(spec, target).filter((needed) => !isPermitted(needed))
-    if (rejected.length === 0) return spec
-    throw new Error(
-      `The configuration of node ${this.#nodeid} does not permit this job: ${rejected.join(', ')}`,
-    )
+
+    const permitted = this.#permittedLabels(spec)
+    const denied = requiredLabels(spec, target).filter((required) => !permitted.includes(required))
+    if (denied.length > 0) {
+      throw new Error(
+        `The configuration of node ${this.#nodeid} does not permit this job: ${denied.join(', ')}`,
+      )
+    }
+
+    return spec
+  }
+
+  #permittedLabels(spec: JobSpec): string[] {
+    // Any user and any former live tag pass here, because the launcher and `hasTag` check them later.
+    const labels = [...this.labels([spec.user ?? '']), ...this.#seenTagLabels]
+    if (this.permitsHandlers && spec.handler !== undefined) labels.push(label.handler(spec.handler))
+    return labels
   }
 }

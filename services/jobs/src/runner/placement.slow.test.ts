@@ -14,6 +14,7 @@ const nodes = [1, 2, 3]
 class Group {
   /** For each node, the function that replaces its tags. */
   readonly setTags: ((tags: readonly string[]) => void)[] = []
+
   readonly #replicas: JobsReplica[] = []
 
   get #replica(): JobsReplica {

@@ -1,128 +1,148 @@
-// Reports the beginnings of attempts, and their output, to the group. While one report is in flight, the
-// parts of the next one are collected. So a node that starts or performs many attempts does not fill the log
-// with reports.
+// Tells the group when attempts start and what they print. Reports are batched, so that a busy node does not
+// flood the log: while one report is in flight, new items accumulate for the next.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Output, OutputPart } from '@quorate/client/internal/shared'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
+import type { StartedAttempt } from '../machine/attempts.ts'
 import type { JobsReplica, ReportInput } from '../machine/machine.ts'
 import { AttemptOutput } from './output.ts'
 
-/** Time between two reports of output, in milliseconds. */
-const outputEveryMs = 500
-/**
- * Maximum number of characters of output in one report. So a node reports about 32,000 characters a second at
- * most.
- */
-const outputMax = 16 * 1024
-/** Longest wait for the response to the last report of an attempt that has ended, in milliseconds. */
-const lastResponseMsMax = 1_000
-/** Time before a report is repeated after a temporary error, in milliseconds. */
-const repeatAfterMs = 500
+/** Minimum time between two output reports. */
+const outputIntervalMs = 500
 
-/** Errors after which a repeated report can succeed. */
-const temporary: readonly QuorateErrorCode[] = ['SessionExpired', 'Overloaded']
+/** Maximum number of characters of output per report, which limits a node to about 32,000 per second. */
+const outputPerReportMax = 16 * 1024
 
-type StartedAttempt = ReportInput['begun'][number]
+/** Maximum time that a finished attempt waits for an output report that is still in flight. */
+const closeTimeoutMs = 1_000
+
+const retryDelayMs = 500
+
+/** After any other error, such as that of a closed replica, a retry would fail as well. */
+const retryableCodes: readonly QuorateErrorCode[] = ['SessionExpired', 'Overloaded']
+
 type AttemptId = Pick<StartedAttempt, 'run' | 'token'>
 
-/** Sends reports one after the other. Several calls of `next` can wait for the same report. */
-class ReportQueue<Result> {
-  readonly #report: () => Promise<Result>
-  readonly #everyMs: number
-  #next: Promise<Result> | null = null
-  /** Fulfilled when the last report has its response. */
-  responded: Promise<unknown> = Promise.resolve()
-  /** Fulfilled when the next report may be sent. */
-  #free: Promise<unknown> = Promise.resolve()
+/** Sends one report at a time, at least `intervalMs` apart. All requests in between share the next report. */
+class ReportScheduler<Result> {
+  /** The response to the most recently sent report. */
+  lastResponse: Promise<unknown> = Promise.resolve()
 
-  constructor(report: () => Promise<Result>, everyMs: number) {
-    this.#report = report
-    this.#everyMs = everyMs
+  readonly #send: () => Promise<Result>
+  readonly #intervalMs: number
+
+  /** The response to the report that was requested but not sent yet; `null` if there is no such report. */
+  #nextResponse: Promise<Result> | null = null
+
+  #readyToSend: Promise<unknown> = Promise.resolve()
+
+  constructor(send: () => Promise<Result>, intervalMs: number) {
+    this.#send = send
+    this.#intervalMs = intervalMs
   }
 
-  /** Returns the response to the next report. */
-  next(): Promise<Result> {
-    this.#next ??= this.#free.then(() => {
-      this.#next = null
-      const responded = this.#report()
-      this.responded = responded
-      this.#free = Promise.all([responded, sleep(this.#everyMs)])
-      return responded
-    })
-    return this.#next
+  /** Schedules a report unless one is already scheduled, and returns its response. */
+  request(): Promise<Result> {
+    this.#nextResponse ??= this.#readyToSend.then(() => this.#sendNow())
+    return this.#nextResponse
+  }
+
+  #sendNow(): Promise<Result> {
+    this.#nextResponse = null
+
+    const response = this.#send()
+    this.lastResponse = response
+    this.#readyToSend = Promise.all([response, sleep(this.#intervalMs)])
+    return response
   }
 }
 
+/** Sends a node's reports. Starts and output are scheduled separately, and only output is rate-limited. */
 export class Reports {
   readonly #replica: JobsReplica
-  #begun: StartedAttempt[] = []
-  readonly #startReports = new ReportQueue(() => this.#reportBegun(), 0)
-  readonly #outputs = new Map<Output, AttemptId>()
-  readonly #outputReports = new ReportQueue(() => this.#reportOutput(), outputEveryMs)
+
+  #unreportedStarts: StartedAttempt[] = []
+  readonly #startReports = new ReportScheduler(() => this.#sendStarts(), 0)
+
+  readonly #openOutputs = new Map<Output, AttemptId>()
+  readonly #outputReports = new ReportScheduler(() => this.#sendOutput(), outputIntervalMs)
 
   constructor(replica: JobsReplica) {
     this.#replica = replica
   }
 
-  /** @throws {Error} the attempt must not start */
-  async begin(begun: StartedAttempt): Promise<void> {
-    this.#begun.push(begun)
-    if (!(await this.#startReports.next()).includes(begun.run)) {
-      throw new Error('The run was stopped before it started')
-    }
-  }
+  /**
+   * Reports that an attempt is about to start, and waits for the group's consent.
+   *
+   * @throws {Error} if the attempt must not start
+   */
+  async reportStart(attempt: StartedAttempt): Promise<void> {
+    this.#unreportedStarts.push(attempt)
 
-  /** Returns the output of an attempt. Everything that is written to it is reported. */
-  open(attempt: AttemptId): AttemptOutput {
-    const output = new AttemptOutput(() => void this.#outputReports.next())
-    this.#outputs.set(output, attempt)
-    return output
+    const acceptedRuns = await this.#startReports.request()
+    if (!acceptedRuns.includes(attempt.run)) throw new Error('The run was stopped before it started')
   }
 
   /**
-   * Stops reporting an output, and returns the part that was not reported. First waits for the response to
-   * the last report, so that the output is complete when the run ends. Waits only briefly: in an outage, the
-   * attempt would otherwise lose its lease, and count as lost.
+   * Creates an attempt's output. Everything written to it is reported, until `close` or `flush` detaches it.
    */
+  open(attempt: AttemptId): AttemptOutput {
+    const output = new AttemptOutput(() => void this.#outputReports.request())
+    this.#openOutputs.set(output, attempt)
+    return output
+  }
+
+  /** Stops reporting an output, and returns the part that has not been reported. */
   async close(output: Output): Promise<OutputPart> {
-    this.#outputs.delete(output)
-    await Promise.race([this.#outputReports.responded, sleep(lastResponseMsMax, null, { ref: false })])
+    this.#openOutputs.delete(output)
+
+    // Wait for a report that is in flight, so that the output is complete when the run ends. The wait must be
+    // brief, or an outage would cost the attempt its lease and make it count as lost.
+    await Promise.race([this.#outputReports.lastResponse, sleep(closeTimeoutMs, null, { ref: false })])
     return output.take(Number.POSITIVE_INFINITY)
   }
 
-  /** Reports the whole output, and then stops reporting it. */
+  /** Reports all that is left of an output, and then stops reporting it. */
   async flush(output: Output): Promise<void> {
-    while (output.length > 0) await this.#outputReports.next()
-    this.#outputs.delete(output)
+    while (output.length > 0) await this.#outputReports.request()
+    this.#openOutputs.delete(output)
   }
 
-  #reportBegun(): Promise<readonly number[]> {
-    const begun = this.#begun
-    this.#begun = []
-    return this.#untilResponse({ begun, output: [] })
+  #sendStarts(): Promise<readonly number[]> {
+    const begun = this.#unreportedStarts
+    this.#unreportedStarts = []
+    return this.#submit({ begun, output: [] })
   }
 
-  async #reportOutput(): Promise<unknown> {
-    const waiting = [...this.#outputs].filter(([output]) => output.length > 0)
-    // An output may have been closed since it asked for this report.
-    if (waiting.length === 0) return
-    const share = Math.ceil(outputMax / waiting.length)
-    const output = waiting.map(([output, attempt]) => ({ ...attempt, ...output.take(share) }))
-    return this.#untilResponse({ begun: [], output }).finally(() => {
-      if ([...this.#outputs.keys()].some(({ length }) => length > 0)) void this.#outputReports.next()
+  async #sendOutput(): Promise<unknown> {
+    // There may be nothing to send if an output was closed after it requested this report.
+    const pending = [...this.#openOutputs].filter(([output]) => output.length > 0)
+    if (pending.length === 0) return
+
+    const lengthPerOutput = Math.ceil(outputPerReportMax / pending.length)
+    const parts = pending.map(([output, attempt]) => ({ ...attempt, ...output.take(lengthPerOutput) }))
+
+    return this.#submit({ begun: [], output: parts }).finally(() => {
+      const hasMore = [...this.#openOutputs.keys()].some((output) => output.length > 0)
+      if (hasMore) void this.#outputReports.request()
     })
   }
 
-  /** Repeats a report after temporary errors. It is better to have some output twice than not at all. */
-  async #untilResponse(report: ReportInput): Promise<readonly number[]> {
+  /**
+   * Submits a report and returns the ids of the runs that may start, or none after a permanent error.
+   * Temporary errors are retried, because duplicate output is better than missing output.
+   */
+  async #submit(report: ReportInput): Promise<readonly number[]> {
     for (;;) {
       try {
-        return (await this.#replica.submit.report(report)).begun
+        const { begun } = await this.#replica.submit.report(report)
+        return begun
       } catch (error) {
-        // After any other error, a repeated report would fail, too. For example, the replica may have ended.
-        if (!(error instanceof QuorateError && temporary.includes(error.code))) return []
-        await sleep(repeatAfterMs)
+        const isRetryable = error instanceof QuorateError && retryableCodes.includes(error.code)
+        if (!isRetryable) return []
+
+        await sleep(retryDelayMs)
       }
     }
   }

@@ -1,8 +1,8 @@
-// Sends the HTTP request of a job. `fetch` is unsuitable, because it gives up after five minutes without a
+// Sends a job's HTTP request. We use `node:http` because `fetch` gives up after five minutes without a
 // response.
 
 import { once } from 'node:events'
-import http, { type ClientRequest, type IncomingMessage } from 'node:http'
+import http, { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import https from 'node:https'
 import type { JobRequest } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
@@ -14,79 +14,108 @@ import type { RunAttempt } from './attempt.ts'
 import { readSecret, readSecrets } from './secrets.ts'
 
 /**
- * Sends the request of an attempt. The attempt succeeds if the response has a status from 200 to 299, and is
- * complete: many servers send the status first, and stop their work if the client hangs up.
+ * Sends an attempt's request, and writes the response body to its output. Success requires both a 2xx status
+ * and a complete body, because many servers send the status first and abandon their work if the client hangs
+ * up.
  */
 export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Promise<AttemptResult> {
-  const { run, token, lease, output } = attempt
-  const given = attempt.spec.request as JobRequest
-  const { method = 'POST', body } = given
-  const url = given.url ?? (await readUrl(`${given.urlFile}`, attempt, launcher))
-  const headers = { ...given.headers, ...(await readSecrets(given.headerFiles, attempt, launcher)) }
-  const sent = body ?? (['GET', 'DELETE'].includes(method) ? undefined : JSON.stringify(bodyOf(attempt)))
-  const isChunked = Object.keys(headers).some((name) => name.toLowerCase() === 'transfer-encoding')
-  const isSecure = new URL(url).protocol === 'https:'
-  const request = (isSecure ? https : http).request(url, {
-    method,
-    ...(isSecure && { secureContext: systemTrust() }),
-    headers: {
-      'user-agent': 'quorate',
-      ...(sent !== undefined && { 'content-type': 'application/json' }),
-      ...headers,
-      // With GET and DELETE, Node.js does not add the length itself, and servers would ignore the body.
-      ...(sent !== undefined && !isChunked && { 'content-length': Buffer.byteLength(sent) }),
-      'quorate-run': `${run}`,
-      'quorate-run-token': `${token}`,
-    },
-    // Opens a new connection, because the server may just be closing an older one.
-    agent: false,
-    signal: lease.signal,
-  })
-  // Without a listener, an error would end the process. Errors are thrown by `once`, or by the loop below.
+  const spec = attempt.spec.request as JobRequest
+  const url = spec.url ?? (await readSecretUrl(`${spec.urlFile}`, attempt, launcher))
+  const secretHeaders = await readSecrets(spec.headerFiles, attempt, launcher)
+
+  const method = spec.method ?? 'POST'
+  const body = spec.body ?? createDefaultBody(attempt, method)
+  const headers = createHeaders(attempt, { ...spec.headers, ...secretHeaders }, body)
+
+  // `agent: false` forces a new connection, because the server may be about to close a pooled one.
+  const request = openRequest(url, { method, headers, agent: false, signal: attempt.lease.signal })
+
+  // Without a listener, an error would crash the process. It still surfaces through `once` or the loop below.
   request.on('error', () => {})
-  request.end(sent)
-  const [response]: IncomingMessage[] = await Promise.race([once(request, 'response'), closed(request)])
-  const { statusCode = 0, headers: received } = response as IncomingMessage
+  request.end(body)
+
+  const [response] = (await Promise.race([once(request, 'response'), throwOnClose(request)])) as [
+    IncomingMessage,
+  ]
+  const { statusCode = 0 } = response
   try {
-    for await (const data of response as IncomingMessage) output.write(data)
+    for await (const data of response) attempt.output.write(data)
   } catch (error) {
     throw new Error(`The response with the status ${statusCode} broke off: ${reasonOf(error as Error)}`)
   }
-  const ok = statusCode >= 200 && statusCode < 300
-  const target = statusCode >= 300 && statusCode < 400 ? received.location : undefined
-  const redirect = describeRedirect(target, url, given.url === undefined)
-  return { ok, exitCode: null, message: ok ? '' : `The response has the status ${statusCode}${redirect}` }
+
+  if (statusCode >= 200 && statusCode < 300) return { ok: true, exitCode: null, message: '' }
+  return { ok: false, exitCode: null, message: describeFailure(response, url, spec) }
 }
 
-/**
- * @param isSecret true if the URL is from a file. The target may repeat its path, so only its origin is shown
- */
-function describeRedirect(location: string | undefined, url: string, isSecret: boolean): string {
-  if (location === undefined || !URL.canParse(location, url)) return ''
-  const { origin, pathname, search } = new URL(location, url)
-  return `, and redirects to ${origin}${isSecret ? '/…' : pathname + search}. Jobs follow no redirects, so change the URL`
-}
+async function readSecretUrl(path: string, attempt: RunAttempt, launcher: Launcher): Promise<string> {
+  const contents = await readSecret(path, attempt, launcher)
 
-async function readUrl(path: string, attempt: RunAttempt, launcher: Launcher): Promise<string> {
-  const { data: url } = httpUrl.safeParse(await readSecret(path, attempt, launcher))
+  const { data: url } = httpUrl.safeParse(contents)
   if (url === undefined) {
     throw new Error(`The file ${path} must contain a URL that starts with http:// or https://`)
   }
   return url
 }
 
+/** Describes the attempt as JSON, if the method takes a body. Chat services display the `text` field. */
+function createDefaultBody(runAttempt: RunAttempt, method: string): string | undefined {
+  if (method === 'GET' || method === 'DELETE') return undefined
+
+  const { job, run, dueMs, attempt, token, lockToken, cause } = runAttempt
+  const due = new Date(dueMs).toISOString()
+  const text = cause.type === 'job' ? cause.text : `The job ${job} is due`
+  return JSON.stringify({ text, job, run, due, attempt, token, lockToken, cause })
+}
+
+function createHeaders(
+  { run, token }: RunAttempt,
+  jobHeaders: Readonly<Record<string, string>>,
+  body: string | undefined,
+): OutgoingHttpHeaders {
+  const defaults: OutgoingHttpHeaders = { 'user-agent': 'quorate' }
+  if (body !== undefined) defaults['content-type'] = 'application/json'
+
+  const headers: OutgoingHttpHeaders = { ...defaults, ...jobHeaders }
+
+  // Node.js does not add the length for GET and DELETE, and without it servers would ignore the body.
+  const isChunked = Object.keys(jobHeaders).some((name) => name.toLowerCase() === 'transfer-encoding')
+  if (body !== undefined && !isChunked) headers['content-length'] = Buffer.byteLength(body)
+
+  headers['quorate-run'] = `${run}`
+  headers['quorate-run-token'] = `${token}`
+  return headers
+}
+
+function openRequest(url: string, options: http.RequestOptions): ClientRequest {
+  if (new URL(url).protocol !== 'https:') return http.request(url, options)
+
+  const tlsOptions = { ...options, secureContext: systemTrust() }
+  return https.request(url, tlsOptions)
+}
+
 /**
- * Throws when the connection is closed. If the server responds with a protocol upgrade, `close` is the only
- * event.
+ * Rejects when the connection closes, which is the only event if the server responds with a protocol upgrade.
  */
-async function closed(request: ClientRequest): Promise<never> {
+async function throwOnClose(request: ClientRequest): Promise<never> {
   await once(request, 'close')
   throw new Error('The server sent no valid response')
 }
 
-/** Returns the default body of a request, which describes the attempt. Chat services show `text`. */
-function bodyOf({ job, run, dueMs, attempt, token, lockToken, cause }: RunAttempt): object {
-  const due = new Date(dueMs).toISOString()
-  const text = cause.type === 'job' ? cause.text : `The job ${job} is due`
-  return { text, job, run, due, attempt, token, lockToken, cause }
+function describeFailure(
+  { statusCode = 0, headers }: IncomingMessage,
+  url: string,
+  spec: JobRequest,
+): string {
+  const message = `The response has the status ${statusCode}`
+
+  const { location } = headers
+  const isRedirect = statusCode >= 300 && statusCode < 400
+  if (!isRedirect || location === undefined || !URL.canParse(location, url)) return message
+
+  // The target may repeat the path of a secret URL, in which case only its origin is safe to show.
+  const { origin, pathname, search } = new URL(location, url)
+  const isUrlSecret = spec.url === undefined
+  const path = isUrlSecret ? '/…' : pathname + search
+  return `${message}, and redirects to ${origin}${path}. Jobs follow no redirects, so change the URL`
 }

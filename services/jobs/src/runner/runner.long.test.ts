@@ -25,8 +25,10 @@ import { runJobs } from './runner.ts'
 interface Context {
   replica: JobsReplica
   applications: Applications
+
   /** Locks that jobs hold or wait for. Abort one to take the lock away. */
   locks: Map<string, AbortController>
+
   /** Fulfilled when jobs can get their locks. */
   lockFreed: Promise<void>
 }
@@ -526,11 +528,7 @@ test('a run is replaced only after the lease of its silent application has ended
 })
 
 test('an application keeps its run if the group is slow to confirm the start', async () => {
-  const applications = new Applications(
-    true,
-    () => 1,
-    () => {},
-  )
+  const applications = new Applications({ arePermitted: true, handlersMax: () => 1, onHandlersChange() {} })
   applications.connect(ann, ['mail'], { run: () => {}, stop: () => {}, reconnect: () => {} })
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 2n ** 63n }
   // Longer than the lease of an application.

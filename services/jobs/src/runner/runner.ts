@@ -1,4 +1,6 @@
-// Performs the attempts that the group assigns to this node.
+// Performs the attempts that the group assigns to this node, each in one of a fixed number of slots. The
+// runner checks that the job is permitted, acquires its lock, reports the start, and then runs its command,
+// request or handler under a lease that ends if the attempt is stopped, times out or loses the lock.
 
 import { parseDuration, reasonOf } from '@quorate/client/base'
 import { type EffectAttempt, Rejection } from '@quorate/core'
@@ -9,10 +11,10 @@ import type { JobsReplica } from '../machine/machine.ts'
 import { label, labelsMax } from '../machine/nodes.ts'
 import type { AttemptInput, AttemptResult, LockTurn } from '../machine/state.ts'
 import { Applications } from './applications.ts'
-import { lost, type RunAttempt } from './attempt.ts'
+import { lostResult, type RunAttempt } from './attempt.ts'
 import { describeCause } from './cause.ts'
 import { runCommand } from './command.ts'
-import { labelSetter } from './labels.ts'
+import { LabelPublisher } from './labels.ts'
 import { RunLocks } from './locks.ts'
 import { type PermissionOptions, Permissions } from './permissions.ts'
 import { Reports } from './reports.ts'
@@ -27,20 +29,32 @@ export interface RunnerOptions extends PermissionOptions {
    * Default: 200.
    */
   readonly concurrency?: number | undefined
-  /** Gets the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
+
+  /** Acquires the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
   readonly holdLock?: HoldLock | undefined
-  /** Further tags of this node, which come and go. A run that has started continues without its tag. */
+
+  /** Additional tags that can come and go. A run that has already started continues if its tag disappears. */
   readonly liveTags?: LiveTags | undefined
+
   /** Returns the URL of the web page, for links in alerts. Default: alerts have no links. */
   readonly pageUrl?: (() => string | null) | undefined
+
   /** Receives problems that an operator must solve. Default: `process.emitWarning`. */
   readonly warn?: ((message: string) => void) | undefined
 }
 
+const defaultConcurrency = 200
+
+const defaultTimeout = '1d'
+
 /**
- * Maximum number of runs that wait for their locks through one node. Each needs a session of the lock
- * service, which by default permits 1,000 for each node. Further runs wait until they can join the queue of
- * their lock.
+ * Requests have a shorter default, because it is common for a server to accept a request and never respond.
+ */
+const defaultRequestTimeout = '5m'
+
+/**
+ * Maximum number of runs that queue for locks through one node. Further runs wait until they can join a
+ * queue. Each queued run needs a session of the lock service, which by default allows 1,000 per node.
  */
 const lockWaitsMax = 500
 
@@ -49,107 +63,106 @@ const lockWaitsMax = 500
  */
 export function runJobs(replica: JobsReplica, options: RunnerOptions = {}): Applications {
   const runner = new Runner(replica, options)
-  replica.perform({ attempt: runner.attempt }, { concurrency: runner.places })
+
+  replica.perform({ attempt: runner.attempt }, { concurrency: runner.slots })
   replica.perform({ awaitLock: runner.awaitLock }, { concurrency: lockWaitsMax })
   return runner.applications
 }
 
 class Runner {
   readonly applications: Applications
-  readonly places: number
+  readonly slots: number
+
   readonly #nodeid: number
   readonly #permissions: Permissions
   readonly #launcher: Launcher
   readonly #reports: Reports
   readonly #locks: RunLocks
+  readonly #labelPublisher: LabelPublisher
   readonly #pageUrl: () => string | null
-  #attempts = 0
+
+  #handlers: readonly string[] = []
+  #usedSlots = 0
 
   constructor(replica: JobsReplica, options: RunnerOptions) {
-    this.places = options.concurrency ?? 200
+    this.slots = options.concurrency ?? defaultConcurrency
     this.#nodeid = replica.status.self.nodeid
     this.#permissions = new Permissions(this.#nodeid, options)
     this.#reports = new Reports(replica)
     this.#locks = new RunLocks(options.holdLock)
     this.#pageUrl = options.pageUrl ?? (() => null)
+    this.#labelPublisher = new LabelPublisher(replica)
+
+    // The labels change with the launcher's users, the applications' handlers and the live tags.
     const { permitsCommands, permitsHandlers } = this.#permissions
-    const setLabels = labelSetter(replica)
-    let handlers: readonly string[] = []
-    const ownLabels = (): readonly string[] => this.#permissions.labels(this.#launcher.users)
-    // Handlers are cut off only if users were added after the handlers had taken all free labels.
-    const announce = (): void =>
-      setLabels([...ownLabels(), ...handlers.map(label.handler)].slice(0, labelsMax))
-    this.#launcher = permitsCommands ? openLauncher(options, announce) : ownLauncher
-    this.applications = new Applications(
-      permitsHandlers,
-      () => labelsMax - ownLabels().length,
-      (connected) => {
-        handlers = connected
-        announce()
-      },
-    )
-    options.liveTags?.((tags) => {
-      this.#permissions.setLiveTags(tags)
-      announce()
+    this.#launcher = permitsCommands ? openLauncher(options, () => this.#publishLabels()) : ownLauncher
+    this.applications = new Applications({
+      arePermitted: permitsHandlers,
+      handlersMax: () => labelsMax - this.#nodeLabels().length,
+      onHandlersChange: (handlers) => this.#setHandlers(handlers),
     })
-    announce()
-    const drainChanged = (): void => {
-      const isDraining = replica.status.drainingUntil !== null
-      // Otherwise, runs would wait for this node although their application could work through another one.
-      this.applications.setDraining(isDraining)
-      if (isDraining) this.#locks.releaseKept()
-    }
-    // The drain may be part of the stored state.
-    drainChanged()
-    replica.on('drain', drainChanged)
+    options.liveTags?.((tags) => this.#setLiveTags(tags))
+    this.#publishLabels()
+
+    // The node may already be draining, because a drain is part of the stored state.
+    this.#updateDraining(replica)
+    replica.on('drain', () => this.#updateDraining(replica))
   }
 
+  /** Performs the `awaitLock` effect. */
   readonly awaitLock = async (input: AttemptInput, { signal }: EffectAttempt): Promise<LockTurn> => {
     this.#permissions.check(input.spec, input.target)
-    const hasPlace = (): boolean => this.#attempts + this.#locks.keptCount < this.places
-    return { keptOn: (await this.#locks.awaitTurn(input, signal, hasPlace)) ? this.#nodeid : null }
+
+    const hasFreeSlot = (): boolean => this.#usedSlots + this.#locks.reservationCount < this.slots
+    const isReserved = await this.#locks.reserve(input, signal, hasFreeSlot)
+    return { keptOn: isReserved ? this.#nodeid : null }
   }
 
+  /** Performs the `attempt` effect. */
   readonly attempt = (input: AttemptInput, effect: EffectAttempt): Promise<AttemptResult> => {
-    this.#attempts += 1
-    return this.#attempt(input, effect).finally(() => {
-      this.#attempts -= 1
+    this.#usedSlots += 1
+    return this.#runAttempt(input, effect).finally(() => {
+      this.#usedSlots -= 1
     })
   }
 
-  async #attempt(input: AttemptInput, { token, signal, lease }: EffectAttempt): Promise<AttemptResult> {
+  async #runAttempt(input: AttemptInput, { token, signal, lease }: EffectAttempt): Promise<AttemptResult> {
     const { run, attempt, target } = input
     const spec = this.#permissions.check(input.spec, target)
+
     let lock: HeldLock | null = null
-    try {
-      if (spec.lock !== undefined) lock = await this.#locks.take(input, signal)
-    } catch (error) {
-      // Only a rejection fails the run. Any other error comes from an outage, after which the run can start
-      // again.
-      if (error instanceof Rejection) throw error
-      return lost((error as Error).message)
-    }
-    if (spec.lock !== undefined && lock === null) {
-      return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: this.#nodeid }
-    }
-    try {
-      // The group may have assigned the attempt just before the tag went away. Another node can still start
-      // it.
-      if (!this.#permissions.hasTag(spec)) {
-        return lost(`Node ${this.#nodeid} does not have the tag '${spec.tag}'`)
+    if (spec.lock !== undefined) {
+      try {
+        lock = await this.#locks.tryAcquire(input, signal)
+      } catch (error) {
+        // Only a rejection fails the run. Any other error means an outage, after which the run can start
+        // again.
+        if (error instanceof Rejection) throw error
+        return lostResult((error as Error).message)
       }
-      const begin = (): Promise<void> => orAborted(this.#reports.begin({ run, attempt, token }), signal)
-      // An attempt with a handler starts later: when the application asks for its first lease.
+      if (lock === null) return lockBusyResult(this.#nodeid)
+    }
+
+    try {
+      // The tag may have disappeared just after the attempt was assigned. Another node can still start it.
+      if (!this.#permissions.hasTag(spec)) {
+        return lostResult(`Node ${this.#nodeid} does not have the tag '${spec.tag}'`)
+      }
+
+      // For a handler, the start is reported later, when the application first renews its lease.
+      const begin = (): Promise<void> => abortable(this.#reports.reportStart({ run, attempt, token }), signal)
       if (spec.handler === undefined) await begin()
+
       const output = this.#reports.open({ run, token })
       const lockToken = lock?.token ?? null
       const cause = describeCause(input, this.#pageUrl())
-      const result = await this.#performInTime(
-        { ...input, spec, cause, token, lockToken, lease, lend: lease.lend, output, begin },
-        lock,
-      )
+      const context = { ...input, spec, cause, token, lockToken, lease, lend: lease.lend, output, begin }
+
+      const result = await this.#performWithTimeout(context, lock)
       output.end()
-      // Normally, the result includes the last output. But the group ignores the result of a stopped attempt.
+
+      // The remaining output normally travels with the result, but the group ignores a stopped attempt's
+      // result.
       if (signal.aborted) await this.#reports.flush(output)
       const { text, omitted } = await this.#reports.close(output)
       return { ...result, output: text, omitted }
@@ -158,23 +171,27 @@ class Runner {
     }
   }
 
-  /** Performs an attempt until its time is over, or its lock is lost. */
-  async #performInTime(attempt: RunAttempt, lock: HeldLock | null): Promise<AttemptResult> {
-    // Requests have a shorter default, because servers that accept a request and never respond are common.
-    const { request, timeout = request === undefined ? '1d' : '5m' } = attempt.spec
+  /** Performs an attempt, and aborts it if it times out or loses its lock. */
+  async #performWithTimeout(attempt: RunAttempt, lock: HeldLock | null): Promise<AttemptResult> {
+    const timeout = timeoutOf(attempt)
     using lease = new Lease({ within: lock === null ? [attempt.lease] : [attempt.lease, lock] })
-    const timedOut = new Error(`It took longer than its timeout of ${timeout}`)
-    const timer = setTimeout(() => lease.end(timedOut), parseDuration(timeout))
+    const timeoutError = new Error(`It took longer than its timeout of ${timeout}`)
+    const timer = setTimeout(() => lease.end(timeoutError), parseDuration(timeout))
+
     try {
-      const result = await this.#perform({ ...attempt, lease }).catch(failed)
-      // If no application has started the run, the attempt counts as lost, not as timed out. So the run can
-      // still start.
-      if (result.isLost === true || !lease.signal.aborted) return result
-      // The timeout counts only if it ended the lease. It may also expire later, while the command is ending.
-      const isTimeout = lease.signal.reason === timedOut
-      // If the lock was lost, the attempt counts as lost, even if the command ended with exit code 0, as many
-      // programs do after SIGTERM. If `attempt.lease` has ended, for example after a stop, the group ignores
-      // this result.
+      const result = await this.#perform({ ...attempt, lease }).catch(errorResult)
+      if (!lease.signal.aborted) return result
+
+      // An attempt that no application started counts as lost rather than timed out, so the run can still
+      // start.
+      if (result.isLost === true) return result
+
+      // The timeout counts only if it is what ended the lease, not if it fired while the command was exiting.
+      const isTimeout = lease.signal.reason === timeoutError
+
+      // An attempt that lost its lock counts as lost even with exit code 0, which many commands return after
+      // SIGTERM. If it was `attempt.lease` that ended, for example after a stop, the group ignores this
+      // result.
       return { ...result, ok: false, message: lease.signal.reason.message, isTimeout, isLost: !isTimeout }
     } finally {
       clearTimeout(timer)
@@ -182,17 +199,46 @@ class Runner {
   }
 
   async #perform(attempt: RunAttempt): Promise<AttemptResult> {
-    const { spec } = attempt
-    if (spec.command !== undefined) return runCommand(attempt, this.#launcher)
-    return spec.request === undefined
-      ? this.applications.perform(attempt)
-      : sendRequest(attempt, this.#launcher)
+    const { command, request } = attempt.spec
+    if (command !== undefined) return runCommand(attempt, this.#launcher)
+    if (request !== undefined) return sendRequest(attempt, this.#launcher)
+    return this.applications.perform(attempt)
+  }
+
+  #setHandlers(handlers: readonly string[]): void {
+    this.#handlers = handlers
+    this.#publishLabels()
+  }
+
+  #setLiveTags(tags: readonly string[]): void {
+    this.#permissions.setLiveTags(tags)
+    this.#publishLabels()
+  }
+
+  #nodeLabels(): readonly string[] {
+    return this.#permissions.labels(this.#launcher.users)
+  }
+
+  #publishLabels(): void {
+    const labels = [...this.#nodeLabels(), ...this.#handlers.map(label.handler)]
+
+    // This cuts off handlers only if the node gained labels after the handlers had used up all the free ones.
+    this.#labelPublisher.publish(labels.slice(0, labelsMax))
+  }
+
+  #updateDraining(replica: JobsReplica): void {
+    const isDraining = replica.status.drainingUntil !== null
+
+    // Applications must move, or runs would wait for this node although another node could serve them.
+    this.applications.setDraining(isDraining)
+    if (isDraining) this.#locks.cancelAllReservations()
   }
 }
 
 function openLauncher(options: RunnerOptions, onChange: () => void): Launcher {
   const { privileged, warn = (message) => process.emitWarning(message) } = options
   if (privileged === undefined) return ownLauncher
+
   const onOutage = (reason: string): void =>
     warn(
       `This node runs no commands until it reaches the privileged process: ${reason}. See "systemctl status 'quorate-privileged*'"`,
@@ -200,19 +246,24 @@ function openLauncher(options: RunnerOptions, onChange: () => void): Launcher {
   return new PrivilegedLauncher(privileged, { onChange, onOutage })
 }
 
-/** Returns the result after an error. */
-const failed = (error: Error): AttemptResult => ({
-  ok: false,
-  exitCode: null,
-  message: reasonOf(error),
-  isLost: error instanceof CommandLost,
-})
+function timeoutOf({ spec }: RunAttempt): string {
+  if (spec.timeout !== undefined) return spec.timeout
+  return spec.request === undefined ? defaultTimeout : defaultRequestTimeout
+}
 
-/** Waits for `done` until the signal fires. @throws the signal's reason, when it fires */
-function orAborted<T>(done: Promise<T>, signal: AbortSignal): Promise<T> {
+function lockBusyResult(nodeid: number): AttemptResult {
+  return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: nodeid }
+}
+
+function errorResult(error: Error): AttemptResult {
+  return { ok: false, exitCode: null, message: reasonOf(error), isLost: error instanceof CommandLost }
+}
+
+/** Settles like `promise`, or rejects with the signal's reason if the signal fires first. */
+function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   const aborted = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason))
     signal.throwIfAborted()
   })
-  return Promise.race([done, aborted])
+  return Promise.race([promise, aborted])
 }

@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { Jobs } from '../machine/stage.test-support.ts'
-import { isIn } from './job-info.ts'
+import { isInState } from './job-info.ts'
 
 test('a job that has failed on one node counts as failed until it has succeeded on every node', () => {
   const jobs = new Jobs()
   jobs.put('a', { nodes: 'every' })
-  const isFailed = (): boolean => isIn('failed', jobs.job('a'), jobs.stage as never)
+  const isFailed = (): boolean => isInState('failed', jobs.job('a'), jobs.stage as never)
   const [one, two, three] = jobs.run('a') as [number, number, number]
   jobs.fail(one)
   jobs.end(two)

@@ -1,5 +1,5 @@
-// How the last runs of a job went. A job with `nodes: every` has several runs for each due time. The worst of
-// them stands for all, so that a success on one node never hides a failure on another.
+// Summarizes a job's most recent runs. A job with `nodes: every` has one run per node for each due time, and
+// the worst of them represents them all, so that a success on one node never hides a failure on another.
 
 import type { JobInfo, RunStatus } from '@quorate/client'
 import type { Job, ReadonlyJobsState, Run } from '../machine/state.ts'
@@ -18,40 +18,59 @@ const worstFirst: readonly RunStatus[] = [
   'skipped',
 ]
 
-const findWorst = (runs: readonly Run[]): Run | undefined =>
-  runs.toSorted((a, b) => worstFirst.indexOf(a.status) - worstFirst.indexOf(b.status))[0]
-
+/** Returns a job's last run, and the status of its most recent runs, oldest first. */
 export function findLastRuns(state: ReadonlyJobsState, job: Job): Pick<JobInfo, 'last' | 'recent'> {
-  const limit = recentMax * (job.spec.nodes === 'every' ? Math.max(1, state.nodes.size) : 1)
-  const runs = [...state.runs.where('job', job.name, { reverse: true, limit })].map(([, run]) => run)
-  const recent = groupByStart(runs).flatMap((group) => findWorst(group) ?? [])
-  const shown = recent.slice(0, recentMax).map(({ id, status }) => ({ id, status }))
-  return { last: findLast(runs), recent: shown.reverse() }
+  const runsPerDueTime = job.spec.nodes === 'every' ? Math.max(1, state.nodes.size) : 1
+  const limit = recentMax * runsPerDueTime
+  const newestFirst = [...state.runs.where('job', job.name, { reverse: true, limit })].map(([, run]) => run)
+
+  const recent = groupSiblings(newestFirst)
+    .slice(0, recentMax)
+    .map(findWorst)
+    .map(({ id, status }) => ({ id, status }))
+    .reverse()
+
+  return { last: findLast(newestFirst), recent }
 }
 
 /**
- * A node that has skipped the last due time still counts, with its run before. A node that was absent does
- * not.
+ * Returns the worst of the nodes' latest runs. A node that skipped the last due time is represented by its
+ * previous run, whereas a node that was absent at that time is ignored.
  */
 function findLast(newestFirst: readonly Run[]): Run | null {
   const [newest] = newestFirst
   if (newest === undefined) return null
-  const due = newestFirst.filter(({ dueMs, untilMs }) => (untilMs ?? dueMs) >= newest.dueMs)
-  const lasts = [...new Set(due.map(({ target }) => target))].flatMap(
-    (target) => newestFirst.find((run) => run.target === target && run.status !== 'skipped') ?? [],
-  )
-  return findWorst(lasts) ?? newest
+
+  const runsOfLastDueTime = newestFirst.filter(({ dueMs, untilMs }) => (untilMs ?? dueMs) >= newest.dueMs)
+  const targets = new Set(runsOfLastDueTime.map(({ target }) => target))
+
+  const latestRuns = [...targets]
+    .map((target) => newestFirst.find((run) => run.target === target && run.status !== 'skipped'))
+    .filter((run) => run !== undefined)
+  return latestRuns.length > 0 ? findWorst(latestRuns) : newest
 }
 
-/** Groups the runs that were started together, one for each node. */
-function groupByStart(runs: readonly Run[]): Run[][] {
+/** Returns the first of the runs with the worst status. The list must not be empty. */
+function findWorst(runs: readonly Run[]): Run {
+  const rank = (run: Run): number => worstFirst.indexOf(run.status)
+  return runs.reduce((worst, run) => (rank(run) < rank(worst) ? run : worst))
+}
+
+/** Groups consecutive runs that were started together, one on each node. */
+function groupSiblings(runs: readonly Run[]): Run[][] {
   const groups: Run[][] = []
+
   for (const run of runs) {
     const group = groups.at(-1)
-    const isBeside = ({ dueMs, target }: Run): boolean =>
-      dueMs === run.dueMs && target !== null && run.target !== null && target !== run.target
-    if (group?.every(isBeside)) group.push(run)
-    else groups.push([run])
+    if (group?.every((member) => areSiblings(member, run))) {
+      group.push(run)
+    } else {
+      groups.push([run])
+    }
   }
   return groups
+}
+
+function areSiblings(a: Run, b: Run): boolean {
+  return a.dueMs === b.dueMs && a.target !== null && b.target !== null && a.target !== b.target
 }

@@ -1,78 +1,107 @@
-// The next times at which jobs are due. The replica knows the first few of each job, and later ones are
-// computed here.
+// Lists the upcoming due times of jobs. The replica's timers know the first few times of each job, and later
+// ones are computed on demand.
 
 import { isCron, nextCronTimes } from '@quorate/core'
 import type { JobsReplica } from '../machine/machine.ts'
 import { policyOf } from '../machine/policy.ts'
-import type { Job, ReadonlyJobsState } from '../machine/state.ts'
-import { dueTimer } from '../machine/state.ts'
-
-const searchedAtOnce = 10
-
-/** Yields the next times of a job, possibly without end. A paused job has none. */
-export function* timesOf(replica: JobsReplica, job: Job): Generator<number, undefined> {
-  if (job.isPaused) return
-  const { expiresMs } = policyOf(job.spec)
-  for (const timeMs of scheduled(replica, job)) {
-    if (timeMs > expiresMs) return
-    yield timeMs
-  }
-}
-
-function* scheduled(replica: JobsReplica, { name, spec, lastDueMs }: Job): Generator<number, undefined> {
-  const { cron, timeZone = 'UTC' } = spec
-  const { everyMs } = policyOf(spec)
-  // A node that does not know the time zone finds no times. It lists only those that the group has already
-  // found.
-  const search = (after: number): readonly number[] =>
-    cron !== undefined && isCron(cron, timeZone)
-      ? nextCronTimes(cron, { timeZone, after, max: searchedAtOnce })
-      : []
-  let times = replica.timesOf(dueTimer(name))
-  // Just after a job was stored, the group may not have found its times yet.
-  if (times.length === 0) times = search(lastDueMs)
-  for (;;) {
-    yield* times
-    const after = times.at(-1)
-    if (after === undefined) return
-    times = everyMs === null ? search(after) : [after + everyMs]
-  }
-}
+import { dueTimer, type Job, type ReadonlyJobsState } from '../machine/state.ts'
 
 export interface NextTime {
   readonly job: string
   readonly dueMs: number
 }
 
-/** Returns the first `limit` times when a selected job is due, in order. Leaves out times after `untilMs`. */
-export function nextTimes(
-  replica: JobsReplica,
-  { jobs }: ReadonlyJobsState,
-  {
-    untilMs,
-    limit,
-    isSelected,
-  }: { readonly untilMs: number; readonly limit: number; readonly isSelected: (name: string) => boolean },
-): NextTime[] {
-  // The result has at most `limit` times. So it needs only the `limit` jobs that are due first.
-  const queue: (NextTime & { readonly times: Iterator<number, undefined> })[] = []
-  const prefix = dueTimer('')
-  for (const { key, dueMs } of replica.admin.timers()) {
-    if (dueMs > untilMs || queue.length === limit) break
-    const job = key.startsWith(prefix) ? jobs.get(key.slice(prefix.length)) : undefined
-    if (job === undefined || !isSelected(job.name)) continue
-    const times = timesOf(replica, job)
-    const { value: firstMs } = times.next()
-    // A paused or expired job still has its timer, but no next time.
-    if (firstMs !== undefined) queue.push({ job: job.name, dueMs: firstMs, times })
+interface NextTimesQuery {
+  readonly untilMs: number
+  readonly limit: number
+  readonly isSelected: (jobName: string) => boolean
+}
+
+/** A position in one job's sequence of due times. */
+interface Cursor extends NextTime {
+  readonly laterTimes: Iterator<number, undefined>
+}
+
+const cronBatchSize = 10
+
+/** Yields a job's upcoming due times, possibly forever. A paused job has none. */
+export function* upcomingTimes(replica: JobsReplica, job: Job): Generator<number, undefined> {
+  if (job.isPaused) return
+
+  const { expiresMs } = policyOf(job.spec)
+  for (const timeMs of scheduledTimes(replica, job)) {
+    if (timeMs > expiresMs) return
+    yield timeMs
   }
-  const next: NextTime[] = []
-  for (let first = queue.shift(); first !== undefined && next.length < limit; first = queue.shift()) {
-    const { job, dueMs, times } = first
-    if (dueMs <= untilMs) next.push({ job, dueMs })
-    const later = { job, dueMs: times.next().value ?? Number.POSITIVE_INFINITY, times }
-    const place = queue.findIndex((other) => other.dueMs > later.dueMs)
-    if (later.dueMs <= untilMs) queue.splice(place === -1 ? queue.length : place, 0, later)
+}
+
+function* scheduledTimes(replica: JobsReplica, job: Job): Generator<number, undefined> {
+  const { everyMs } = policyOf(job.spec)
+
+  // Just after a job was stored, the group may not have computed its times yet.
+  let batch = replica.timesOf(dueTimer(job.name))
+  if (batch.length === 0) batch = computeCronTimes(job, job.lastDueMs)
+
+  while (batch.length > 0) {
+    yield* batch
+
+    const lastMs = batch.at(-1) as number
+    batch = everyMs === null ? computeCronTimes(job, lastMs) : [lastMs + everyMs]
   }
-  return next
+}
+
+function computeCronTimes({ spec }: Job, afterMs: number): readonly number[] {
+  const { cron, timeZone = 'UTC' } = spec
+
+  // A node that does not know the time zone can list only the times that the group has already computed.
+  if (cron === undefined || !isCron(cron, timeZone)) return []
+  return nextCronTimes(cron, { timeZone, after: afterMs, max: cronBatchSize })
+}
+
+/**
+ * Merges the due times of the selected jobs in order, and returns the first `limit` of them up to `untilMs`.
+ */
+export function nextTimes(replica: JobsReplica, state: ReadonlyJobsState, query: NextTimesQuery): NextTime[] {
+  const { untilMs, limit } = query
+  const cursors = openCursors(replica, state, query)
+  const merged: NextTime[] = []
+
+  while (merged.length < limit) {
+    const earliest = cursors.shift()
+    if (earliest === undefined) break
+
+    const { job, dueMs, laterTimes } = earliest
+    if (dueMs <= untilMs) merged.push({ job, dueMs })
+
+    const nextMs = laterTimes.next().value ?? Number.POSITIVE_INFINITY
+    if (nextMs <= untilMs) insertInOrder(cursors, { job, dueMs: nextMs, laterTimes })
+  }
+  return merged
+}
+
+/**
+ * Returns cursors for the `limit` jobs that are due first, in order. No other job can appear in the result.
+ */
+function openCursors(replica: JobsReplica, { jobs }: ReadonlyJobsState, query: NextTimesQuery): Cursor[] {
+  const timerPrefix = dueTimer('')
+  const cursors: Cursor[] = []
+
+  for (const timer of replica.admin.timers()) {
+    if (timer.dueMs > query.untilMs || cursors.length === query.limit) break
+    if (!timer.key.startsWith(timerPrefix)) continue
+
+    const job = jobs.get(timer.key.slice(timerPrefix.length))
+    if (job === undefined || !query.isSelected(job.name)) continue
+
+    // A paused or expired job still has its timer, but no upcoming time.
+    const times = upcomingTimes(replica, job)
+    const firstMs = times.next().value
+    if (firstMs !== undefined) cursors.push({ job: job.name, dueMs: firstMs, laterTimes: times })
+  }
+  return cursors
+}
+
+function insertInOrder(cursors: Cursor[], cursor: Cursor): void {
+  const index = cursors.findIndex((other) => other.dueMs > cursor.dueMs)
+  cursors.splice(index === -1 ? cursors.length : index, 0, cursor)
 }

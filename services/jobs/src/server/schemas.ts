@@ -1,5 +1,5 @@
-// Schemas of the job service's results, and of fields that several inputs share. Those with a title are also
-// types of `@quorate/client`. All times are milliseconds since 1970.
+// Schemas for the job service's responses, and for input fields that several operations share. A schema with
+// a title corresponds to the type of the same name in `@quorate/client`.
 
 import { z } from 'zod'
 import { jobEvent, jobSpec } from '../machine/job-spec.ts'
@@ -7,16 +7,20 @@ import { jobEvent, jobSpec } from '../machine/job-spec.ts'
 export const runId = z.int().min(0)
 export const searchText = z.string().max(1_000).optional()
 
+/** The states by which jobs can be filtered and counted. A job can be in several, or in none. */
 export const jobState = z.enum(['running', 'failed', 'overdue', 'paused'])
 export type JobState = z.infer<typeof jobState>
 
-const time = z.number()
+/** Milliseconds since 1970. */
+const timestamp = z.number()
 
+/** The causes that look the same in the history and to a handler. */
 const plainCauses = [
   z.object({ type: z.literal('schedule') }),
   z.object({ type: z.literal('person'), by: z.string() }),
 ] as const
 
+/** Another job's event, as it appears in the history. */
 const jobCause = z.object({
   type: z.literal('job'),
   job: z.string(),
@@ -68,8 +72,8 @@ export const runInfo = z
   .object({
     id: z.number(),
     job: z.string(),
-    dueMs: time,
-    untilMs: time
+    dueMs: timestamp,
+    untilMs: timestamp
       .nullable()
       .describe(
         'One run can stand for all missed or skipped due times from `dueMs` to `untilMs`. ' +
@@ -88,10 +92,10 @@ export const runInfo = z
           'or `null` if no particular node must run it',
       ),
     attempt: z.number().describe('Number of the current or last attempt; 0 before the first'),
-    nextAttemptMs: time.nullable().describe('When the next attempt starts, if the run waits for it'),
+    nextAttemptMs: timestamp.nullable().describe('When the next attempt starts, if the run waits for it'),
     token: z.number().describe('Fencing token of the current or last attempt; 0 before the first'),
-    startedMs: time.nullable().describe('When the current or last attempt started'),
-    endedMs: time.nullable(),
+    startedMs: timestamp.nullable().describe('When the current or last attempt started'),
+    endedMs: timestamp.nullable(),
     exitCode: z.number().nullable(),
     output: z
       .object({ start: z.number(), end: z.number() })
@@ -110,7 +114,7 @@ const attemptInfo = runInfo
     exitCode: true,
   })
   .extend({
-    startedMs: time,
+    startedMs: timestamp,
     output: runInfo.shape.output.describe("Positions of the attempt's own part in the output of the run"),
   })
   .meta({ title: 'AttemptInfo', description: 'An attempt of a run that has started on a node' })
@@ -126,12 +130,12 @@ export const runDetails = runInfo
 export const jobInfo = z
   .object({
     name: z.string(),
-    // This checks only the types of the fields. The further checks of `jobSpec` would take long for many
-    // jobs.
+    // Only the individual fields are checked, because `jobSpec`'s cross-field checks would slow down long
+    // lists.
     spec: z.object(jobSpec.shape).meta({ ...jobSpec.meta() }),
     revision: z.number().describe('Grows with each change of the spec'),
     by: z.string().describe('Name of the client that has changed the job last'),
-    changedMs: time,
+    changedMs: timestamp,
     isPaused: z.boolean(),
     isBroken: z.boolean().describe('Whether a run has failed since the last success, on any node'),
     isOverdue: z
@@ -139,8 +143,8 @@ export const jobInfo = z
       .describe(
         'Whether the time `overdueAfter` has passed without a successful run. False while it is paused',
       ),
-    lastSuccessMs: time.nullable(),
-    nextMs: time.nullable().describe('When it is due next; `null` if it is paused or has no such time'),
+    lastSuccessMs: timestamp.nullable(),
+    nextMs: timestamp.nullable().describe('When it is due next; `null` if it is paused or has no such time'),
     last: runInfo
       .nullable()
       .describe(
@@ -165,7 +169,7 @@ export const jobInfo = z
 
 export const jobDetails = jobInfo
   .extend({
-    next: z.array(time).describe('The next times at which it is due'),
+    next: z.array(timestamp).describe('The next times at which it is due'),
     runs: z.array(runInfo).describe('The newest runs first'),
   })
   .meta({ title: 'JobDetails', description: 'A job with its next times and its last runs' })
@@ -192,7 +196,7 @@ export const schedule = z
   .object({
     past: z.array(runInfo).describe('Runs that were due or in progress since `fromMs`, the newest first'),
     next: z
-      .array(z.object({ job: z.string(), dueMs: time }))
+      .array(z.object({ job: z.string(), dueMs: timestamp }))
       .describe('Due times until `untilMs`, the earliest first'),
     nodes: z.array(jobNode),
   })
@@ -203,7 +207,7 @@ export const handlerRun = z
     run: z.number(),
     node: z.number().describe('The node that has assigned this attempt'),
     job: z.string(),
-    dueMs: time,
+    dueMs: timestamp,
     attempt: z.number().describe('Number of this attempt, starting with 1'),
     cause: describedCause,
     handler: z.string(),

@@ -7,8 +7,10 @@ import { jobService } from './service.ts'
 
 export interface Context {
   group: DevGroup<typeof jobs>
+
   /** Client of the operator ann. */
   client: JobClient
+
   /** Client without a token. */
   stranger: JobClient
 }

@@ -1,5 +1,5 @@
-// The tags of a node that follow Corosync's map, for example because Pacemaker sets them where a resource
-// runs.
+// Reads this node's live tags from Corosync's configuration map. For example, Pacemaker can set a tag on
+// whichever node is running a resource, so that jobs follow that resource.
 
 import type { ServiceNode } from '@quorate/server'
 import { z } from 'zod'
@@ -7,7 +7,7 @@ import { word } from '../machine/job-spec.ts'
 import type { LiveTags } from '../runner/runner.ts'
 
 /**
- * Each writer has its own key `tags.NAME`, so that none overwrites the tag of another. The value is the tag.
+ * Each writer stores its tag under a separate key, `tags.NAME`, so that writers do not overwrite each other.
  */
 const schema = z.object({
   tags: z
@@ -16,11 +16,17 @@ const schema = z.object({
     .describe('A tag that jobs can require of this node. Choose any name instead of the *'),
 })
 
+/** Starts tracking the tags, and returns a function that subscribes to them. */
 export async function trackTags(node: Pick<ServiceNode, 'trackConfig'>): Promise<LiveTags> {
   const config = await node.trackConfig(schema)
-  return (use) => {
-    const report = (): void => use([...new Set(Object.values(config.value.tags))])
-    config.on('change', report)
-    report()
+
+  return (listener) => {
+    const notify = (): void => {
+      const distinctTags = new Set(Object.values(config.value.tags))
+      listener([...distinctTags])
+    }
+
+    config.on('change', notify)
+    notify()
   }
 }

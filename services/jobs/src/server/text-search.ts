@@ -1,8 +1,7 @@
 /**
- * Returns a function that checks whether its argument contains `text`. Case is ignored. Without `text`,
- * everything matches.
+ * Returns a case-insensitive test for whether a string contains `query`. An empty query matches everything.
  */
-export function containing(text = ''): (searched: string) => boolean {
-  const wanted = text.toLowerCase()
-  return (searched) => searched.toLowerCase().includes(wanted)
+export function createTextMatcher(query = ''): (text: string) => boolean {
+  const lowerCaseQuery = query.toLowerCase()
+  return (text) => text.toLowerCase().includes(lowerCaseQuery)
 }

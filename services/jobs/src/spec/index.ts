@@ -1,5 +1,5 @@
-// Exports of `@quorate/jobs/internal/spec`, which check a job without asking the service. Importing them does
-// not load the server.
+// The `@quorate/jobs/internal/spec` entry point, for validating and previewing a job without contacting the
+// service. Importing it does not load the server.
 
 export { findChainProblem, type Links } from '../machine/chains.ts'
 export { formatElapsed } from '../machine/elapsed.ts'

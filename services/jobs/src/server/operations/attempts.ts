@@ -1,9 +1,12 @@
-// Operations for applications, which perform jobs with handlers: see ../../runner/applications.ts.
+// The API for applications that perform jobs with handlers (see ../../runner/applications.ts). An application
+// watches `attempts` to receive runs, calls `renewAttempt` while it works on one, and finally calls
+// `endAttempt`.
 
-import { RequestError } from '@quorate/server'
+import { type Identity, RequestError } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { jobName } from '../../machine/job-spec.ts'
+import type { Applications } from '../../runner/applications.ts'
 import { define } from '../define.ts'
 import { handlerRun, runId } from '../schemas.ts'
 
@@ -11,6 +14,8 @@ const assignment = z.discriminatedUnion('type', [
   z.object({ type: z.literal('run'), run: handlerRun }),
   z.object({ type: z.literal('stop'), run: z.number() }),
 ])
+
+type Assignment = z.input<typeof assignment>
 
 const attemptFields = {
   run: runId,
@@ -26,12 +31,12 @@ const attemptFields = {
     ),
 }
 
-/** Only the node that has assigned an attempt knows it. These commands do not reach the log. */
-const onOwnAttempt = { role: 'client', names: 'scoped', idempotent: true } as const
+/** Common options of the commands below, which the node that assigned the attempt handles without the log. */
+const localCommand = { role: 'client', names: 'scoped', idempotent: true } as const
 
 export const attemptCommands = {
   renewAttempt: define.command({
-    ...onOwnAttempt,
+    ...localCommand,
     summary:
       'Renews the lease on a run. An application does this before it starts the run, and then regularly',
     input: strict(attemptFields),
@@ -43,17 +48,19 @@ export const attemptCommands = {
         isStopped: z.boolean().describe('Whether the application must stop the handler now'),
       })
       .meta({ title: 'RunLease', description: 'The lease of an application on a run' }),
-    async run({ run, token, node: assigner, output, omitted }, { context, identity, node }) {
-      checkNode(assigner, node.nodeid)
-      return (
-        (await context.applications.renew({ run, token, client: identity.name }, output, omitted)) ??
-        rejectEnded(run)
-      )
+    async run({ run, token, node: assignedBy, output, omitted }, { context, identity, node }) {
+      checkAssignedHere(assignedBy, node.nodeid)
+
+      const claim = { run, token, client: identity.name }
+      const lease = await context.applications.renew(claim, output, omitted)
+      if (lease === null) throwRunEnded(run)
+
+      return lease
     },
   }),
 
   endAttempt: define.command({
-    ...onOwnAttempt,
+    ...localCommand,
     summary: 'Reports how a run has ended',
     input: strict({
       ...attemptFields,
@@ -61,9 +68,12 @@ export const attemptCommands = {
       message: z.string().max(1_000).optional().describe('Why it has failed'),
     }),
     result: z.void(),
-    run({ run, token, node: assigner, ...outcome }, { context, identity, node }) {
-      checkNode(assigner, node.nodeid)
-      if (!context.applications.end({ run, token, client: identity.name }, outcome)) rejectEnded(run)
+    run({ run, token, node: assignedBy, ...outcome }, { context, identity, node }) {
+      checkAssignedHere(assignedBy, node.nodeid)
+
+      const claim = { run, token, client: identity.name }
+      const wasAccepted = context.applications.end(claim, outcome)
+      if (!wasAccepted) throwRunEnded(run)
     },
   }),
 }
@@ -77,47 +87,62 @@ export const attemptWatches = {
     result: assignment,
     open({ handlers }, call) {
       const { applications } = call.context
-      // After this status, clients ask another node.
-      if (!applications.arePermitted) throw new RequestError(503, 'no-handlers', noHandlers)
-      if (applications.isDraining) {
-        throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
-      }
-      const obstacle = applications.findObstacle(call.identity, handlers)
-      if (obstacle !== null) throw new RequestError(503, 'too-many-handlers', `${obstacle}. Ask another node`)
-      // An assignment must not be dropped. The node's concurrency bounds this list.
-      const unread: z.input<typeof assignment>[] = []
-      let isSentAway = false
-      const send = (value: z.input<typeof assignment>): void => {
-        unread.push(value)
+      checkCanConnect(applications, call.identity, handlers)
+
+      // Assignments must never be dropped. The node's concurrency limits how many can accumulate.
+      const unsent: Assignment[] = []
+      let mustReconnect = false
+
+      const enqueue = (message: Assignment): void => {
+        unsent.push(message)
         call.wake()
       }
-      call.defer(
-        applications.connect(call.identity, handlers, {
-          run: (run) => send({ type: 'run', run: { ...run, node: call.node.nodeid } }),
-          stop: (run) => send({ type: 'stop', run }),
-          reconnect() {
-            isSentAway = true
-            call.wake()
-          },
-        }),
-      )
-      return () => (isSentAway && unread.length === 0 ? null : unread.splice(0))
+      const disconnect = applications.connect(call.identity, handlers, {
+        run: (run) => enqueue({ type: 'run', run: { ...run, node: call.node.nodeid } }),
+        stop: (run) => enqueue({ type: 'stop', run }),
+        reconnect() {
+          mustReconnect = true
+          call.wake()
+        },
+      })
+      call.defer(disconnect)
+
+      return () => {
+        // Returning `null` closes the watch, which makes the application reconnect.
+        if (mustReconnect && unsent.length === 0) return null
+        return unsent.splice(0)
+      }
     },
   }),
 }
 
-const noHandlers = 'This node runs no jobs with handlers, because of its --job-kinds. Ask another node'
+/** @throws {RequestError} with status 503, which makes the client try another node */
+function checkCanConnect(applications: Applications, identity: Identity, handlers: readonly string[]): void {
+  if (!applications.arePermitted) {
+    throw new RequestError(
+      503,
+      'no-handlers',
+      'This node runs no jobs with handlers, because of its --job-kinds. Ask another node',
+    )
+  }
+  if (applications.isDraining) {
+    throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
+  }
 
-function checkNode(assigner: number, own: number): void {
-  if (assigner !== own) {
+  const obstacle = applications.findObstacle(identity, handlers)
+  if (obstacle !== null) throw new RequestError(503, 'too-many-handlers', `${obstacle}. Ask another node`)
+}
+
+function checkAssignedHere(assignedBy: number, nodeid: number): void {
+  if (assignedBy !== nodeid) {
     throw new RequestError(
       421,
       'not-here',
-      `Only node ${assigner} knows this attempt, and this is node ${own}. Try a new connection`,
+      `Only node ${assignedBy} knows this attempt, and this is node ${nodeid}. Try a new connection`,
     )
   }
 }
 
-function rejectEnded(run: number): never {
+function throwRunEnded(run: number): never {
   throw new RequestError(410, 'run-ended', `Run ${run} has ended or was given up: stop its handler`)
 }

@@ -1,4 +1,5 @@
-// Operations that show, change, pause and start jobs.
+// The API for listing, changing, pausing and starting jobs. Access is checked here, before a command reaches
+// the log. An identity's scope is the set of names that its prefixes allow.
 
 import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
@@ -8,26 +9,37 @@ import { z } from 'zod'
 import { jobName, jobSpec } from '../../machine/job-spec.ts'
 import { checkSpec, measureChange } from '../../machine/jobs.ts'
 import { define } from '../define.ts'
-import { detailsOf, infoOf, isIn } from '../job-info.ts'
+import { isInState, toJobDetails, toJobInfo } from '../job-info.ts'
 import { jobDetails, jobInfo, jobState, searchText } from '../schemas.ts'
-import { containing } from '../text-search.ts'
+import { createTextMatcher } from '../text-search.ts'
 
-const names = ({ job }: { readonly job: string }) => ({ jobs: job })
+/** Tells the server which name to check against the caller's scope. */
+const accessedNames = ({ job }: { readonly job: string }) => ({ jobs: job })
 
 /**
- * Variables, headers and the URL are left out, because they often contain passwords. The files with secrets
- * are not.
+ * The fields of a spec that go into the audit log. Variables, headers and the URL are left out because they
+ * often contain passwords, but the paths of secret files are included.
  */
 const auditedFields = [
-  ...['command', 'user', 'directory', 'handler', 'cron', 'every', 'at', 'after'],
-  ...['envFiles', 'request.method', 'request.urlFile', 'request.headerFiles'],
+  'command',
+  'user',
+  'directory',
+  'handler',
+  'cron',
+  'every',
+  'at',
+  'after',
+  'envFiles',
+  'request.method',
+  'request.urlFile',
+  'request.headerFiles',
 ]
 
 export const jobCommands = {
   put: define.command({
     summary: 'Creates or replaces a job',
     role: 'operator',
-    names,
+    names: accessedNames,
     audit: ['job', 'paused', ...auditedFields.map((field) => `spec.${field}`)],
     input: strict({
       job: jobName,
@@ -43,12 +55,15 @@ export const jobCommands = {
       })
       .meta({ title: 'JobChange', description: 'The result of creating or replacing a job' }),
     run({ job: name, spec, condition, paused: isPaused }, { identity, submit }) {
-      checkReach(identity, spec)
+      checkAuthorAccess(identity, spec)
+
       const input = { name, spec, condition, isPaused, by: identity.name, hasShare: hasShare(identity) }
       return submit.put(input).catch((error) => {
-        // The machine's message names all jobs of the cycle, and some of them may be foreign.
-        const isCycle = error instanceof Rejection && error.code === 'cycle' && identity.prefixes !== null
-        throw isCycle ? new Rejection('cycle', `'${name}' would run after itself`) : error
+        // The machine's message names every job in the cycle, and some may be outside the caller's scope.
+        const isCycle = error instanceof Rejection && error.code === 'cycle'
+        if (isCycle && identity.prefixes !== null)
+          throw new Rejection('cycle', `'${name}' would run after itself`)
+        throw error
       })
     },
   }),
@@ -56,7 +71,7 @@ export const jobCommands = {
   delete: define.command({
     summary: 'Deletes a job with its history, and stops its runs',
     role: 'operator',
-    names,
+    names: accessedNames,
     audit: ['job'],
     input: strict({ job: jobName, condition: condition.default('any') }),
     result: z.void(),
@@ -67,7 +82,7 @@ export const jobCommands = {
   pause: define.command({
     summary: 'Pauses or resumes a job. A paused job starts only by hand',
     role: 'operator',
-    names,
+    names: accessedNames,
     audit: ['job', 'paused'],
     input: strict({ job: jobName, paused: z.boolean() }),
     result: z.void(),
@@ -82,7 +97,7 @@ export const jobCommands = {
     input: z.void(),
     result: z.object({ resumed: z.boolean().describe('False if the jobs were not on hold') }),
     async run(_, call) {
-      // Only after a read does a node that has just joined know its group.
+      // A node that has just joined may not know its group's id until it has completed a read.
       const groupId = await call.read(() => call.node.replica.status.groupId)
       return { resumed: await call.submit.resumeRestored(groupId) }
     },
@@ -91,7 +106,7 @@ export const jobCommands = {
   run: define.command({
     summary: 'Starts a job now',
     role: 'client',
-    names,
+    names: accessedNames,
     audit: ['job'],
     input: strict({ job: jobName }),
     result: z.object({
@@ -118,14 +133,15 @@ export const jobQueries = {
       ...pageFields,
     }).prefault({}),
     result: pageOf(jobInfo),
-    run: ({ text, state: wanted, ...page }, call) =>
+    run: ({ text, state: stateFilter, ...page }, call) =>
       call.page(page, function* (state) {
-        const isFound = containing(text)
+        const matchesText = createTextMatcher(text)
+
         for (const [name, job] of call.scope('jobs').list(state.jobs, page)) {
-          const isWanted =
-            isFound(`${name}\n${job.spec.description ?? ''}\n${job.spec.command ?? ''}`) &&
-            (wanted === undefined || isIn(wanted, job, call.node))
-          yield [name, isWanted ? infoOf(call.node, job) : undefined]
+          const isMatch =
+            matchesText(searchableText(name, job.spec)) &&
+            (stateFilter === undefined || isInState(stateFilter, job, call.node))
+          yield [name, isMatch ? toJobInfo(call.node, job) : undefined]
         }
       }),
   }),
@@ -133,21 +149,22 @@ export const jobQueries = {
   get: define.query({
     summary: 'Returns a job with its next times and its runs',
     role: 'reader',
-    names,
+    names: accessedNames,
     input: strict({ job: jobName }),
     result: jobDetails,
     run: ({ job: name }, call) =>
       call.read(({ jobs }) => {
         const job = jobs.get(name)
         if (job === undefined) throw new RequestError(404, 'not-found', `There is no job '${name}'`)
-        return detailsOf(call.node, job)
+
+        return toJobDetails(call.node, job)
       }),
   }),
 
   checkChange: define.query({
     summary: 'Makes those checks of put or delete that do not depend on other jobs, and measures the change',
     role: 'operator',
-    names,
+    names: accessedNames,
     input: strict({ job: jobName, spec: jobSpec.optional().describe('Default: the job would be deleted') }),
     result: z.array(
       z
@@ -160,9 +177,11 @@ export const jobQueries = {
     ),
     run({ job: name, spec }, call) {
       const { identity } = call
-      if (spec !== undefined) checkReach(identity, spec)
+      if (spec !== undefined) checkAuthorAccess(identity, spec)
+
       return call.read((state) => {
         if (spec !== undefined) checkSpec(state, name, spec)
+
         const limit = { stateBytesMax: call.node.replica.status.memory.bytesMax }
         return measureChange(state, { name, spec, by: identity.name, hasShare: hasShare(identity) }, limit)
       })
@@ -170,26 +189,35 @@ export const jobQueries = {
   }),
 }
 
-const unproven =
+function searchableText(name: string, { description, command }: JobSpec): string {
+  return `${name}\n${description ?? ''}\n${command ?? ''}`
+}
+
+const tokenNeededMessage =
   'A job with a command or request needs a valid access token, but yours is missing or unknown. Set QUORATE_TOKEN to ' +
   'the one that `npm start` or `quorate serve --dev` has printed. On a node of a cluster, run the command as root'
 
 /**
- * Rejects a job that could reach more than its author.
+ * Rejects a job that could access more than its author may.
  *
- * @throws {RequestError} `identity-needed`, `forbidden`
+ * @throws {RequestError} `identity-needed` or `forbidden`
  */
-function checkReach(identity: Identity, { handler, after, lock }: JobSpec): void {
-  const jobs = new Scope(identity, 'jobs')
-  if (handler !== undefined) jobs.check(handler)
-  else {
-    // No prefix confines a command or request. It can read the secrets of other jobs, and reach all that a
-    // node reaches.
-    if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
+function checkAuthorAccess(identity: Identity, { handler, after, lock }: JobSpec): void {
+  const jobScope = new Scope(identity, 'jobs')
+
+  if (handler !== undefined) {
+    jobScope.check(handler)
+  } else {
+    // No prefix can confine a command or request, which can read other jobs' secrets and reach everything
+    // that its node can reach.
+    if (!identity.isProven) throw new RequestError(403, 'identity-needed', tokenNeededMessage)
     checkUnrestricted(identity, 'A job with a command or request')
   }
-  // A run receives the name and the output of the job that has caused it.
-  if (after === '*' && !jobs.has('')) checkUnrestricted(identity, "A job with after: '*'")
-  if (after !== undefined) jobs.check(after)
+
+  // A run receives the name and the output of the job that triggered it.
+  const seesAllJobs = jobScope.has('')
+  if (after === '*' && !seesAllJobs) checkUnrestricted(identity, "A job with after: '*'")
+  if (after !== undefined) jobScope.check(after)
+
   if (lock !== undefined) new Scope(identity, 'locks').check(lock)
 }

@@ -1,4 +1,4 @@
-// Operations that show runs and their output, and stop them.
+// The API for listing and stopping runs, and for reading or following their output.
 
 import { type Feed, type Identity, pageFields, pageOf, RequestError, Scope } from '@quorate/server'
 import { strict } from '@quorate/server/conventions'
@@ -9,7 +9,7 @@ import { outputOf } from '../../machine/output.ts'
 import { isOpen, type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
 import { define } from '../define.ts'
 import { runDetails, runId, runInfo, runStatus, searchText } from '../schemas.ts'
-import { containing } from '../text-search.ts'
+import { createTextMatcher } from '../text-search.ts'
 
 const outputInput = strict({
   run: runId,
@@ -24,6 +24,8 @@ const progress = z.discriminatedUnion('type', [
   }),
   z.object({ type: z.literal('end'), run: runInfo }),
 ])
+
+type Progress = z.input<typeof progress>
 
 export const runCommands = {
   stop: define.command({
@@ -53,16 +55,18 @@ export const runQueries = {
     run({ job, status, text, ...page }, call) {
       const scope = call.scope('jobs')
       if (job !== undefined) scope.check(job)
-      const isFound = containing(text)
-      const isWanted = (run: Run, state: ReadonlyJobsState): boolean =>
+
+      const matchesText = createTextMatcher(text)
+      const matchesFilters = (run: Run, state: ReadonlyJobsState): boolean =>
         scope.has(run.job) &&
         (status === undefined || run.status === status) &&
-        (text === undefined || isFound(run.message) || isFound(outputOf(state, run)))
+        (text === undefined || matchesText(run.message) || matchesText(outputOf(state, run)))
+
       return call.page(
         page,
         ({ runs }) =>
           job === undefined ? runs.range({ reverse: true }) : runs.where('job', job, { reverse: true }),
-        (run, _, state) => (isWanted(run, state) ? run : undefined),
+        (run, _, state) => (matchesFilters(run, state) ? run : undefined),
       )
     },
   }),
@@ -74,7 +78,7 @@ export const runQueries = {
     input: strict({ run: runId }),
     result: runDetails,
     async run({ run: id }, call) {
-      const run = await call.read((state) => runOf(state, id, call.identity))
+      const run = await call.read((state) => requireRun(state, id, call.identity))
       return { ...run, attempts: listAttempts(run) }
     },
   }),
@@ -86,7 +90,7 @@ export const runQueries = {
     input: outputInput,
     result: z.string(),
     run: ({ run, from }, call) =>
-      call.read((state) => outputOf(state, runOf(state, run, call.identity), from)),
+      call.read((state) => outputOf(state, requireRun(state, run, call.identity), from)),
   }),
 }
 
@@ -97,13 +101,15 @@ export const runWatches = {
     names: 'scoped',
     input: outputInput,
     result: progress,
-    open: async ({ run, from }, call) =>
-      followRun(await call.read((state) => runOf(state, run, call.identity)), from),
+    async open({ run: id, from }, call) {
+      const run = await call.read((state) => requireRun(state, id, call.identity))
+      return followRun(run, from)
+    },
   }),
 }
 
-/** @throws {RequestError} `not-found`, also for the run of a foreign job */
-function runOf({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run {
+/** @throws {RequestError} `not-found` if the run does not exist, or the identity may not see its job */
+function requireRun({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run {
   const run = runs.get(runKey(id))
   if (run === undefined || !new Scope(identity, 'jobs').has(run.job)) {
     throw new RequestError(404, 'not-found', `There is no run ${id}. Its record may have been deleted`)
@@ -111,27 +117,42 @@ function runOf({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run
   return run
 }
 
-/** @param from position from which the client needs the output */
-export function followRun(first: Run, from: number): Feed<z.input<typeof progress>, ReadonlyJobsState> {
-  const find = ({ runs }: ReadonlyJobsState): Run | undefined => runs.get(runKey(first.id))
-  /** Last known record of the run, because the run may be deleted at any time. */
-  let last = first
+/** Returns a feed of a run's output, starting at the position `from`, followed by a single `end` event. */
+export function followRun(initialRun: Run, from: number): Feed<Progress, ReadonlyJobsState> {
+  const key = runKey(initialRun.id)
+  let lastKnownRun = initialRun
   let position = from
-  let hasEnded = false
+  let hasSentEnd = false
+
   return (state, since) => {
-    const run = find(state)
-    const values: z.input<typeof progress>[] = []
-    if (run !== undefined) last = run
-    else for (const entry of since?.entries() ?? []) last = find(entry.state) ?? last
+    const run = state.runs.get(key)
+    if (run !== undefined) {
+      lastKnownRun = run
+    } else {
+      // The record was deleted, but the states since the last call may still show how the run ended.
+      for (const entry of since?.entries() ?? []) {
+        lastKnownRun = entry.state.runs.get(key) ?? lastKnownRun
+      }
+    }
+
+    const events: Progress[] = []
     if (run !== undefined && position < run.output.end) {
-      // If all of the output was dropped, `text` is empty. The client still learns from `end` how much it has
+      // If all of the output was dropped, `text` is empty, but `end` still tells the client how much it
       // missed.
-      values.push({ type: 'output', text: outputOf(state, run, position), end: run.output.end })
+      events.push({ type: 'output', text: outputOf(state, run, position), end: run.output.end })
       position = run.output.end
     }
-    if (hasEnded || (run !== undefined && isOpen(run))) return values
-    hasEnded = true
-    // An open run is stopped when its job is deleted. Its record is then deleted, too, without a result.
-    return [...values, { type: 'end', run: isOpen(last) ? { ...last, status: 'stopped' } : last }]
+
+    const hasEnded = run === undefined || !isOpen(run)
+    if (hasEnded && !hasSentEnd) {
+      events.push({ type: 'end', run: asEnded(lastKnownRun) })
+      hasSentEnd = true
+    }
+    return events
   }
+}
+
+/** Deleting a job stops its open runs and removes their records, so such a run never gets a final status. */
+function asEnded(run: Run): Run {
+  return isOpen(run) ? { ...run, status: 'stopped' } : run
 }

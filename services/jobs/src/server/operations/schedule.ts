@@ -1,28 +1,42 @@
-// Operations that show the past and future runs of all jobs, and report changes.
+// The API for an overview of all jobs: a timeline of past and upcoming runs, totals, and change
+// notifications.
 
-import type { Since } from '@quorate/server'
+import type { Scope, Since } from '@quorate/server'
 import { reportNames, strict } from '@quorate/server/conventions'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
-import type { ReadonlyJobsState, Run } from '../../machine/state.ts'
+import type { JobNode, ReadonlyJobsState, Run } from '../../machine/state.ts'
 import { define } from '../define.ts'
-import { isIn } from '../job-info.ts'
+import { isInState } from '../job-info.ts'
 import { nextTimes } from '../next-times.ts'
 import { jobState, jobTotals, schedule, searchText } from '../schemas.ts'
-import { containing } from '../text-search.ts'
+import { createTextMatcher } from '../text-search.ts'
 
 const hourMs = 3_600_000
 
-/** Whether the schedule shows a run. The caller has already left out runs that ended before `fromMs`. */
-function isWithin(run: Run, fromMs: number, untilMs: number): boolean {
-  // A run that never started, such as a missed one, can get its `endedMs` long after it was due. Such a run
-  // is shown only if it was due in this period. One record can stand for several due times, from `run.dueMs`
-  // to `run.untilMs`.
-  const neverBegan = run.endedMs !== null && run.startedMs === null
-  return run.dueMs <= untilMs && (!neverBegan || (run.untilMs ?? run.dueMs) >= fromMs)
+/** Returns whether a run belongs on the timeline, given that it did not end before `fromMs`. */
+function isInPeriod(run: Run, fromMs: number, untilMs: number): boolean {
+  if (run.dueMs > untilMs) return false
+
+  const endedWithoutStarting = run.endedMs !== null && run.startedMs === null
+  if (!endedWithoutStarting) return true
+
+  // Such a run, a missed one for example, can get its `endedMs` long after it was due. It is shown only if
+  // the due times that its record covers reach into the period.
+  const lastDueMs = run.untilMs ?? run.dueMs
+  return lastDueMs >= fromMs
 }
 
-/** Yields the open runs, and then those that have ended since a time, the latest first. */
+/** Describes a node to a client, hiding the handlers that are outside the client's scope. */
+function toNodeInfo(node: JobNode, scope: Scope) {
+  const handlerPrefix = label.handler('')
+  const isVisible = (nodeLabel: string): boolean =>
+    !nodeLabel.startsWith(handlerPrefix) || scope.has(nodeLabel.slice(handlerPrefix.length))
+
+  return { ...node, isPresent: isPresent(node), labels: node.labels.filter(isVisible) }
+}
+
+/** Yields the open runs, and then those that ended at or after `fromMs`, latest first. */
 function* listRunsSince({ runs }: ReadonlyJobsState, fromMs: number): Iterable<readonly [string, Run]> {
   yield* runs.whereRange('open')
   yield* runs.whereRange('endedMs', { from: fromMs, reverse: true })
@@ -49,24 +63,20 @@ export const scheduleQueries = {
       call.read(async (state) => {
         const { nodes } = state
         const scope = call.scope('jobs')
-        const isFound = containing(text)
-        const isSelected = (job: string): boolean => scope.has(job) && isFound(job)
-        const handler = label.handler('')
-        const isShown = (each: string): boolean =>
-          !each.startsWith(handler) || scope.has(each.slice(handler.length))
+        const matchesText = createTextMatcher(text)
+        const isSelected = (job: string): boolean => scope.has(job) && matchesText(job)
+
         const past: Run[] = []
         for await (const [, run] of call.node.yielding(listRunsSince(state, fromMs))) {
           if (past.length >= limit) break
-          if (isWithin(run, fromMs, untilMs) && isSelected(run.job)) past.push(run)
+          if (isInPeriod(run, fromMs, untilMs) && isSelected(run.job)) past.push(run)
         }
+        past.sort((a, b) => b.id - a.id)
+
         return {
-          past: past.sort((a, b) => b.id - a.id),
+          past,
           next: nextTimes(call.node.replica, state, { untilMs, limit, isSelected }),
-          nodes: [...nodes].map(([, each]) => ({
-            ...each,
-            isPresent: isPresent(each),
-            labels: each.labels.filter(isShown),
-          })),
+          nodes: [...nodes].map(([, node]) => toNodeInfo(node, scope)),
         }
       }),
   }),
@@ -80,9 +90,12 @@ export const scheduleQueries = {
     run: (_, call) =>
       call.read(async ({ jobs }) => {
         const totals = { jobs: 0, running: 0, failed: 0, overdue: 0, paused: 0 }
+
         for await (const [, job] of call.node.yielding(call.scope('jobs').list(jobs))) {
           totals.jobs += 1
-          for (const state of jobState.options) if (isIn(state, job, call.node)) totals[state] += 1
+          for (const state of jobState.options) {
+            if (isInState(state, job, call.node)) totals[state] += 1
+          }
         }
         return totals
       }),
@@ -98,20 +111,28 @@ export const scheduleWatches = {
     result: z.array(z.string()).nullable(),
     open(_, call) {
       const scope = call.scope('jobs')
+
       return (state, since) => {
         const jobs = state.jobs.range()
         const runs = state.runs.range()
         const nodes = state.nodes.range()
         if (since === null) return [null]
-        // Clients also see which nodes can run a job. So a change of a node can concern any job.
-        for (const _ of since.changes(nodes)) return [null]
-        function* listNames({ changes }: Since): Iterable<string> {
-          for (const { key } of changes(jobs)) if (scope.has(key)) yield key
-          for (const { before, after = before } of changes(runs)) {
-            if (after && scope.has(after.job)) yield after.job
+
+        // Clients also see which nodes can run a job, so a change to a node can affect any job.
+        const [nodeChange] = since.changes(nodes)
+        if (nodeChange !== undefined) return [null]
+
+        function* listChangedJobs({ changes }: Since): Iterable<string> {
+          for (const { key } of changes(jobs)) {
+            if (scope.has(key)) yield key
+          }
+          for (const { before, after } of changes(runs)) {
+            const run = after ?? before
+            if (run !== undefined && scope.has(run.job)) yield run.job
           }
         }
-        return reportNames(listNames(since))
+
+        return reportNames(listChangedJobs(since))
       }
     },
   }),
