@@ -1,4 +1,5 @@
-// Clusters of real Corosync daemons, simulated clusters, and a linearizability checker.
+// Tools for testing applications that are built on Quorate: a stage that runs a single machine, simulated
+// clusters, real Corosync clusters with fault injection, and a linearizability checker.
 
 export { checkLinearizable, type Limits, type Linearizability } from './checker/check-linearizable.ts'
 export {

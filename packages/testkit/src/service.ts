@@ -1,5 +1,5 @@
-// Simulates a whole service with its clients. Unlike the package's main entry point, this one needs
-// `@quorate/server`.
+// The entry point for simulating a whole service together with its clients. Unlike the package's main entry
+// point, this one needs `@quorate/server`.
 
 export type { AppliedCommand } from './report/transcript.ts'
 export type {

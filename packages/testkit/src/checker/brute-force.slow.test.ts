@@ -23,6 +23,7 @@ import { type Perform, randomHistory, spoil } from './random-history.test-suppor
 interface Subject<State, Input, Output> {
   readonly model: Model<State, Input, Output>
   readonly input: (random: Random) => Input
+
   /** Creates the object, and returns a function that performs operations on it. */
   readonly create: () => Perform<Input, Output>
 }

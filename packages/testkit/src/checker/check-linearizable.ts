@@ -1,26 +1,39 @@
 // Checks whether a history is linearizable. It is enough to check the operations on each key separately
-// (Herlihy and Wing 1990, theorem 1). The problem is NP-complete, so the search has a limit.
+// (Herlihy and Wing 1990, theorem 1). The problem is NP-complete, so the search has a step limit.
 
-import { explainViolation, nameOfPart } from './explain.ts'
+import { describeKey, explainTooLarge, explainViolation } from './explain.ts'
 import { assertInstants, type Model, type RecordedOperation } from './history.ts'
 import { Search } from './search.ts'
 
-/** Only `ok` means that the history is linearizable. */
+const defaultStepsMax = 1_000_000
+
+export interface Limits {
+  /**
+   * Maximum number of calls to the model's `step`, across all keys, before the check returns `too-large`. The
+   * default of one million takes a few seconds and 200 MB.
+   */
+  readonly stepsMax?: number
+}
+
+/** The result of a check. Only `ok` means that the history is linearizable. */
 export type Linearizability =
   | { readonly verdict: 'ok'; readonly steps: number }
   | {
       /**
        * - `violation`: no order of the operations on one key respects both real time and the model.
-       * - `too-large`: the search reached its limit before it had decided about all keys. It has found no
-       *   violation.
+       * - `too-large`: the search reached its limit before it had checked all keys, and found no
+       *   violation until then.
        */
       readonly verdict: 'violation' | 'too-large'
+
       /**
-       * The key of the violation, or the first key without a decision. `undefined` if the model has no keys.
+       * The key with the violation, or the first undecided key. `undefined` if the model has no keys.
        */
       readonly key: string | number | undefined
+
       /** Describes the result in a few lines. For a violation, these include a timeline. */
       readonly explanation: string
+
       readonly steps: number
     }
 
@@ -38,46 +51,51 @@ export type Linearizability =
  * if (result.verdict !== 'ok') throw new Error(result.explanation)
  * ```
  *
- * @param history operations in any order, without those that were certainly not performed
- * @throws {RangeError} an operation returned before it was invoked
+ * @param history operations in any order, excluding those that are known to have had no effect
+ * @throws {RangeError} if an operation returned before it was invoked
  */
 export function checkLinearizable<State, Input, Output>(
   history: readonly RecordedOperation<NoInfer<Input>, NoInfer<Output>>[],
   model: Model<State, Input, Output>,
-  { stepsMax = 1_000_000 }: Limits = {},
+  { stepsMax = defaultStepsMax }: Limits = {},
 ): Linearizability {
   history.forEach(assertInstants)
+
+  // All keys share one budget, so the shortest histories go first.
   const budget = { steps: 0, stepsMax }
-  let tooLarge: Linearizability | undefined
-  const parts = new Map<string | number | undefined, RecordedOperation<Input, Output>[]>()
-  for (const operation of history) {
-    const key = model.key?.(operation.input)
-    const part = parts.get(key)
-    if (part === undefined) parts.set(key, [operation])
-    else part.push(operation)
-  }
-  // Short histories come first, because all keys share the limit.
-  for (const [key, operations] of [...parts].sort(([, a], [, b]) => a.length - b.length)) {
+  const shortestFirst = [...groupByKey(history, model)].sort(([, a], [, b]) => a.length - b.length)
+  let firstUndecided: Linearizability | undefined
+
+  for (const [key, operations] of shortestFirst) {
     const search = new Search(operations, model)
     const verdict = search.run(budget)
     const { steps } = budget
-    const name = nameOfPart(key)
+
     if (verdict === 'violation') {
-      return { verdict, key, explanation: explainViolation(name, operations, search.longest, model), steps }
+      const explanation = explainViolation(describeKey(key), operations, search.longest, model)
+      return { verdict, key, explanation, steps }
     }
-    if (verdict === 'ok' || tooLarge !== undefined) continue
-    const explanation =
-      `${name}: its ${operations.length} operations could not be decided within ${steps} steps. Raise stepsMax, ` +
-      'give the model a finer key, or record a history with fewer unknown outcomes and less overlap.'
-    tooLarge = { verdict, key, explanation, steps }
+
+    if (verdict === 'too-large' && firstUndecided === undefined) {
+      const explanation = explainTooLarge(describeKey(key), operations.length, steps)
+      firstUndecided = { verdict, key, explanation, steps }
+    }
   }
-  return tooLarge ?? { verdict: 'ok', steps: budget.steps }
+
+  return firstUndecided ?? { verdict: 'ok', steps: budget.steps }
 }
 
-export interface Limits {
-  /**
-   * Maximum number of calls of the model's `step`, for all keys together. Beyond it, the check returns
-   * `too-large`. By default a million, which take some seconds and 200 MB.
-   */
-  readonly stepsMax?: number
+function groupByKey<State, Input, Output>(
+  history: readonly RecordedOperation<Input, Output>[],
+  model: Model<State, Input, Output>,
+) {
+  const groups = new Map<string | number | undefined, RecordedOperation<Input, Output>[]>()
+
+  for (const operation of history) {
+    const key = model.key?.(operation.input)
+    const group = groups.get(key) ?? []
+    group.push(operation)
+    groups.set(key, group)
+  }
+  return groups
 }

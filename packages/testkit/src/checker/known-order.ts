@@ -1,8 +1,19 @@
-// Checks a history in the order in which the tested system applied the operations. This order is known, so no
-// other order has to be tried.
+// Checks a history when the system under test reveals the order in which it applied the operations. No search
+// is needed then, because only that one order has to be verified.
 
-import { explainOrder, explainTimes, nameOfPart, tailLength } from './explain.ts'
+import { describeKey, explainOrder, explainTimes, tailLength } from './explain.ts'
 import { latestEffectAt, type Model, type RecordedOperation } from './history.ts'
+
+/** The progress of the check for one key. */
+interface KeyProgress<State, Input, Output> {
+  readonly state: State
+
+  /** The most recently applied operations, which an explanation shows. */
+  readonly tail: readonly RecordedOperation<Input, Output>[]
+
+  /** The operation with the latest invocation among all that were applied so far. */
+  readonly lastInvoked: RecordedOperation<Input, Output>
+}
 
 /**
  * Applies operations to a model in the given order. Returns an explanation of the first violation, or
@@ -17,26 +28,26 @@ export function violationInOrder<State, Input, Output>(
   order: readonly RecordedOperation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): string | undefined {
-  type Part = {
-    readonly state: State
-    readonly tail: readonly RecordedOperation<Input, Output>[]
-    /** The operation that was invoked last. */
-    readonly latest: RecordedOperation<Input, Output>
-  }
-  const parts = new Map<string | number | undefined, Part>()
+  const progressByKey = new Map<string | number | undefined, KeyProgress<State, Input, Output>>()
+
   for (const operation of order) {
     const key = model.key?.(operation.input)
-    const { state, tail, latest } = parts.get(key) ?? { state: model.initial, tail: [], latest: operation }
-    if (latestEffectAt(operation) < latest.invokedAt) {
-      return explainTimes(nameOfPart(key), latest, operation, model)
+    const progress = progressByKey.get(key) ?? { state: model.initial, tail: [], lastInvoked: operation }
+    const { state, tail, lastInvoked } = progress
+
+    if (latestEffectAt(operation) < lastInvoked.invokedAt) {
+      return explainTimes(describeKey(key), lastInvoked, operation, model)
     }
-    const next = model.step(state, operation.input, operation.output)
-    if (!next.ok) return explainOrder(nameOfPart(key), { tail, state }, operation, model)
-    parts.set(key, {
-      state: next.state,
+
+    const result = model.step(state, operation.input, operation.output)
+    if (!result.ok) return explainOrder(describeKey(key), progress, operation, model)
+
+    progressByKey.set(key, {
+      state: result.state,
       tail: [...tail, operation].slice(-tailLength),
-      latest: operation.invokedAt > latest.invokedAt ? operation : latest,
+      lastInvoked: operation.invokedAt > lastInvoked.invokedAt ? operation : lastInvoked,
     })
   }
+
   return undefined
 }

@@ -1,8 +1,14 @@
-// Models of common objects: registers, counters and locks. An input's `key` names one of several objects in a
-// history.
+// Ready-made models for the linearizability checker: registers, counters and locks.
 
 import { inspect, isDeepStrictEqual } from 'node:util'
-import { type Model, unknownOutput } from './history.ts'
+import { type Model, type StepResult, type UnknownOutput, unknownOutput } from './history.ts'
+
+export interface Keyed {
+  /** Selects one of several independent objects in a history. Without keys, there is a single object. */
+  readonly key?: string
+}
+
+const keyOf = ({ key = '' }: Keyed): string => key
 
 export type RegisterInput<Value> = Keyed &
   (
@@ -19,7 +25,7 @@ export type RegisterInput<Value> = Keyed &
 export type RegisterOutput<Value> = Value | boolean | undefined
 
 /**
- * A register with one value.
+ * Returns the model of a register, which holds a single value.
  *
  * @param initial value before the first write
  */
@@ -31,22 +37,27 @@ export function registerModel<Value>(
     key: keyOf,
     readOnly: ({ type }) => type === 'read',
     step(value, input, output) {
-      const { result, state } = registerStep(value, input)
+      const { result, state } = applyToRegister(value, input)
       return { ok: output === unknownOutput || isDeepStrictEqual(output, result), state }
     },
-    describe: (input, output) =>
-      `${describeInput(input)}${output === unknownOutput ? ' → unknown' : output === undefined ? '' : ` → ${inspect(output)}`}`,
+    describe(input, output) {
+      const call = describeRegisterInput(input)
+      if (output === undefined) return call
+      if (output === unknownOutput) return `${call} → unknown`
+      return `${call} → ${inspect(output)}`
+    },
   }
 }
 
-function registerStep<Value>(value: Value, input: RegisterInput<Value>) {
+function applyToRegister<Value>(value: Value, input: RegisterInput<Value>) {
   if (input.type === 'read') return { result: value, state: value }
   if (input.type === 'write') return { result: undefined, state: input.value }
+
   const matches = isDeepStrictEqual(value, input.expected)
   return { result: matches, state: matches ? input.value : value }
 }
 
-function describeInput<Value>(input: RegisterInput<Value>): string {
+function describeRegisterInput<Value>(input: RegisterInput<Value>): string {
   if (input.type === 'read') return 'read'
   if (input.type === 'write') return `write ${inspect(input.value)}`
   return `compare-and-set ${inspect(input.expected)} to ${inspect(input.value)}`
@@ -54,19 +65,21 @@ function describeInput<Value>(input: RegisterInput<Value>): string {
 
 export type CounterInput = Keyed & ({ readonly type: 'read' } | { readonly type: 'add'; readonly by: number })
 
-/** A counter. The output of both operations is the counter's value afterwards. */
+/** Returns the model of a counter. Both operations output the counter's resulting value. */
 export function counterModel(initial = 0): Model<number, CounterInput, number> {
   return {
     initial,
     key: keyOf,
     readOnly: ({ type }) => type === 'read',
     step(value, input, output) {
-      const after = input.type === 'add' ? value + input.by : value
-      return { ok: output === unknownOutput || output === after, state: after }
+      const newValue = input.type === 'add' ? value + input.by : value
+      return { ok: output === unknownOutput || output === newValue, state: newValue }
     },
     equal: Object.is,
-    describe: (input, output) =>
-      `${input.type === 'add' ? `add ${input.by}` : 'read'} → ${output === unknownOutput ? 'unknown' : output}`,
+    describe(input, output) {
+      const call = input.type === 'add' ? `add ${input.by}` : 'read'
+      return `${call} → ${describeOutput(output)}`
+    },
   }
 }
 
@@ -83,39 +96,53 @@ export type LockOutput = number | null | boolean
 
 export interface LockState {
   readonly owner: string | number | null
-  /** Later tokens are higher than this one. */
+
+  /** All later tokens must be higher than this. */
   readonly highestToken: number
 }
 
 /**
- * A lock with fencing tokens. Each holder gets a higher token than all before it, so that the protected
- * resource can reject a former holder.
+ * Returns the model of a lock with fencing tokens. Each holder gets a higher token than all before it, so
+ * that the protected resource can reject a former holder.
  */
 export function lockModel(): Model<LockState, LockInput, LockOutput> {
   return {
     initial: { owner: null, highestToken: 0 },
     key: keyOf,
-    step(state, { type, owner }, output) {
-      if (type === 'release') {
-        const held = state.owner === owner
-        const ok = output === unknownOutput || output === held
-        return { ok, state: held ? { ...state, owner: null } : state }
-      }
-      if (state.owner !== null) return { ok: output === null || output === unknownOutput, state }
-      // If the token is unknown, assume the lowest possible one, so that no valid later token is rejected.
-      const token = output === unknownOutput ? state.highestToken + 1 : output
-      const ok = typeof token === 'number' && token > state.highestToken
-      return { ok, state: ok ? { owner, highestToken: token } : state }
+    step(state, input, output) {
+      return input.type === 'release' ? stepRelease(state, input, output) : stepAcquire(state, input, output)
     },
     equal: (a, b) => a.owner === b.owner && a.highestToken === b.highestToken,
-    describe: ({ type, owner }, output) =>
-      `${type} by ${owner} → ${output === unknownOutput ? 'unknown' : output}`,
+    describe: ({ type, owner }, output) => `${type} by ${owner} → ${describeOutput(output)}`,
   }
 }
 
-export interface Keyed {
-  /** Objects with different keys are independent. Without keys there is one object. */
-  readonly key?: string
+function stepAcquire(
+  state: LockState,
+  { owner }: LockInput,
+  output: LockOutput | UnknownOutput,
+): StepResult<LockState> {
+  const isTaken = state.owner !== null
+  if (isTaken) return { ok: output === null || output === unknownOutput, state }
+
+  // If the token is unknown, assume the lowest possible one, so that no valid later token is rejected.
+  const token = output === unknownOutput ? state.highestToken + 1 : output
+  const isValidToken = typeof token === 'number' && token > state.highestToken
+  if (!isValidToken) return { ok: false, state }
+
+  return { ok: true, state: { owner, highestToken: token } }
 }
 
-const keyOf = ({ key = '' }: Keyed): string => key
+function stepRelease(
+  state: LockState,
+  { owner }: LockInput,
+  output: LockOutput | UnknownOutput,
+): StepResult<LockState> {
+  const isHolder = state.owner === owner
+  const ok = output === unknownOutput || output === isHolder
+  return { ok, state: isHolder ? { ...state, owner: null } : state }
+}
+
+function describeOutput(output: unknown): string {
+  return output === unknownOutput ? 'unknown' : `${output}`
+}

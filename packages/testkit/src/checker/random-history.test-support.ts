@@ -11,8 +11,10 @@ export interface RandomHistory<Input, Output> {
   readonly operations: number
   readonly input: (random: Random) => Input
   readonly perform: Perform<Input, Output>
+
   /** One in this many operations has an unknown outcome. With 0, none has. */
   readonly unknownOneIn: number
+
   /**
    * Exclusive upper limit for the time from an operation's call to its effect, and from its effect to its
    * return.

@@ -1,3 +1,7 @@
+// A test harness that runs one machine synchronously. It stands in for the rest of the group by building the
+// log entries that the protocol would commit, and applying them to the same `ReplicatedState` that a replica
+// uses. Commands whose names start with `$` are the built-in commands that replicas submit internally.
+
 import type {
   Machine as AnyMachine,
   Caller,
@@ -25,19 +29,21 @@ import type { LeaveReason } from '@quorate/core/ports'
 
 type Offer = Parameters<ReplicatedState['effects']['offer']>[1]
 
-/** The commands of a machine. They return their result directly, without a promise. */
+/** The commands of a machine. They return their results synchronously. */
 export type StagedCommands<M> =
   M extends AnyMachine<infer _State, infer CommandTypes>
     ? { readonly [Name in keyof CommandTypes]: CommandTypes[Name] }
     : never
 
-/** The state and the commands of an older version of the machine, as `replica.previous` has them. */
+/** The state and the commands of an older version of the machine, like `replica.previous`. */
 export type StagedPrevious<M> = M extends AnyMachine
   ? {
       readonly state: StateOf<M>
       readonly submit: StagedCommands<M>
+
       /** Returns the commands of this version. Their reducers get `caller` as `ctx.caller`. */
       as(caller: Caller): StagedCommands<M>
+
       readonly previous: StagedPrevious<M['previous']>
     }
   : undefined
@@ -45,18 +51,29 @@ export type StagedPrevious<M> = M extends AnyMachine
 export interface MachineStageOptions {
   /** Initial cluster time, in ms since 1970. Default: the start of 2026. */
   readonly startMs?: number
-  /** Nodeids of the initial members. Default: `[1]`. */
+
+  /** Node ids of the initial members. Default: `[1]`. */
   readonly nodeids?: readonly number[]
+
   /** Initial version of the machine; `upgrade` raises it. Default: the machine's version. */
   readonly version?: number
 }
 
 /** Maximum number of entries that `advance` applies at one instant. Only an endless timer needs more. */
-const ticksAtOnceMax = 10_000
+const ticksPerInstantMax = 10_000
+
+/** Maximum number of cron timers whose times are computed in one entry. */
+const cronSearchesMax = 1000
+
+/** A member's incarnation is its node id plus this offset. */
+const incarnationOffset = 1_000_000
+
+/** Matches no member. Used for entries whose outcomes nobody is waiting for. */
+const noIncarnation = 0 as Incarnation
 
 /**
  * Runs a machine without a group, for fast tests of its rules. The determinism guard, timers, membership and
- * the undoing of failed commands work as in a replica.
+ * the rollback of failed commands work as in a replica.
  *
  * ```ts
  * import { defineMachine } from '@quorate/core'
@@ -85,16 +102,20 @@ export class MachineStage<M extends AnyMachine> {
    * the command's `Rejection`, or a `QuorateError` with the code `InvalidInput` or `CommandFailed`.
    */
   readonly submit: StagedCommands<M>
+
   readonly #view: MachineView
-  #version: number
-  #nodeids: readonly number[] = []
   readonly #replicated: ReplicatedState<StateOf<M>>
+  readonly #events: unknown[] = []
+  #version: number
+
+  #nodeids: readonly number[] = []
+  #ballotNumber = 0
+
+  /** The number of the last command in each session. */
+  readonly #lastCommandNumbers = new Map<number, number>()
+
   #nowMs: number
   #clocksAheadMs = 0
-  /** Last command number of each session. */
-  readonly #numbers = new Map<number, number>()
-  #events: unknown[] = []
-  #views = 0
 
   constructor(
     machine: M,
@@ -104,6 +125,7 @@ export class MachineStage<M extends AnyMachine> {
     this.#replicated = new ReplicatedState(machine as Machine) as ReplicatedState<StateOf<M>>
     this.#nowMs = startMs
     this.#version = version
+
     this.submit = this.from(nodeids[0] as number)
     this.setMembers(nodeids)
   }
@@ -114,7 +136,8 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * The machine's `previous` version. Use it to fill a stage that has the option `version`, before `upgrade`.
+   * The machine's `previous` version. Use it to populate a stage that starts at an older `version`, before
+   * calling `upgrade`.
    */
   get previous(): StagedPrevious<M['previous']> {
     return this.#stagePrevious(this.#view) as StagedPrevious<M['previous']>
@@ -122,13 +145,14 @@ export class MachineStage<M extends AnyMachine> {
 
   #stagePrevious({ previous: view }: MachineView): object | undefined {
     if (view === undefined) return undefined
+
     const select = () => view.select(this.#replicated.state, this.#version)
     return {
       get state() {
         return select()
       },
-      submit: this.#commands(view, this.#nodeids[0] as number),
-      as: (caller: Caller) => this.#commands(view, this.#nodeids[0] as number, caller),
+      submit: this.#createCommands(view, this.#firstMember),
+      as: (caller: Caller) => this.#createCommands(view, this.#firstMember, caller),
       previous: this.#stagePrevious(view),
     }
   }
@@ -148,7 +172,7 @@ export class MachineStage<M extends AnyMachine> {
     return this.#clocksAheadMs
   }
 
-  /** Returns a hash of the state, with 53 bits. Equal states have equal digests. */
+  /** Returns a 53-bit hash of the state. Equal states have equal digests. */
   digest(): number {
     return this.#replicated.digest()
   }
@@ -164,20 +188,24 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * Lets the first member perform an effect. The member also performs all other effects with the same name
-   * that wait now, except those that need other labels.
+   * Assigns an effect to the first member. That member also gets all other waiting effects of the same name,
+   * except those that require other labels.
    *
    * @returns the fencing token of the attempt
-   * @throws {Error} `effects` does not contain this key
+   * @throws {Error} if `effects` does not contain this key
    */
   startEffect(key: string): number {
     const effect = this.#replicated.effects.get(key)
     if (effect === undefined) throw new Error(`No effect with the key '${key}' has started, or it has ended`)
+
     if (effect.worker === null) {
       const offered = { concurrency: Number.POSITIVE_INFINITY, attemptsIfLost: 0 }
       this.#offer({ [effect.name]: offered }, effect.labels)
-      this.#offer({}, []) // Ends the offer.
+
+      // Withdraw the offer, so that later effects are not assigned automatically.
+      this.#offer({}, [])
     }
+
     return this.#replicated.effects.get(key)?.token as number
   }
 
@@ -188,24 +216,24 @@ export class MachineStage<M extends AnyMachine> {
    * stage.endEffect('backup', { status: 'done', result: { exitCode: 0 } })
    * ```
    *
-   * @throws {Error} `effects` does not contain this key, or the function that handles the outcome threw
+   * @throws {Error} if `effects` does not contain this key, or the function that handles the outcome threw
    */
   endEffect(key: string, outcome: EffectOutcome): void {
     const token = this.startEffect(key)
-    this.#submit(this.#nodeids[0] as number, '$settle', { key, token, outcome, retryAfterMs: null })
+    this.#submitBuiltIn('$settle', { key, token, outcome, retryAfterMs: null })
   }
 
-  /** Returns the commands of the machine as functions. The member on node `nodeid` submits them. */
+  /** Returns the machine's commands, to be submitted by the member on node `nodeid`. */
   from(nodeid: number): StagedCommands<M> {
-    return this.#commands(this.#view, nodeid)
+    return this.#createCommands(this.#view, nodeid)
   }
 
-  /** Returns the commands of the machine as functions. Their reducers get `caller` as `ctx.caller`. */
+  /** Returns the machine's commands, whose reducers will see `caller` as `ctx.caller`. */
   as(caller: Caller): StagedCommands<M> {
-    return this.#commands(this.#view, this.#nodeids[0] as number, caller)
+    return this.#createCommands(this.#view, this.#firstMember, caller)
   }
 
-  #commands(view: MachineView, nodeid: number, caller?: Caller): never {
+  #createCommands(view: MachineView, nodeid: number, caller?: Caller): never {
     const submit = (name: string, input: unknown): unknown => {
       const { variants } = view.parse(name, input, this.#version, true)
       return this.#submitEncoded(nodeid, encodeVariants(...withCaller(name, variants, caller)))
@@ -213,16 +241,21 @@ export class MachineStage<M extends AnyMachine> {
     return createByName((name) => (input: unknown) => submit(name, input)) as never
   }
 
-  /** @param reason why members that are not in `nodeids` have left */
+  /**
+   * Replaces the members of the group. All of them are voters.
+   *
+   * @param reason why the members that are not in `nodeids` left
+   */
   setMembers(nodeids: readonly number[], reason: LeaveReason = 'node-lost'): void {
-    const [first] = nodeids as readonly [number]
+    const [coordinator] = nodeids as readonly [number]
     const left = this.#nodeids.filter((nodeid) => !nodeids.includes(nodeid))
-    this.#views += 1
+    this.#ballotNumber += 1
     this.#nodeids = nodeids
+
     const members = nodeids.map(memberOf)
     this.#apply({
       type: 'view',
-      ballot: { number: this.#views, nodeid: first, incarnation: incarnationOf(first) },
+      ballot: { number: this.#ballotNumber, nodeid: coordinator, incarnation: incarnationOf(coordinator) },
       group: { random: 1, generation: noBallot, replaced: [] },
       voters: { nodeids: nodeids.toSorted((a, b) => a - b), policy: 'majority' },
       participants: members.map((member) => ({ ...member, role: 'voter', storeId: 0 })),
@@ -237,17 +270,17 @@ export class MachineStage<M extends AnyMachine> {
 
   /** Drains a node, as `replica.admin.drain` does, or resumes it. */
   setDraining(nodeid: number, isDraining: boolean): void {
-    this.#submit(this.#nodeids[0] as number, '$drain', { nodeid, isDraining })
+    this.#submitBuiltIn('$drain', { nodeid, isDraining })
   }
 
-  /** Lets the memory count as full, whatever the size of the state, or ends this. */
+  /** Makes the memory count as full regardless of the state's size, or lifts the limit again. */
   setMemoryFull(isFull: boolean): void {
     this.setStateBytesMax(isFull ? 0 : Number.MAX_SAFE_INTEGER)
   }
 
-  /** Sets the group's limit for its state, in bytes. At first, a stage has none. */
+  /** Sets the limit on the size of the state, in bytes. A new stage has no limit. */
   setStateBytesMax(stateBytesMax: number): void {
-    this.#submit(this.#nodeids[0] as number, '$report', {
+    this.#submitBuiltIn('$report', {
       failureDetectionMs: 0,
       isStopping: false,
       stateBytesMax,
@@ -261,9 +294,9 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * Raises the version of the machine step by step, with a call of `migrate` for each step.
+   * Raises the version of the machine one step at a time, calling `migrate` for each step.
    *
-   * @throws {QuorateError} `migrate` failed, or the new version lacks the function of a pending timer or
+   * @throws {QuorateError} if `migrate` failed, or the new version lacks the function of a pending timer or
    * effect
    */
   upgrade(version: number = this.#view.machine.version): void {
@@ -274,19 +307,25 @@ export class MachineStage<M extends AnyMachine> {
   /**
    * Advances the time. Each timer fires at its own instant.
    *
-   * @throws {Error} a timer endlessly schedules itself for the current time
+   * @throws {Error} if a timer endlessly schedules itself for the current time
    */
   advance(ms: number): void {
     const untilMs = this.#nowMs + ms
-    const nextMs = (): number => this.#replicated.nextTimerMs ?? Number.POSITIVE_INFINITY
-    for (let ticks = 0; nextMs() <= untilMs; this.tick()) {
-      ticks = nextMs() > this.#nowMs ? 0 : ticks + 1
-      if (ticks > ticksAtOnceMax) {
+    let ticksAtThisInstant = 0
+
+    while (this.#nextTimerMs <= untilMs) {
+      const movesTime = this.#nextTimerMs > this.#nowMs
+      ticksAtThisInstant = movesTime ? 0 : ticksAtThisInstant + 1
+      if (ticksAtThisInstant > ticksPerInstantMax) {
         throw new Error(
-          'A timer schedules itself with { afterMs: 0 } without end. In a group, it would run again with every log entry. Give it a longer delay.',
+          'A timer schedules itself with { afterMs: 0 } without end. ' +
+            'In a group, it would run again with every log entry. Give it a longer delay.',
         )
       }
+
+      this.tick()
     }
+
     this.#nowMs = untilMs
   }
 
@@ -308,52 +347,63 @@ export class MachineStage<M extends AnyMachine> {
     this.#apply({ type: 'tick', timeMs: this.#nowMs })
   }
 
-  /** Restores the state from its own snapshot, as a replica that joins does. */
+  /** Restores the state from its own snapshot, as a joining replica would. */
   restart(): void {
     this.#replicated.restore(this.#replicated.snapshot())
   }
 
-  #submit(nodeid: number, name: string, input: unknown): unknown {
-    return this.#submitEncoded(nodeid, encodeCommand(name, input))
+  /** The member that acts whenever the test does not name one. */
+  get #firstMember(): number {
+    return this.#nodeids[0] as number
+  }
+
+  get #nextTimerMs(): number {
+    return this.#replicated.nextTimerMs ?? Number.POSITIVE_INFINITY
+  }
+
+  #submitBuiltIn(name: string, input: unknown): void {
+    this.#submitEncoded(this.#firstMember, encodeCommand(name, input))
   }
 
   #submitEncoded(nodeid: number, commands: Uint8Array): unknown {
     const origin = incarnationOf(nodeid)
     const session = this.#replicated.session(origin)
-    const number = (this.#numbers.get(session) ?? 0) + 1
-    this.#numbers.set(session, number)
-    const { outcomes } = this.#apply(
-      {
-        type: 'commands',
-        origin,
-        session,
-        first: number,
-        count: 1,
-        lowest: number,
-        timeMs: this.#nowMs,
-        commands,
-      },
+    const number = (this.#lastCommandNumbers.get(session) ?? 0) + 1
+    this.#lastCommandNumbers.set(session, number)
+
+    const entry: EntryBody = {
+      type: 'commands',
       origin,
-    )
-    const [outcome] = outcomes
+      session,
+      first: number,
+      count: 1,
+      lowest: number,
+      timeMs: this.#nowMs,
+      commands,
+    }
+    const [outcome] = this.#apply(entry, origin).outcomes
+
     if (outcome?.type === 'result') return outcome.result
     if (outcome?.type === 'rejected') throw outcome.rejection
     throw new Error(`Node ${nodeid} is not a member, and cannot submit: ${outcome?.type}`)
   }
 
-  /** Offers to perform effects, without the limits that the command `$offer` has. */
+  /** Offers to perform effects, bypassing the limits of the `$offer` command. */
   #offer(effects: Offer['effects'], labels: readonly string[]): void {
     const offer = { leaseMs: Number.POSITIVE_INFINITY, effects, labels: new Set(labels) }
-    this.#replicated.effects.offer(memberOf(this.#nodeids[0] as number), offer, this.#nowMs)
+    this.#replicated.effects.offer(memberOf(this.#firstMember), offer, this.#nowMs)
     this.#apply({ type: 'tick', timeMs: this.#nowMs })
   }
 
-  #apply(body: EntryBody, own: Incarnation = 0 as Incarnation) {
-    const applied = this.#replicated.apply(this.#replicated.index + 1, body, own)
+  /** Applies the next log entry, and throws if one of the machine's functions failed. */
+  #apply(body: EntryBody, submitter: Incarnation = noIncarnation) {
+    const applied = this.#replicated.apply(this.#replicated.index + 1, body, submitter)
     this.#events.push(...applied.events)
+
     // Replicas compute the times of cron expressions outside of the log, and then submit the times.
-    const timers = this.#replicated.cronSearches(1000)
-    if (timers.length > 0) this.#submit(this.#nodeids[0] as number, '$cron', timers.map(searchCron))
+    const timers = this.#replicated.cronSearches(cronSearchesMax)
+    if (timers.length > 0) this.#submitBuiltIn('$cron', timers.map(searchCron))
+
     const [failure] = applied.failures
     if (failure !== undefined) throw commandFailed(failure)
     return applied
@@ -362,4 +412,4 @@ export class MachineStage<M extends AnyMachine> {
 
 const memberOf = (nodeid: number): Process => ({ nodeid, pid: nodeid, incarnation: incarnationOf(nodeid) })
 
-const incarnationOf = (nodeid: number): Incarnation => (nodeid + 1_000_000) as Incarnation
+const incarnationOf = (nodeid: number): Incarnation => (nodeid + incarnationOffset) as Incarnation

@@ -1,16 +1,39 @@
-// Explains a failed run. The first screen has the error, and the commands and faults that led to it.
+// Formats the report for a failed simulation run. To fit on one screen, it shows the error followed by a
+// short timeline of the log entries (steps), faults and effect attempts that most likely led to it.
 
 import { inspect } from 'node:util'
 import type { EffectOutcome, HistoryRecord, MembershipChange } from '@quorate/core'
 import { formatChange, formatValue } from './state-changes.ts'
 import { fullName, type Step } from './transcript.ts'
 
+/** Maximum number of items of each kind in a report. */
+const shownMax = {
+  frames: 3,
+  lastSteps: 4,
+  relatedSteps: 3,
+  records: 3,
+  changes: 3,
+  notes: 8,
+  attempts: 6,
+  unretriedAttempts: 2,
+}
+
+const identifyingFrameCount = 2
+const resultLengthMax = 40
+
+// The layout of the timeline.
+const timeWidth = 8
+const actorWidth = 9
+const continuationIndent = ' '.repeat(timeWidth + 2)
+const changeIndent = ' '.repeat(12)
+
 /**
- * A failure that the simulation itself has found. Two runs fail in the same way if their messages are equal.
+ * A failure that the simulation itself detected. Two runs fail in the same way if their messages are equal.
  */
 export class RunFailure extends Error {
   readonly details: string
-  /** The entry at which the transcript stops. */
+
+  /** Index of the last log entry that the report includes. */
   readonly index: number
 
   constructor(headline: string, details = '', index: number = Number.POSITIVE_INFINITY) {
@@ -27,31 +50,43 @@ export class RunFailure extends Error {
 }
 
 /**
- * Returns a string that is equal for failures with the same cause. Messages differ, but the line that throws
- * does not.
+ * Returns a string that is equal for failures with the same cause. For an ordinary error this is the top of
+ * its stack, because the message can vary between runs while the line that throws does not.
  */
 export function identifyFailure(error: unknown): string {
   if (error instanceof RunFailure) return error.message
-  const frames = inspect(error).split('\n').filter(isFrame)
-  return frames.length === 0 ? inspect(error) : frames.slice(0, 2).join()
+
+  const description = inspect(error)
+  const frames = description.split('\n').filter(isStackFrame)
+  if (frames.length === 0) return description
+
+  return frames.slice(0, identifyingFrameCount).join()
 }
 
-/** Something that has happened at a virtual time, in milliseconds. */
+/** An item on the timeline. */
 export interface Moment {
+  /** Virtual time in milliseconds. */
   readonly atMs: number
+
   readonly text: string
 }
 
-export const formatMoment = ({ atMs, text }: Moment): string =>
-  `${(atMs / 1000).toFixed(3).padStart(8)}  ${text}`
+export function formatMoment({ atMs, text }: Moment): string {
+  const seconds = (atMs / 1000).toFixed(3)
+  return `${seconds.padStart(timeWidth)}  ${text}`
+}
 
 export interface FailedRun {
   readonly error: unknown
+
   /** Completes the sentence "The run has …". */
   readonly summary: string
+
   readonly steps: readonly Step[]
+
   /** The faults, and the failed calls. */
   readonly notes?: readonly Moment[]
+
   readonly attempts?: readonly EffectAttempt[]
 }
 
@@ -59,111 +94,158 @@ export interface FailedRun {
 export interface EffectAttempt extends Moment {
   /** The effect's key. */
   readonly key: string
+
   /** Counts from 1. */
   readonly attempt: number
 }
 
-/** Maximum number of items of each kind in a report. */
-const shownMax = { frames: 3, lastSteps: 4, relatedSteps: 3, records: 3, changes: 3, notes: 8, attempts: 6 }
-
 export function formatReport({ error, summary, steps, notes = [], attempts = [] }: FailedRun): string {
-  const isOwn = error instanceof RunFailure
-  const before = isOwn ? steps.filter(({ index }) => index <= error.index) : steps
-  const shown = selectSteps(before)
-  const headline = isOwn ? `${error.message}${error.details && ':\n'}${error.details}` : inspect(error)
-  const moments = [
+  const lastIndex = error instanceof RunFailure ? error.index : Number.POSITIVE_INFINITY
+  const stepsUntilFailure = steps.filter(({ index }) => index <= lastIndex)
+  const shownSteps = selectSteps(stepsUntilFailure)
+
+  const headline = formatError(error)
+  const [headlineWithoutStack = ''] = headline.split('\n    at ')
+
+  const timeline = [
     ...notes.slice(-shownMax.notes),
-    ...selectAttempts(attempts, headline.split('\n    at ')[0] as string),
-    ...shown.map((step) => ({ atMs: step.atMs, text: formatStep(step) })),
+    ...selectAttempts(attempts, headlineWithoutStack),
+    ...shownSteps.map((step) => toMoment(step, shownMax)),
   ].sort((a, b) => a.atMs - b.atMs)
+
   return [
     shortenStacks(headline),
     '',
-    `The run has ${summary}. These are ${shown.length} of its ${before.length} entries:`,
-    ...moments.map(formatMoment),
+    `The run has ${summary}. These are ${shownSteps.length} of its ${stepsUntilFailure.length} entries:`,
+    ...timeline.map(formatMoment),
   ].join('\n')
 }
 
-/** Returns all entries with all their changes, between the lines of the cluster's trace. */
+/** Formats all steps in full, and merges them into the cluster's trace by the time that starts each line. */
 export function formatTrace(steps: readonly Step[], trace: readonly string[]): string {
-  const entries = steps.map((step) => formatMoment({ atMs: step.atMs, text: formatStep(step, true) }))
+  const unlimited = { records: Number.POSITIVE_INFINITY, changes: Number.POSITIVE_INFINITY }
+  const entries = steps.map((step) => formatMoment(toMoment(step, unlimited)))
+
   return [...trace, ...entries].sort((a, b) => Number.parseFloat(a) - Number.parseFloat(b)).join('\n')
 }
 
-/**
- * Returns the last attempts of repeated effects, which cause most bugs. Those whose keys the error names come
- * first.
- */
-function selectAttempts(attempts: readonly EffectAttempt[], error: string): EffectAttempt[] {
-  const words = new Set(error.split(/[^\w-]+/))
-  const isNamed = ({ key }: EffectAttempt): boolean => words.has(key.split(/[^\w-]+/).at(-1) ?? '')
-  const repeated = attempts.filter(({ attempt }) => attempt > 1)
-  const named = repeated.filter(isNamed)
-  const keys = new Set((named.length > 0 ? named : repeated).map(({ key }) => key))
-  return keys.size === 0
-    ? attempts.slice(-2)
-    : attempts.filter(({ key }) => keys.has(key)).slice(-shownMax.attempts)
+function formatError(error: unknown): string {
+  if (!(error instanceof RunFailure)) return inspect(error)
+  if (error.details === '') return error.message
+  return `${error.message}:\n${error.details}`
 }
 
 /**
- * Returns the last steps, and earlier ones that have changed the same rows. A timer's cause can lie far back.
+ * Selects the last attempts of effects that were retried, because retries cause most bugs. If the error
+ * message mentions the last word of such an effect's key, the other effects are left out.
+ */
+function selectAttempts(attempts: readonly EffectAttempt[], errorMessage: string): EffectAttempt[] {
+  const retries = attempts.filter(({ attempt }) => attempt > 1)
+  if (retries.length === 0) return attempts.slice(-shownMax.unretriedAttempts)
+
+  const errorWords = new Set(splitWords(errorMessage))
+  const mentioned = retries.filter(({ key }) => errorWords.has(splitWords(key).at(-1) ?? ''))
+  const suspects = mentioned.length > 0 ? mentioned : retries
+
+  const suspectKeys = new Set(suspects.map(({ key }) => key))
+  return attempts.filter(({ key }) => suspectKeys.has(key)).slice(-shownMax.attempts)
+}
+
+function splitWords(text: string): string[] {
+  return text.split(/[^\w-]+/)
+}
+
+/**
+ * Selects the last few steps, plus earlier steps that changed the same data as the final one. Those matter
+ * because a timer can fire long after the step that set it.
  */
 function selectSteps(steps: readonly Step[]): Step[] {
-  const listPaths = (step: Step | undefined): string[] => step?.seen?.changes.map(({ path }) => path) ?? []
-  const changed = listPaths(steps.at(-1))
-  // A field such as a counter changes in most steps, so rows tell more.
-  const rows = changed.filter((path) => path.endsWith(']'))
-  const paths = rows.length > 0 ? rows.slice(0, 1) : changed
-  const related = steps
+  // Prefer a row, because a plain field such as a counter changes in most steps.
+  const finalPaths = listChangedPaths(steps.at(-1))
+  const rowPath = finalPaths.find((path) => path.endsWith(']'))
+  const tracedPaths = rowPath === undefined ? finalPaths : [rowPath]
+
+  const relatedSteps = steps
     .slice(0, -shownMax.lastSteps)
-    .filter((step) => listPaths(step).some((path) => paths.includes(path)))
-  return [...related.slice(-shownMax.relatedSteps), ...steps.slice(-shownMax.lastSteps)]
+    .filter((step) => listChangedPaths(step).some((path) => tracedPaths.includes(path)))
+  return [...relatedSteps.slice(-shownMax.relatedSteps), ...steps.slice(-shownMax.lastSteps)]
 }
 
-function formatStep({ records, seen }: Step, isComplete = false): string {
-  const cut = (lines: string[], most: number): string[] =>
-    isComplete || lines.length <= most + 1
-      ? lines
-      : [...lines.slice(0, most), `… and ${lines.length - most} more`]
-  const changes = cut(seen?.changes.map(formatChange) ?? [], shownMax.changes)
-  return [
-    ...cut(records.map(formatRecord), shownMax.records),
-    ...changes.map((line) => `${''.padEnd(12)}${line}`),
-  ].join(`\n${''.padEnd(10)}`)
+function listChangedPaths(step: Step | undefined): string[] {
+  const changes = step?.observation?.changes ?? []
+  return changes.map(({ path }) => path)
+}
+
+function toMoment(
+  { atMs, records, observation }: Step,
+  linesMax: { records: number; changes: number },
+): Moment {
+  const changes = observation?.changes ?? []
+  const changeLines = truncate(changes.map(formatChange), linesMax.changes).map((line) => changeIndent + line)
+  const recordLines = truncate(records.map(formatRecord), linesMax.records)
+
+  return { atMs, text: [...recordLines, ...changeLines].join(`\n${continuationIndent}`) }
+}
+
+/** Replaces the lines beyond `max` with their count, unless that would not save a line. */
+function truncate(lines: string[], max: number): string[] {
+  if (lines.length <= max + 1) return lines
+  return [...lines.slice(0, max), `… and ${lines.length - max} more`]
 }
 
 function formatRecord(record: HistoryRecord): string {
-  const { kind, caller, origin } = record
-  const who = caller ?? (origin === null ? kind : `node ${origin.nodeid}`)
-  return `${who.padEnd(9)} ${fullName(record)}(${formatInput(record)})${formatOutcome(record)}`
+  const actor = describeActor(record).padEnd(actorWidth)
+  return `${actor} ${fullName(record)}(${formatInput(record)})${formatOutcome(record)}`
+}
+
+function describeActor({ kind, caller, origin }: HistoryRecord): string {
+  const source = origin === null ? kind : `node ${origin.nodeid}`
+  return caller ?? source
 }
 
 function formatInput({ kind, input }: HistoryRecord): string {
   if (kind === 'membership') {
-    return `nodes ${(input as MembershipChange).members.map(({ nodeid }) => nodeid).join(', ')}`
+    const nodeids = (input as MembershipChange).members.map(({ nodeid }) => nodeid)
+    return `nodes ${nodeids.join(', ')}`
   }
-  const given = kind === 'effect' ? (input as [unknown, EffectOutcome]) : [input]
-  return given
-    .filter((each) => each !== undefined)
-    .map((each) => formatValue(each))
+
+  // An effect's record holds two arguments: its input and its outcome.
+  const args = kind === 'effect' ? (input as [unknown, EffectOutcome]) : [input]
+  return args
+    .filter((arg) => arg !== undefined)
+    .map((arg) => formatValue(arg))
     .join(', ')
 }
 
 function formatOutcome({ outcome }: HistoryRecord): string {
   if (outcome.status === 'rejected') return ` is rejected: ${outcome.code}`
   if (outcome.status === 'failed') return ' throws'
-  return outcome.result === undefined ? '' : ` → ${formatValue(outcome.result, 40)}`
+  if (outcome.result === undefined) return ''
+  return ` → ${formatValue(outcome.result, resultLengthMax)}`
 }
 
-const isFrame = (line: string): boolean => /^\s+(at |\.\.\. \d+ lines matching)/.test(line)
-
-/** Keeps the first frames of each stack, without those of Node.js and of libraries. */
+/** Keeps only the first few application frames of each stack trace in `text`. */
 function shortenStacks(text: string): string {
-  let frames = 0
-  const isKept = (line: string): boolean => {
-    if (isFrame(line)) return !/node_modules|node:|lines matching/.test(line) && ++frames <= shownMax.frames
-    frames = 0
-    return true
+  const keptLines: string[] = []
+  let frameCount = 0
+
+  for (const line of text.split('\n')) {
+    if (!isStackFrame(line)) {
+      keptLines.push(line)
+      frameCount = 0
+    } else if (isApplicationFrame(line) && frameCount < shownMax.frames) {
+      keptLines.push(line)
+      frameCount += 1
+    }
   }
-  return text.split('\n').filter(isKept).join('\n')
+  return keptLines.join('\n')
+}
+
+/** Also matches the line with which `inspect` abbreviates the frames that an error shares with its cause. */
+function isStackFrame(line: string): boolean {
+  return /^\s+(at |\.\.\. \d+ lines matching)/.test(line)
+}
+
+function isApplicationFrame(frame: string): boolean {
+  return !/node_modules|node:|lines matching/.test(frame)
 }

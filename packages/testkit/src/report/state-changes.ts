@@ -1,51 +1,76 @@
-// Finds what an entry has changed in a state. States share their unchanged parts, so this visits only the
-// changed ones.
+// Computes and formats the difference between two versions of a state. Versions share their unchanged
+// objects, so a comparison by identity lets us skip everything that did not change.
 
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { Table } from '@quorate/core'
 
-/** A changed row or field. `undefined` stands for one that does not exist. */
+/** A changed row or field. `before` is `undefined` if it was added, and `after` if it was deleted. */
 export interface StateChange {
-  /** Such as `seats['A1']` or `totals.sold`. */
+  /** Location in the state, such as `seats['A1']` or `totals.sold`. */
   readonly path: string
+
   readonly before: unknown
   readonly after: unknown
 }
 
+const valueLengthMax = 90
+const fieldLengthMax = 40
+const fieldsShownMax = 4
+
+/**
+ * Yields the differences between two values. A table's row counts as one change, however much of it differs.
+ */
 export function* listChanges(before: unknown, after: unknown, path = ''): Generator<StateChange> {
   if (before === after) return
-  if (before instanceof Table && after instanceof Table) return yield* listRows(before, after, path)
-  const earlier = listParts(before)
-  const later = listParts(after)
-  if (earlier === null || later === null) {
+
+  if (before instanceof Table && after instanceof Table) {
+    yield* listRowChanges(before, after, path)
+    return
+  }
+
+  const oldChildren = listChildren(before)
+  const newChildren = listChildren(after)
+  if (oldChildren === null || newChildren === null) {
     if (!isDeepStrictEqual(before, after)) yield { path, before, after }
     return
   }
-  const isRecord = !Array.isArray(after) && !(after instanceof Map)
-  for (const key of new Set([...earlier.keys(), ...later.keys()])) {
-    if (earlier.get(key) === later.get(key)) continue
-    const step = isRecord ? `${path && '.'}${key}` : `[${inspect(key)}]`
-    yield* listChanges(earlier.get(key), later.get(key), path + step)
+
+  for (const key of new Set([...oldChildren.keys(), ...newChildren.keys()])) {
+    const oldChild = oldChildren.get(key)
+    const newChild = newChildren.get(key)
+    if (oldChild !== newChild) yield* listChanges(oldChild, newChild, childPath(path, after, key))
   }
 }
 
-function* listRows(earlier: Table<unknown>, later: Table<unknown>, path: string): Generator<StateChange> {
-  for (const { key, before, after } of later.changesSince(earlier)) {
+function* listRowChanges(
+  oldTable: Table<unknown>,
+  newTable: Table<unknown>,
+  path: string,
+): Generator<StateChange> {
+  for (const { key, before, after } of newTable.changesSince(oldTable)) {
     yield { path: `${path}[${inspect(key)}]`, before, after }
   }
 }
 
-/** Returns `null` for a value that changes only as a whole. */
-function listParts(value: unknown): ReadonlyMap<unknown, unknown> | null {
+/** Returns the entries of a map, array or plain object, or `null` for a value that is compared as a whole. */
+function listChildren(value: unknown): ReadonlyMap<unknown, unknown> | null {
   if (value instanceof Map) return value
   if (Array.isArray(value)) return new Map(value.entries())
-  const isPlain =
-    typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
-  return isPlain ? new Map(Object.entries(value)) : null
+  if (isPlainObject(value)) return new Map(Object.entries(value))
+  return null
 }
 
-/** Formats a value for one line of a report. */
-export function formatValue(value: unknown, lengthMax = 90): string {
+function isPlainObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+}
+
+function childPath(parentPath: string, parent: unknown, key: unknown): string {
+  if (Array.isArray(parent) || parent instanceof Map) return `${parentPath}[${inspect(key)}]`
+  return parentPath === '' ? `${key}` : `${parentPath}.${key}`
+}
+
+/** Formats a value on one line, truncating it after `lengthMax` characters. */
+export function formatValue(value: unknown, lengthMax: number = valueLengthMax): string {
   const text = inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 4 })
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}…`
 }
@@ -53,9 +78,16 @@ export function formatValue(value: unknown, lengthMax = 90): string {
 export function formatChange({ path, before, after }: StateChange): string {
   if (after === undefined) return `${path}: deleted, was ${formatValue(before)}`
   if (before === undefined) return `${path}: added ${formatValue(after)}`
-  // The changed fields of a long row could otherwise be cut off.
-  const fields = [...listChanges(before, after)].map((each) =>
-    `${each.path} ${formatValue(each.before, 40)} → ${formatValue(each.after, 40)}`.trim(),
-  )
-  return `${path}: ${fields.slice(0, 4).join(', ')}${fields.length > 4 ? ', …' : ''}`
+
+  // Show only the changed fields, which might be truncated away if a long row were printed whole.
+  const fields = [...listChanges(before, after)].map(formatFieldChange)
+  const shownFields = fields.slice(0, fieldsShownMax)
+  if (fields.length > fieldsShownMax) shownFields.push('…')
+
+  return `${path}: ${shownFields.join(', ')}`
+}
+
+function formatFieldChange({ path, before, after }: StateChange): string {
+  // The path is empty if the value changed as a whole.
+  return `${path} ${formatValue(before, fieldLengthMax)} → ${formatValue(after, fieldLengthMax)}`.trim()
 }

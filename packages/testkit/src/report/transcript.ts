@@ -1,25 +1,42 @@
-// Records what the group has applied, and what each entry has changed. It also compares the replicas after
-// each entry. Their own comparison comes seconds later, and cannot tell which command was at fault.
+// Records the log entries that a simulated group applies and the changes that they make, and checks that each
+// entry makes the same changes on every replica. The replicas would notice a divergence themselves, but only
+// seconds later, when they can no longer tell which command caused it.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { HistoryEntry, HistoryRecord } from '@quorate/core'
 import { formatChange, formatValue, listChanges, type StateChange } from './state-changes.ts'
 
-/** An entry, as the first replica that applied it has seen it. */
-export interface Step {
-  readonly index: number
-  /** Virtual time in milliseconds. */
-  readonly atMs: number
-  readonly records: readonly HistoryRecord[]
-  /** `null` until a replica has applied it whose build shows the states before and after it. */
-  seen: { readonly nodeid: number; readonly changes: readonly StateChange[] } | null
+/** Maximum length at which an added value is shown when replicas disagree about it. */
+const divergedValueLengthMax = 400
+
+/** The changes that an entry made on one replica. */
+interface Observation {
+  readonly nodeid: number
+  readonly changes: readonly StateChange[]
 }
 
-/** A command whose reducer has succeeded. */
+/** A log entry, as reported by the first replica that applied it. */
+export interface Step {
+  readonly index: number
+
+  /** Virtual time in milliseconds. */
+  readonly atMs: number
+
+  readonly records: readonly HistoryRecord[]
+
+  /**
+   * The first observation, with which all later ones are compared. `null` until the entry is applied by a
+   * replica whose build exposes the states before and after it.
+   */
+  observation: Observation | null
+}
+
+/** A command whose reducer succeeded. */
 export interface AppliedCommand extends Pick<HistoryRecord, 'input'> {
-  /** `undefined` if no client has called it. */
+  /** `undefined` if the command did not come from a client. */
   readonly caller: string | undefined
-  /** That of a part is named `PART/NAME`. */
+
+  /** The command's name, which has the form `PART/NAME` in a combined machine. */
   readonly name: string
 }
 
@@ -28,11 +45,15 @@ type Entry = Pick<HistoryEntry, 'index' | 'records'>
 interface TranscriptListener {
   /** Returns the virtual time in milliseconds. */
   nowMs(): number
+
   /** Called once for each record, whichever replica applies it first. */
   recorded?(record: HistoryRecord): void
+
+  /** Called if the entry at `index` made different changes on two replicas. */
   diverged(differences: readonly string[], index: number): void
 }
 
+/** Returns a record's name, prefixed with its part if the machine is a combined one. */
 export const fullName = ({ part, name }: HistoryRecord): string => (part === null ? name : `${part}/${name}`)
 
 export class Transcript {
@@ -43,11 +64,12 @@ export class Transcript {
     this.#listener = listener
   }
 
-  /** In the order of the log. */
+  /** All steps, in log order. */
   get steps(): Step[] {
     return [...this.#steps.values()].sort((a, b) => a.index - b.index)
   }
 
+  /** All successful commands, in log order. */
   get applied(): AppliedCommand[] {
     return this.steps
       .flatMap(({ records }) => records)
@@ -56,39 +78,52 @@ export class Transcript {
   }
 
   /**
-   * Takes an entry that a replica has applied.
+   * Adds an entry that a replica has just applied. Entries without records are ignored.
    *
-   * @param states before and after the entry; `null` if the replica's build does not show both
+   * @param states the states before and after the entry, or `null` if the replica's build does not expose
+   * both
    */
   add(nodeid: number, entry: Entry, states: readonly [before: unknown, after: unknown] | null): void {
-    const step = this.#record(entry)
-    if (step !== undefined && states !== null) this.#compare(step, nodeid, [...listChanges(...states)])
+    if (!this.#steps.has(entry.index)) this.#addStep(entry)
+
+    const step = this.#steps.get(entry.index)
+    if (step === undefined || states === null) return
+
+    const [before, after] = states
+    this.#addObservation(step, { nodeid, changes: [...listChanges(before, after)] })
   }
 
-  #record(entry: Entry): Step | undefined {
-    const { index } = entry
-    const records = this.#steps.has(index) ? [] : entry.records
-    if (records.length > 0) {
-      this.#steps.set(index, { index, atMs: this.#listener.nowMs(), records, seen: null })
-    }
+  #addStep({ index, records }: Entry): void {
+    if (records.length === 0) return
+
+    this.#steps.set(index, { index, atMs: this.#listener.nowMs(), records, observation: null })
     for (const record of records) this.#listener.recorded?.(record)
-    return this.#steps.get(index)
   }
 
-  #compare(step: Step, nodeid: number, changes: readonly StateChange[]): void {
-    const own = { nodeid, changes }
-    step.seen ??= own
-    if (isDeepStrictEqual(step.seen.changes, changes)) return
-    this.#listener.diverged(
-      [describeDifference(step.seen, own), describeDifference(own, step.seen)],
-      step.index,
-    )
+  #addObservation(step: Step, observation: Observation): void {
+    const expected = step.observation
+    if (expected === null) {
+      step.observation = observation
+      return
+    }
+
+    if (!isDeepStrictEqual(expected.changes, observation.changes)) {
+      const differences = [
+        describeDifference(expected, observation),
+        describeDifference(observation, expected),
+      ]
+      this.#listener.diverged(differences, step.index)
+    }
   }
 }
 
-function describeDifference(own: NonNullable<Step['seen']>, other: NonNullable<Step['seen']>): string {
-  const change = own.changes.find((each, place) => !isDeepStrictEqual(each, other.changes[place]))
-  if (change === undefined) return `node ${own.nodeid}: no such change`
-  const isAdded = change.before === undefined
-  return `node ${own.nodeid}: ${isAdded ? `${change.path}: added ${formatValue(change.after, 400)}` : formatChange(change)}`
+/** Describes the first change on one replica that does not match the `other` replica's. */
+function describeDifference({ nodeid, changes }: Observation, other: Observation): string {
+  const mismatch = changes.find((change, index) => !isDeepStrictEqual(change, other.changes[index]))
+  if (mismatch === undefined) return `node ${nodeid}: no such change`
+
+  if (mismatch.before === undefined) {
+    return `node ${nodeid}: ${mismatch.path}: added ${formatValue(mismatch.after, divergedValueLengthMax)}`
+  }
+  return `node ${nodeid}: ${formatChange(mismatch)}`
 }
