@@ -3,8 +3,9 @@
 import { test } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { type Bystander, BystanderRule } from './bystanders.ts'
-import { connectedGroups, nodeCondition, Schedule } from './faults.ts'
+import { connectedGroups, nodeCondition } from './faults.ts'
 import { Journal } from './journal.ts'
+import { Schedule } from './schedule.ts'
 import { wasBusy } from './wait-budget.ts'
 
 /** Returns work on the nodes 1 to 3. It was ended on the given nodes. */
@@ -15,7 +16,7 @@ const endedOn = (...nodes: number[]): Bystander[] =>
 function judge(wasBusy: boolean, ...lists: readonly Bystander[][]) {
   const journal = new Journal(() => {})
   const rule = new BystanderRule(journal)
-  for (const work of lists) rule.judge({ fault: { kind: 'kill-node', node: 1 }, node: 1, work, wasBusy })
+  for (const work of lists) rule.check({ fault: { kind: 'kill-node', node: 1 }, node: 1, work, wasBusy })
   const { verdict, violations, notJudged } = journal
   return { verdict, violations, notJudged, counts: rule.counts }
 }
@@ -56,7 +57,7 @@ test('a host is busy if one process waits for a processor for more than half of 
 test('a single fault touches only its own node, and often outlasts the leases', () => {
   const nodes = [1, 2, 3, 4]
   const schedule = new Schedule(1, nodes.length, { durable: true })
-  const drawn = Array.from({ length: 200 }, () => schedule.single(20_000))
+  const drawn = Array.from({ length: 200 }, () => schedule.nextSingleFault(20_000))
   for (const { node, fault } of drawn) {
     const others = nodes.filter((other) => other !== node)
     for (const other of others) equal(nodeCondition(other, [fault]), nodeCondition(other, []))

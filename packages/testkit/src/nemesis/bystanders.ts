@@ -1,47 +1,57 @@
-// The rule for bystanders: a single fault must not end work on a host that it does not touch. See
-// docs/internals/nemesis.md.
+// Checks that a fault on one node does not interrupt work on the other nodes. A bystander is a piece of
+// long-running work that is started for this purpose (see docs/internals/nemesis.md).
 
 import { describeFault, type Fault } from './faults.ts'
 import type { Journal } from './journal.ts'
 
-/** Long work of a service on all nodes, such as commands that hold locks. Its leases have the default TTL. */
+/**
+ * Controls long-running work on all nodes, such as commands that hold locks. Its leases have the default TTL.
+ */
 export interface Bystanders {
-  /** Starts the work. Resolves when all of it runs. */
+  /** Starts the work, and resolves once all of it is running. */
   begin(): Promise<void>
-  /** Lets the work finish, and returns what has become of it. */
+
+  /** Lets the work finish, and returns the outcome of each piece. */
   finish(): Promise<readonly Bystander[]>
 }
 
 export interface Bystander {
-  /** For messages, such as `the job 'a'`. */
+  /** A description to use in messages, such as `the job 'a'`. */
   readonly name: string
+
   /** Node on whose host the work ran. */
   readonly node: number
-  /** Says how the work was ended; `null` if it ran until it was told to finish. */
+
+  /** Describes how the work was interrupted; `null` if it ran until it was told to finish. */
   readonly ended: string | null
 }
 
-/** The record of a single fault. */
+/** A fault that was injected in isolation, and the work that was running at the time. */
 export interface SingleFault {
   readonly fault: Fault
-  /** The only node that the fault has touched. */
+
+  /** The only node that the fault affected. */
   readonly node: number
+
   readonly work: readonly Bystander[]
+
   /** True if a process waited so long for a CPU that the other hosts were disturbed, too. */
   readonly wasBusy: boolean
 }
 
-/** How much the rule has judged. If `judged` is 0, a run says nothing about the rule. */
+/** Counts how much was checked. If `judged` is 0, a run says nothing about the rule. */
 export interface BystanderCounts {
   /** Number of single faults. */
   readonly faults: number
-  /** Pieces of work that ran on an undisturbed host during one of these faults, and got a verdict. */
+
+  /** Number of bystanders that ran on an undisturbed host during one of these faults and got a verdict. */
   readonly judged: number
-  /** Those among them that were ended. Each is a violation. */
+
+  /** Number of those bystanders that were interrupted, each of which is a violation. */
   readonly ended: number
 }
 
-/** Judges single faults, and writes the violations into a journal. */
+/** Checks the bystanders after each single fault, and records violations in a journal. */
 export class BystanderRule {
   counts: BystanderCounts = { faults: 0, judged: 0, ended: 0 }
   readonly #journal: Journal
@@ -50,24 +60,30 @@ export class BystanderRule {
     this.#journal = journal
   }
 
-  judge({ fault, node, work, wasBusy }: SingleFault): void {
-    const undisturbed = work.filter((each) => each.node !== node)
-    const problems = undisturbed
-      .filter(({ ended }) => ended !== null)
-      .map(
-        (each) =>
-          `The single fault '${describeFault(fault)}' has ended ${each.name} on the undisturbed node ${each.node}: ${each.ended}`,
-      )
-    const [violations, excused] = wasBusy ? [[], problems] : [problems, []]
+  check({ fault, node, work, wasBusy }: SingleFault): void {
+    const undisturbed = work.filter((bystander) => bystander.node !== node)
     if (undisturbed.length === 0) this.#journal.addViolation('No work ran on an undisturbed node')
-    for (const problem of violations) this.#journal.addViolation(problem)
-    for (const problem of excused) {
-      this.#journal.notJudged.push(`Not judged, because the host was busy: ${problem}`)
+
+    const counts = { ...this.counts, faults: this.counts.faults + 1 }
+
+    for (const bystander of undisturbed) {
+      if (bystander.ended === null) {
+        counts.judged += 1
+      } else if (wasBusy) {
+        // The lack of CPU time may have interrupted the work, so the fault cannot be blamed.
+        const problem = describeInterruption(fault, bystander)
+        this.#journal.notJudged.push(`Not judged, because the host was busy: ${problem}`)
+      } else {
+        this.#journal.addViolation(describeInterruption(fault, bystander))
+        counts.judged += 1
+        counts.ended += 1
+      }
     }
-    this.counts = {
-      faults: this.counts.faults + 1,
-      judged: this.counts.judged + undisturbed.length - excused.length,
-      ended: this.counts.ended + violations.length,
-    }
+
+    this.counts = counts
   }
+}
+
+function describeInterruption(fault: Fault, { name, node, ended }: Bystander): string {
+  return `The single fault '${describeFault(fault)}' has ended ${name} on the undisturbed node ${node}: ${ended}`
 }

@@ -5,15 +5,12 @@ import { equal, is, not, ok } from 'uvu/assert'
 import {
   brokenPairs,
   connectedGroups,
-  type Episode,
   type Fault,
   KillBudget,
   type LinkFault,
   nodeCondition,
-  Schedule,
-  type Scheduled,
-  type Shift,
 } from './faults.ts'
+import { type Episode, Schedule, type ScheduledFault, type Shift } from './schedule.ts'
 
 function draw(seed: number, nodes: number, durable = false, count = 300): Episode[] {
   const schedule = new Schedule(seed, nodes, { durable })
@@ -63,7 +60,7 @@ test('an episode with `shifts` pauses one daemon: first only clients of other no
   const episodes = draw(4, 3).filter(({ shifts }) => shifts.length > 0)
   ok(episodes.length > 50)
   for (const { shifts, faults } of episodes) {
-    const [{ fault, lastsMs }, ...more] = faults as [Scheduled]
+    const [{ fault, lastsMs }, ...more] = faults as [ScheduledFault]
     equal(more, [])
     const node = 'node' in fault ? fault.node : 0
     equal(
@@ -132,7 +129,7 @@ test('episodes use both MTUs, and bystanders must survive 1,400 bytes', () => {
   const collectMtus = (faults: readonly Fault[]): Set<number> =>
     new Set(faults.flatMap((fault) => (fault.kind === 'small-mtu' ? [fault.mtuBytes] : [])))
   const schedule = new Schedule(1, 3, { durable: true })
-  const singleFaults = Array.from({ length: 300 }, () => schedule.single(1).fault)
+  const singleFaults = Array.from({ length: 300 }, () => schedule.nextSingleFault(1).fault)
 
   equal(collectMtus(faultsOf(draw(1, 3))), new Set([1000, 1400]))
   equal(collectMtus(singleFaults), new Set([1400]))

@@ -1,26 +1,35 @@
-// The log of a nemesis run, and its violations.
+// The journal keeps the timestamped log of a fault injection run, and collects the findings that decide its
+// verdict. A violation is a guarantee that the system under test broke.
 
 import { NotJudged } from './wait-budget.ts'
 
-/** `undecided` if there is no violation, but a check was impossible. */
+/** The outcome of a run. `undecided` means that no violation was found, but some check could not be made. */
 export type Verdict = 'ok' | 'violation' | 'undecided'
 
 /**
- * If the log has more lines, its older half is dropped. So a run of hours needs no more memory than a short
- * one.
+ * When the log exceeds this many lines, its older half is dropped, so that memory stays bounded even if a run
+ * takes hours.
  */
 const linesMax = 200_000
 
+const timestampWidth = 9
+const nsPerMs = 1e6
+
 export class Journal {
-  /** The log, or its end if it is very long. Some lines of it are also printed. */
+  /** The most recent lines of the log, including those that were not printed. */
   readonly lines: string[] = []
+
   readonly violations: string[] = []
-  /** Messages about checks that were impossible, for example because the host was busy. */
+
+  /** Messages about checks that could not be made, for example because the host was busy. */
   readonly notJudged: string[] = []
-  /** Number of errors of the test cluster itself, such as a daemon that did not start. */
+
+  /** Number of errors in the test cluster itself, such as a daemon that did not start. */
   troubles = 0
-  /** Instant to which the times of the lines are relative. */
+
+  /** The `instantMs()` at which the run started. Timestamps in the log are relative to it. */
   readonly beginMs: number = instantMs()
+
   readonly #log: (line: string) => void
 
   /** @param log prints a line */
@@ -28,10 +37,12 @@ export class Journal {
     this.#log = log
   }
 
+  /** Time since the start of the run. */
   get nowMs(): number {
     return instantMs() - this.beginMs
   }
 
+  /** True until the first violation. */
   get isFine(): boolean {
     return this.violations.length === 0
   }
@@ -53,11 +64,14 @@ export class Journal {
     if (error instanceof NotJudged) {
       this.notJudged.push(error.message)
       this.print(error.message)
-    } else if (this.isFine) this.addViolation(error.message)
-    else this.note(error.message)
+    } else if (this.isFine) {
+      this.addViolation(error.message)
+    } else {
+      this.note(error.message)
+    }
   }
 
-  /** Counts and prints an error of the cluster, such as a daemon that does not start. */
+  /** Counts and prints an error in the test cluster, such as a daemon that does not start. */
   addTrouble({ message }: Error): void {
     this.troubles += 1
     this.print(`trouble: ${message}`)
@@ -65,13 +79,17 @@ export class Journal {
 
   /** Adds a line and prints it. */
   print(text: string): void {
-    this.#log(this.note(text))
+    const line = this.note(text)
+    this.#log(line)
   }
 
-  /** Adds a line without printing it. */
+  /** Adds a line without printing it, and returns the line with its timestamp. */
   note(text: string): string {
-    const line = `${(this.nowMs / 1000).toFixed(3).padStart(9)} s  ${text}`
-    if (this.lines.push(line) > linesMax) this.lines.splice(0, linesMax / 2)
+    const seconds = (this.nowMs / 1000).toFixed(3)
+    const line = `${seconds.padStart(timestampWidth)} s  ${text}`
+
+    this.lines.push(line)
+    if (this.lines.length > linesMax) this.lines.splice(0, linesMax / 2)
     return line
   }
 }
@@ -81,5 +99,5 @@ export class Journal {
  * namespaces.
  */
 export function instantMs(): number {
-  return Number(process.hrtime.bigint()) / 1e6
+  return Number(process.hrtime.bigint()) / nsPerMs
 }

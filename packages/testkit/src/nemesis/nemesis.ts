@@ -1,4 +1,6 @@
-// Causes random faults in a cluster with a service on each node. Design: docs/internals/nemesis.md.
+// The nemesis injects random faults into a real cluster that runs a service on each node. Faults come in
+// episodes, which are short bursts with quiet periods in between. See docs/internals/nemesis.md for the
+// design.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type CorosyncCluster, isRingOf } from '../cluster/cluster.ts'
@@ -9,111 +11,92 @@ import {
   brokenPairs,
   connectedGroups,
   describeFault,
-  type Episode,
   type Fault,
   type FaultKind,
+  type NodeCondition,
   nodeCondition,
-  Schedule,
-  type Scheduled,
-  type ScheduleOptions,
 } from './faults.ts'
 import { instantMs, type Journal } from './journal.ts'
-import { bringInto, type ControlledProcess, Reconciler } from './reconciler.ts'
-import { type Conditions, cpuWaits, waitWithBudget, wasBusy } from './wait-budget.ts'
+import { type ControlledProcess, Reconciler, setProcessCondition } from './reconciler.ts'
+import { type Episode, Schedule, type ScheduledFault, type ScheduleOptions } from './schedule.ts'
+import { type Conditions, readCpuWaits, waitWithBudget, wasBusy } from './wait-budget.ts'
 
 export interface NemesisPlan<Service extends ControlledProcess> extends ScheduleOptions {
   /** Determines the order and the duration of the faults. */
   readonly seed: number
+
+  /** Starts the service on a node. */
   readonly serviceOn: (node: ClusterNode) => Service
-  /** Receives the faults, and the errors of the cluster itself, such as a daemon that does not start. */
+
+  /** Records the faults, as well as errors in the cluster itself, such as a daemon that does not start. */
   readonly journal: Journal
-  /** Returns why a fault must not occur now, or `null` if it may. */
+
+  /** Vetoes a fault by returning a reason to skip it, or allows it by returning `null`. */
   readonly objection?: (fault: Fault) => string | null
+
   /** Called with the nodes whose clients must be idle from now on. The clients of all other nodes work. */
   readonly rest?: (nodes: readonly number[]) => void
 }
 
-/** Time in ms to wait after all clients were told to be idle. Meanwhile, their last responses arrive. */
-const hushMs = 300
-/** Timeout in ms of `untilFaultless`. Every fault is over before that. */
-const endTimeoutMs = 30_000
-/** Time in ms in which services without faults must do what they are asked. */
+/** The reconciler for one part of the cluster, regardless of the type of its condition. */
+type AnyReconciler = Pick<Reconciler<unknown>, 'setFaults' | 'reset' | 'settled'>
+
+/** Time for the last responses to arrive after all clients were told to be idle. */
+const quiesceMs = 300
+
+/** Timeout for `untilFaultless`, which is longer than any fault. */
+const faultsEndTimeoutMs = 30_000
+
+/** Timeout for anything that the services must achieve in the absence of faults. */
 const serviceTimeoutMs = 60_000
 
+const localPollIntervalMs = 100
+const requestIntervalMs = 500
+
+/** Maximum number of journal lines that a timeout error quotes. */
+const quotedLinesMax = 30
+
 /**
- * Kills and pauses daemons and services, splits the network, and delays and loses packets. A `Workload`
+ * Kills and pauses daemons and services, splits the network, and delays and drops packets. A `Workload`
  * creates it, and `runNemesis` calls `play`, `calm` and `close`.
  */
 export class Nemesis<Service extends ControlledProcess> {
   /** Services in the order of their nodes. */
   readonly services: readonly Service[]
+
   /** Number of faults by kind. */
   readonly counts: Partial<Record<FaultKind, number>> = {}
-  /** Number of faults that were left out because of an objection. */
+
+  /** Number of faults that were skipped because the plan's `objection` vetoed them. */
   leftOut = 0
+
   /** Current faults, in the order in which they started. */
   faults: readonly Fault[] = []
+
   readonly #cluster: CorosyncCluster
-  readonly #nodes: readonly number[]
+  readonly #nodeids: readonly number[]
   readonly #plan: NemesisPlan<Service>
   readonly #schedule: Schedule
   readonly #bystanderRule: BystanderRule
-  /** The parts of the cluster that faults change, such as its daemons. */
-  readonly #parts: readonly Pick<Reconciler<unknown>, 'want' | 'renew' | 'settled'>[]
+  readonly #reconcilers: readonly AnyReconciler[]
 
   /** Starts a service on each node. There are no faults before `play`. */
   constructor(cluster: CorosyncCluster, plan: NemesisPlan<Service>) {
     this.#cluster = cluster
-    this.#nodes = cluster.nodes.map(({ id }) => id)
+    this.#nodeids = cluster.nodes.map(({ id }) => id)
     this.#plan = plan
-    this.#schedule = new Schedule(plan.seed, this.#nodes.length, plan)
+    this.#schedule = new Schedule(plan.seed, this.#nodeids.length, plan)
+
     this.services = cluster.nodes.map((node) => plan.serviceOn(node))
     this.#bystanderRule = new BystanderRule(plan.journal)
-    const onTrouble = (error: Error): void => plan.journal.addTrouble(error)
-    this.#parts = [
-      new Reconciler(
-        (faults) => ({ groups: connectedGroups(this.#nodes, faults), pairs: brokenPairs(faults) }),
-        ({ groups, pairs }) => cluster.partition(groups, pairs),
-        onTrouble,
-      ),
-      ...cluster.nodes.flatMap(({ id, daemon }, place) => [
-        new Reconciler(
-          (faults) => nodeCondition(id, faults).daemon,
-          (condition) => bringInto(daemon, condition),
-          onTrouble,
-        ),
-        new Reconciler(
-          (faults) => nodeCondition(id, faults).replica,
-          (condition) => bringInto(this.services[place] as Service, condition),
-          onTrouble,
-        ),
-        new Reconciler(
-          (faults) => nodeCondition(id, faults).link,
-          (link) => (link === null ? cluster.unimpair([id]) : cluster.impair({ ...link, from: [id] })),
-          onTrouble,
-        ),
-        new Reconciler(
-          (faults) => nodeCondition(id, faults).mtuBytes,
-          (mtuBytes) => cluster.setMtu(id, mtuBytes),
-          onTrouble,
-        ),
-        new Reconciler(
-          (faults) => nodeCondition(id, faults).direct,
-          (link) =>
-            link === null
-              ? cluster.unimpair([id], 'direct')
-              : cluster.impair({ ...link, from: [id], traffic: 'direct' }),
-          onTrouble,
-        ),
-      ]),
-    ]
+    this.#reconcilers = createReconcilers(cluster, this.services, (error) => plan.journal.addTrouble(error))
   }
 
   get seed(): number {
     return this.#plan.seed
   }
 
-  /** How much work `playSingle` has judged. */
+  /** Counts of the work that `playSingle` has checked. */
   get bystanders(): BystanderCounts {
     return this.#bystanderRule.counts
   }
@@ -125,43 +108,53 @@ export class Nemesis<Service extends ControlledProcess> {
    */
   async play(durationMs: number, between: (episode: number) => Promise<boolean>): Promise<void> {
     const endMs = instantMs() + durationMs
-    for (let episode = 1; instantMs() < endMs && (await between(episode)); episode++) {
-      const next = this.#schedule.next()
-      await sleep(next.quietMs)
-      await this.#play(next)
+
+    for (let number = 1; instantMs() < endMs; number++) {
+      const shouldContinue = await between(number)
+      if (!shouldContinue) return
+
+      const episode = this.#schedule.next()
+      await sleep(episode.quietMs)
+      await this.#playEpisode(episode)
+
+      // Put all clients back to work, in case the episode left some of them idle.
       this.#plan.rest?.([])
     }
   }
 
   /**
    * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover.
-   * Work that has ended on another node is a violation. Call this before `play`, or between two episodes.
+   * It is a violation if this interrupts work on any other node. Call this before `play`, or between two
+   * episodes.
    *
    * @param longMs duration of a fault that lasts longer than the leases of the work
    * @param isReady returns whether a service is up to date, and part of a majority
-   * @throws as `untilDone`
+   * @throws the same errors as `untilDone`
    */
   async playSingle(
     bystanders: Bystanders,
     longMs: number,
     isReady: (service: Service) => Promise<boolean>,
   ): Promise<void> {
-    const { node, ...scheduled } = this.#schedule.single(longMs)
+    const { node, ...scheduled } = this.#schedule.nextSingleFault(longMs)
+
     await this.#untilHealthy(isReady)
     await bystanders.begin()
     this.#plan.journal.print('bystanders work on all nodes: a single fault follows')
-    const before = await this.#conditions()
-    await this.#play({ quietMs: 0, shifts: [], faults: [scheduled] })
+
+    const before = await this.#sampleConditions()
+    await this.#playEpisode({ quietMs: 0, shifts: [], faults: [scheduled] })
     const after = await this.#untilHealthy(isReady)
+
     const work = await bystanders.finish()
-    this.#bystanderRule.judge({ fault: scheduled.fault, node, work, wasBusy: wasBusy(before, after) })
+    this.#bystanderRule.check({ fault: scheduled.fault, node, work, wasBusy: wasBusy(before, after) })
   }
 
   /** Waits until all faults have ended, and then calls `calm`. Call this between two episodes. */
   async untilFaultless(): Promise<void> {
     await waitFor({
       what: 'all faults to end',
-      timeoutMs: endTimeoutMs,
+      timeoutMs: faultsEndTimeoutMs,
       look: () => (this.faults.length === 0 ? true : undefined),
       seen: () => this.faults.map(describeFault).join(', '),
     })
@@ -172,119 +165,185 @@ export class Nemesis<Service extends ControlledProcess> {
    * Waits for something that the services must achieve while there are no faults. Time without a working
    * cluster does not count.
    *
-   * @throws {NotJudged} the host was too busy for a verdict
-   * @throws {Error} it takes too long
+   * @throws {NotJudged} if the host was too busy for a verdict
+   * @throws {Error} if it takes too long
    */
   untilDone<T>(wait: Wait<T>): Promise<T> {
-    return waitWithBudget(wait, () => this.#conditions())
+    return waitWithBudget(wait, () => this.#sampleConditions())
   }
 
   /**
    * Waits for a sign that the services work, or for a violation.
    *
-   * @throws as `untilDone`
+   * @throws the same errors as `untilDone`
    */
   async untilWorking(what: string, holds: () => boolean): Promise<void> {
     const { journal } = this.#plan
     await this.untilDone({
       what,
       timeoutMs: serviceTimeoutMs,
-      intervalMs: 100,
-      look: () => holds() || !journal.isFine || undefined,
-      seen: () => journal.lines.slice(-30).join('\n'),
+      intervalMs: localPollIntervalMs,
+      look: () => (holds() || !journal.isFine ? true : undefined),
+      seen: () => journal.lines.slice(-quotedLinesMax).join('\n'),
     })
   }
 
   /**
    * Repeats a request while it fails or returns `undefined`.
    *
-   * @throws as `untilDone`, with the last error of the request
+   * @throws the same errors as `untilDone`, quoting the request's last error
    */
   ask<T>(what: string, request: () => Promise<T | undefined>): Promise<T> {
-    let failure = ''
-    const noteFailure = (error: Error): undefined => {
-      failure = error.message
+    let lastError = ''
+    const rememberError = (error: Error): undefined => {
+      lastError = error.message
     }
-    const look = () => request().catch(noteFailure)
-    return this.untilDone({ what, timeoutMs: serviceTimeoutMs, intervalMs: 500, look, seen: () => failure })
+
+    return this.untilDone({
+      what,
+      timeoutMs: serviceTimeoutMs,
+      intervalMs: requestIntervalMs,
+      look: () => request().catch(rememberError),
+      seen: () => lastError,
+    })
   }
 
-  /** Ends all faults, and starts everything that has exited on its own. Resolves when everything runs. */
+  /**
+   * Clears all faults and restarts any process that exited on its own. Resolves once everything is running.
+   */
   async calm(): Promise<void> {
     this.faults = []
-    for (const part of this.#parts) part.renew()
-    await Promise.all(this.#parts.map((part) => part.settled()))
-    // Otherwise, a run of hours would fill gigabytes of memory.
+    for (const reconciler of this.#reconcilers) reconciler.reset()
+    await Promise.all(this.#reconcilers.map((reconciler) => reconciler.settled()))
+
+    // The daemons' leftovers would fill gigabytes of memory in a run that takes hours.
     for (const { daemon } of this.#cluster.nodes) daemon.removeLeftovers()
   }
 
-  /** Kills the services. They do not report this as a crash. */
+  /** Kills the services, which do not report this as a crash. */
   async close(): Promise<void> {
     await Promise.all(this.services.map((service) => service.kill('SIGKILL')))
   }
 
   async #untilHealthy(isReady: (service: Service) => Promise<boolean>): Promise<Conditions> {
     await this.untilFaultless()
+
     let ready: readonly boolean[] = []
     return this.untilDone({
       what: 'all services to be ready in one ring',
       timeoutMs: serviceTimeoutMs,
-      intervalMs: 500,
+      intervalMs: requestIntervalMs,
       look: async () => {
-        const conditions = await this.#conditions()
+        const conditions = await this.#sampleConditions()
         ready = await Promise.all(this.services.map(isReady))
         return conditions.ringId !== undefined && ready.every(Boolean) ? conditions : undefined
       },
-      seen: () => `Not ready: ${this.#nodes.filter((_, place) => !ready[place]).join(', ')}`,
+      seen: () => `Not ready: ${this.#nodeids.filter((_, index) => !ready[index]).join(', ')}`,
     })
   }
 
-  async #play({ shifts, faults }: Episode): Promise<void> {
+  async #playEpisode({ shifts, faults }: Episode): Promise<void> {
     if (shifts.length > 0) {
-      this.#plan.rest?.(this.#nodes)
-      await sleep(hushMs)
+      this.#plan.rest?.(this.#nodeids)
+      await sleep(quiesceMs)
     }
+
     for (const { beginMs, working } of shifts) {
-      const resting = this.#nodes.filter((node) => !working.includes(node))
-      setTimeout(() => this.#plan.rest?.(resting), beginMs)
+      const idleNodes = this.#nodeids.filter((node) => !working.includes(node))
+      setTimeout(() => this.#plan.rest?.(idleNodes), beginMs)
     }
-    const beganAt = instantMs()
-    const untilMs = (ms: number): Promise<void> => sleep(Math.max(0, beganAt + ms - instantMs()))
+
+    const startMs = instantMs()
+    const sleepUntil = (offsetMs: number): Promise<void> =>
+      sleep(Math.max(0, startMs + offsetMs - instantMs()))
     for (const scheduled of faults) {
-      await untilMs(scheduled.beginMs)
-      this.#begin(scheduled)
+      await sleepUntil(scheduled.beginMs)
+      this.#injectFault(scheduled)
     }
-    await untilMs(Math.max(...faults.map(({ beginMs, lastsMs }) => beginMs + lastsMs)))
+
+    const durationMs = Math.max(...faults.map(({ beginMs, lastsMs }) => beginMs + lastsMs))
+    await sleepUntil(durationMs)
   }
 
-  #begin({ fault, lastsMs }: Scheduled): void {
-    const what = describeFault(fault)
+  /** Starts a fault and schedules its end, unless the plan vetoes it. */
+  #injectFault({ fault, lastsMs }: ScheduledFault): void {
+    const description = describeFault(fault)
     const objection = this.#plan.objection?.(fault) ?? null
     if (objection !== null) {
       this.leftOut += 1
-      this.#plan.journal.print(`(${what} is left out: ${objection})`)
+      this.#plan.journal.print(`(${description} is left out: ${objection})`)
       return
     }
+
     this.counts[fault.kind] = (this.counts[fault.kind] ?? 0) + 1
-    this.#plan.journal.print(`${what} for ${(lastsMs / 1000).toFixed(2)} s`)
-    this.#change([...this.faults, fault])
-    setTimeout(() => this.#change(this.faults.filter((other) => other !== fault)), lastsMs)
+    this.#plan.journal.print(`${description} for ${(lastsMs / 1000).toFixed(2)} s`)
+
+    this.#setFaults([...this.faults, fault])
+    setTimeout(() => this.#setFaults(this.faults.filter((other) => other !== fault)), lastsMs)
   }
 
-  #change(faults: readonly Fault[]): void {
+  #setFaults(faults: readonly Fault[]): void {
     this.faults = faults
-    for (const part of this.#parts) part.want(faults)
+    for (const reconciler of this.#reconcilers) reconciler.setFaults(faults)
   }
 
-  /** Returns the ring, and how long daemons, services and this process have waited for a CPU. */
-  async #conditions(): Promise<Conditions> {
+  /** Samples the current ring, and how long daemons, services and this process have waited for a CPU. */
+  async #sampleConditions(): Promise<Conditions> {
     const { nodes } = this.#cluster
     const statuses = await Promise.all(nodes.map((node) => node.status()))
     const processes = [process, ...nodes.map(({ daemon }) => daemon), ...this.services]
+
     return {
       atMs: instantMs(),
-      ringId: isRingOf(statuses, this.#nodes) ? statuses[0]?.ringId : undefined,
-      waitedMs: cpuWaits(processes.map(({ pid }) => pid)),
+      ringId: isRingOf(statuses, this.#nodeids) ? statuses[0]?.ringId : undefined,
+      waitedMs: readCpuWaits(processes.map(({ pid }) => pid)),
     }
   }
+}
+
+/** Creates one reconciler for network partitions, and one for each aspect of each node's condition. */
+function createReconcilers(
+  cluster: CorosyncCluster,
+  services: readonly ControlledProcess[],
+  onError: (error: Error) => void,
+): AnyReconciler[] {
+  const nodeids = cluster.nodes.map(({ id }) => id)
+  const partitionReconciler = new Reconciler(
+    (faults) => ({ groups: connectedGroups(nodeids, faults), pairs: brokenPairs(faults) }),
+    ({ groups, pairs }) => cluster.partition(groups, pairs),
+    onError,
+  )
+
+  const nodeReconcilers = cluster.nodes.flatMap((node, index) =>
+    createNodeReconcilers(cluster, node, services[index] as ControlledProcess, onError),
+  )
+  return [partitionReconciler, ...nodeReconcilers]
+}
+
+function createNodeReconcilers(
+  cluster: CorosyncCluster,
+  { id, daemon }: ClusterNode,
+  service: ControlledProcess,
+  onError: (error: Error) => void,
+): AnyReconciler[] {
+  function reconcile<Aspect extends keyof NodeCondition>(
+    aspect: Aspect,
+    transitionTo: (condition: NodeCondition[Aspect]) => Promise<void>,
+  ): AnyReconciler {
+    return new Reconciler((faults) => nodeCondition(id, faults)[aspect], transitionTo, onError)
+  }
+
+  return [
+    reconcile('daemon', (condition) => setProcessCondition(daemon, condition)),
+    reconcile('replica', (condition) => setProcessCondition(service, condition)),
+    reconcile('link', (fault) => {
+      if (fault === null) return cluster.unimpair([id])
+      return cluster.impair({ ...fault, from: [id] })
+    }),
+    reconcile('mtuBytes', (mtuBytes) => cluster.setMtu(id, mtuBytes)),
+    reconcile('direct', (fault) => {
+      if (fault === null) return cluster.unimpair([id], 'direct')
+      return cluster.impair({ ...fault, from: [id], traffic: 'direct' })
+    }),
+  ]
 }

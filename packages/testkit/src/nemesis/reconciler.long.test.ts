@@ -28,7 +28,7 @@ class Part {
   }
 
   want(letter: string): void {
-    this.reconciler.want([{ kind: 'split', groups: [[letter.charCodeAt(0)]] }])
+    this.reconciler.setFaults([{ kind: 'split', groups: [[letter.charCodeAt(0)]] }])
   }
 
   async end(error?: Error): Promise<void> {
@@ -41,7 +41,7 @@ test('`want` does not move a part that already has the condition, but `renew` mo
   const part = new Part()
   part.want('a')
   equal(part.moves, [])
-  part.reconciler.renew()
+  part.reconciler.reset()
   equal(part.moves, ['a'])
   await part.end()
   await part.reconciler.settled()

@@ -1,88 +1,106 @@
+// Applies faults to a real cluster. Faults can overlap, so they are not done and undone individually.
+// Instead, each part of the cluster has a reconciler that derives its desired condition from all active
+// faults.
+
 import type { Fault, ProcessCondition } from './faults.ts'
 
 /**
- * Moves one part of the cluster, such as a daemon, into the condition that the current faults cause. If the
- * faults change during a move, the next move leads directly to the latest condition.
+ * Drives one part of the cluster, such as a daemon, toward its desired condition, one transition at a time.
+ * If the faults change several times during a transition, the next one goes straight to the latest condition.
  */
 export class Reconciler<Condition> {
-  readonly #conditionUnder: (faults: readonly Fault[]) => Condition
-  readonly #move: (condition: Condition) => Promise<void>
-  readonly #failed: (error: Error) => void
-  #wanted: Condition
-  /** `undefined` during a move, and after a move has failed. */
-  #reached: Condition | undefined
-  #moving: Promise<void> | undefined
+  readonly #deriveCondition: (faults: readonly Fault[]) => Condition
+  readonly #transitionTo: (condition: Condition) => Promise<void>
+  readonly #onError: (error: Error) => void
+
+  #desired: Condition
+
+  /** `undefined` if unknown: during a transition, after a failed one, and after `reset`. */
+  #actual: Condition | undefined
+
+  /** The running reconciliation loop, or `undefined` while idle. */
+  #loop: Promise<void> | undefined
 
   /**
-   * @param conditionUnder returns the condition that these faults cause together
-   * @param move brings the part into a condition, whatever its current one is
-   * @param failed called when a move fails; the next call of `want` tries again
+   * @param deriveCondition returns the combined effect of the faults on this part
+   * @param transitionTo puts the part into a condition, regardless of its current one
+   * @param onError called when a transition fails. The next call to `setFaults` tries again
    */
   constructor(
-    conditionUnder: (faults: readonly Fault[]) => Condition,
-    move: (condition: Condition) => Promise<void>,
-    failed: (error: Error) => void,
+    deriveCondition: (faults: readonly Fault[]) => Condition,
+    transitionTo: (condition: Condition) => Promise<void>,
+    onError: (error: Error) => void,
   ) {
-    this.#conditionUnder = conditionUnder
-    this.#wanted = this.#reached = conditionUnder([])
-    this.#move = move
-    this.#failed = failed
+    this.#deriveCondition = deriveCondition
+    this.#transitionTo = transitionTo
+    this.#onError = onError
+
+    this.#desired = deriveCondition([])
+    this.#actual = this.#desired
   }
 
-  /** Moves the part if these faults change its condition. Conditions are compared as JSON. */
-  want(faults: readonly Fault[]): void {
-    this.#wanted = this.#conditionUnder(faults)
-    if (this.#moving === undefined && !this.#isThere()) this.#moving = this.#run()
+  /** Starts a transition if these faults call for a different condition. Conditions are compared as JSON. */
+  setFaults(faults: readonly Fault[]): void {
+    this.#desired = this.#deriveCondition(faults)
+    if (this.#loop === undefined && !this.#isInSync()) this.#loop = this.#reconcile()
   }
 
   /**
-   * Ends all faults. Moves even a part without faults: a daemon, for example, may have crashed on its own.
+   * Clears all faults, and restores even a part that had none, because a daemon may have crashed on its own.
    */
-  renew(): void {
-    this.#reached = undefined
-    this.want([])
+  reset(): void {
+    this.#actual = undefined
+    this.setFaults([])
   }
 
-  /** Resolves when the part has stopped moving. */
+  /** Resolves once no transition is in progress. */
   async settled(): Promise<void> {
-    await this.#moving
+    await this.#loop
   }
 
-  async #run(): Promise<void> {
+  async #reconcile(): Promise<void> {
     try {
-      while (!this.#isThere()) {
-        const target = this.#wanted
-        this.#reached = undefined
-        await this.#move(target)
-        this.#reached = target
+      while (!this.#isInSync()) {
+        const target = this.#desired
+        this.#actual = undefined
+        await this.#transitionTo(target)
+        this.#actual = target
       }
     } catch (error) {
-      this.#failed(error as Error)
+      this.#onError(error as Error)
     }
-    this.#moving = undefined
+
+    this.#loop = undefined
   }
 
-  #isThere(): boolean {
-    return JSON.stringify(this.#wanted) === JSON.stringify(this.#reached)
+  #isInSync(): boolean {
+    return JSON.stringify(this.#desired) === JSON.stringify(this.#actual)
   }
 }
 
 /** A daemon or service that can be started and receive signals. */
 export interface ControlledProcess {
   readonly running: boolean
+
   /** Process id, or `undefined` if there is no process. */
   readonly pid: number | undefined
+
   start(): Promise<void>
+
   /** Sends a signal. After SIGKILL, waits until the process has exited. */
   kill(signal: NodeJS.Signals): Promise<void>
 }
 
-/** Starts, kills, pauses or continues a process, as the condition requires. */
-export async function bringInto(subject: ControlledProcess, condition: ProcessCondition): Promise<void> {
+/** Starts, kills, pauses or resumes a process, as the condition requires. */
+export async function setProcessCondition(
+  child: ControlledProcess,
+  condition: ProcessCondition,
+): Promise<void> {
   if (condition === 'dead') {
-    if (subject.running) await subject.kill('SIGKILL')
+    if (child.running) await child.kill('SIGKILL')
     return
   }
-  if (!subject.running) await subject.start()
-  await subject.kill(condition === 'paused' ? 'SIGSTOP' : 'SIGCONT')
+
+  if (!child.running) await child.start()
+  await child.kill(condition === 'paused' ? 'SIGSTOP' : 'SIGCONT')
 }

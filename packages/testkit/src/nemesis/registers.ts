@@ -1,7 +1,8 @@
-// The machine of the nemesis, and the messages between the nemesis and the processes of its replicas.
+// The machine that the nemesis tests, and the IPC protocol between the nemesis and its replica processes. The
+// nemesis sends requests, called orders, and a process sends back responses as well as unsolicited reports.
 //
-// The machine is a map of registers. Each register remembers the commands that were applied to it, in order.
-// So the state shows if a command was applied twice, or if a confirmed command is missing.
+// The machine is a map of registers. Each register remembers the sequence of commands that were applied to
+// it, so the state reveals a command that was applied twice, or confirmed and then lost.
 
 import { createHash } from 'node:crypto'
 import {
@@ -14,31 +15,34 @@ import {
 import type { LeaveReason } from '@quorate/core/ports'
 
 /**
- * Key of a register: `slice/name`. Clients use each slice only for a while, so no register grows without
- * limit.
+ * Key of a register: `slice/name`. A slice is a set of registers that clients use only for a while, so that
+ * no register grows without limit.
  */
 export type RegisterKey = string
 
 export interface Register {
-  /** Id of the command that set the register last, or 0. */
+  /** Id of the command that last set the register, or 0. */
   readonly value: number
+
   /** Ids of all commands that were applied to the register, in order. */
   readonly applied: readonly number[]
 }
 
 /**
- * Registers by slice and by name. A command copies only the slice that it changes. This is no `Table`,
+ * Registers by slice and by name. A command copies only the slice that it changes. We cannot use a `Table`,
  * because some tests use longer keys than a `Table` allows.
  */
 export interface Registers {
   readonly slices: Readonly<Record<string, Readonly<Record<string, Register>>>>
-  /** Why members left, by nodeid, until they return. */
+
+  /** The reason why each absent member left, by node id. */
   readonly left: Readonly<Record<string, LeaveReason>>
 }
 
 interface WriteInput {
   readonly key: RegisterKey
-  /** Unique in the history, and above 0. It is also the value that is written. */
+
+  /** A positive number that is unique in the history, and doubles as the value to write. */
   readonly id: number
 }
 
@@ -48,15 +52,17 @@ interface CompareAndSetInput extends WriteInput {
 
 export type RegisterCommands = {
   readonly write: (input: WriteInput) => void
+
   /** Sets the register if its value is `expected`. Returns whether it did. */
   readonly compareAndSet: (input: CompareAndSetInput) => boolean
 }
 
-/** Adds the command to the list of its register, and returns the register. */
-function touch({ slices }: DraftState<Registers>, { key, id }: WriteInput): DraftState<Register> {
-  const { slice, name } = partsOf(key)
+/** Appends a command to its register's list, creating the register if necessary, and returns the register. */
+function recordCommand({ slices }: DraftState<Registers>, { key, id }: WriteInput): DraftState<Register> {
+  const { slice, name } = parseKey(key)
   slices[slice] ??= {}
   slices[slice][name] ??= { value: 0, applied: [] }
+
   const register = slices[slice][name]
   register.applied.push(id)
   return register
@@ -66,54 +72,67 @@ export const registers: Machine<Registers, RegisterCommands> = defineMachine({
   name: 'nemesis-registers',
   version: 1,
   initial: (): Registers => ({ slices: {}, left: {} }),
+
   onMembership(state, { joined, left }) {
     for (const { nodeid, reason } of left) state.left[nodeid] = reason
     for (const { nodeid } of joined) delete state.left[nodeid]
   },
+
   reducers: {
     write(state, input: WriteInput) {
-      touch(state, input).value = input.id
+      const register = recordCommand(state, input)
+      register.value = input.id
     },
+
     compareAndSet(state, input: CompareAndSetInput) {
-      const register = touch(state, input)
+      const register = recordCommand(state, input)
       if (register.value !== input.expected) return false
+
       register.value = input.id
       return true
     },
   },
 })
 
+/** Returns a register, or an empty one if no command has touched it. */
 export function registerAt(state: Registers, key: RegisterKey): Register {
-  const { slice, name } = partsOf(key)
+  const { slice, name } = parseKey(key)
   return state.slices[slice]?.[name] ?? { value: 0, applied: [] }
 }
 
-export function contentsOf({ slices }: Registers): Record<RegisterKey, Register> {
-  const entries = Object.entries(slices).flatMap(([slice, byName]) =>
-    Object.entries(byName).map(([name, register]) => [`${slice}/${name}`, register] as const),
-  )
-  return Object.fromEntries(entries)
+/** Returns all registers by their full keys. */
+export function flattenRegisters({ slices }: Registers): Record<RegisterKey, Register> {
+  const byKey: Record<RegisterKey, Register> = {}
+
+  for (const [slice, byName] of Object.entries(slices)) {
+    for (const [name, register] of Object.entries(byName)) byKey[`${slice}/${name}`] = register
+  }
+  return byKey
 }
+
+const digestLength = 16
 
 /** Returns a digest that does not depend on the order in which registers were created. */
-export function digestOf(state: Registers): string {
-  const sorted = Object.entries(contentsOf(state)).sort(([a], [b]) => (a < b ? -1 : 1))
-  return createHash('sha256').update(JSON.stringify(sorted)).digest('hex').slice(0, 16)
+export function computeDigest(state: Registers): string {
+  const sorted = Object.entries(flattenRegisters(state)).sort(([a], [b]) => (a < b ? -1 : 1))
+  return createHash('sha256').update(JSON.stringify(sorted)).digest('hex').slice(0, digestLength)
 }
 
-function partsOf(key: RegisterKey): { slice: string; name: string } {
+function parseKey(key: RegisterKey): { slice: string; name: string } {
   const [slice = '', name = ''] = key.split('/')
   return { slice, name }
 }
 
-/** The process of a replica receives these settings as an argument, in JSON. */
+/** The settings that a replica process receives as a JSON command line argument. */
 export interface ReplicaSettings {
   readonly group: string
   readonly voters: readonly number[]
   readonly limits?: Partial<ReplicaLimits>
+
   /** Option of the CPG transport. With 0, each message is sent separately. */
   readonly packBytesMax?: number
-  /** Folder of the replica's storage. Without it the replica has none. */
+
+  /** The replica's data directory. By default, the replica keeps everything in memory. */
   readonly storagePath?: string
 }
 
@@ -122,34 +141,42 @@ export type ClientInput =
   | ({ readonly type: 'write' } & WriteInput)
   | ({ readonly type: 'compare-and-set' } & CompareAndSetInput)
 
-/** The orders that the nemesis sends to the process of a replica. */
+/** The orders that the nemesis sends to a replica process, with their parameters and responses. */
 export interface Orders {
-  client(asked: { input: ClientInput; deadlineMs: number }): RegisterResult
+  client(params: { input: ClientInput; deadlineMs: number }): RegisterResult
+
   /** Returns `null` if the replica is not open yet. */
-  status(asked: null): StatusSummary | null
+  status(params: null): StatusSummary | null
+
   /**
    * Returns the digest of a state that contains everything committed before the process received the order.
    */
-  digest(asked: { deadlineMs: number }): string
-  contents(asked: { deadlineMs: number }): Readonly<Record<RegisterKey, Register>>
-  changeVoters(asked: { add: number[]; remove: number[]; deadlineMs: number }): VoterPlan
-  close(asked: null): null
+  digest(params: { deadlineMs: number }): string
+
+  contents(params: { deadlineMs: number }): Readonly<Record<RegisterKey, Register>>
+  changeVoters(params: { add: number[]; remove: number[]; deadlineMs: number }): VoterPlan
+  close(params: null): null
 }
 
 /** Outcome of a client's operation. `invokedAt` and `returnedAt` are values of `instantMs`. */
 export interface RegisterResult {
   readonly invokedAt: number
   readonly returnedAt: number
+
   /** `unapplied` operations certainly had no effect. `unknown` operations may have had an effect. */
   readonly became: 'ok' | 'unapplied' | 'unknown'
-  /** For `read`, the value. For `compare-and-set`, whether it has set the register. */
+
+  /** For `read`, the value. For `compare-and-set`, whether it set the register. */
   readonly value?: number | boolean
+
   /** For `read`, the number of commands that were applied to the register before. */
   readonly place?: number
+
+  /** The error code, if the operation failed. */
   readonly code?: string
 }
 
-/** The parts of `replica.status` that the nemesis needs, and `left` of the replica's state. */
+/** The parts of `replica.status` that the nemesis needs, plus the `left` field of the state. */
 export interface StatusSummary {
   readonly primary: boolean
   readonly members: readonly number[]
@@ -157,28 +184,38 @@ export interface StatusSummary {
   readonly applied: number
   readonly committed: number
   readonly divergences: number
+
   /** Process ids of other members that do not read their messages. */
   readonly slowConsumers: readonly number[]
+
   readonly pendingCommands: number
+
   /** Number of messages that the replica could not read. */
   readonly unreadable: number
-  /** Why the replica has stopped, or `null`. */
+
+  /** The reason why the replica stopped, or `null` while it is running. */
   readonly ended: string | null
 }
 
 /** A message that a process sends without being asked. */
 export interface Report {
-  /** `opened`, `open-failed` (not repeated for the same error), or the name of an event of the replica. */
+  /** `opened`, `open-failed` (not repeated for the same error), or the name of a replica event. */
   readonly event: string
+
   readonly text: string
 }
 
 export interface OrderMessage {
+  /** A sequence number, which the response repeats. */
   readonly number: number
+
   readonly kind: keyof Orders
+
+  /** The order's parameters. */
   readonly asked: unknown
 }
 
+/** Any message from a replica process to the nemesis. */
 export type ResponseMessage =
   | { readonly number: number; readonly response: unknown }
   | { readonly number: number; readonly error: string }

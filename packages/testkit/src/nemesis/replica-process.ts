@@ -1,4 +1,6 @@
-// Controls a replica that runs in its own process, on a node of a cluster.
+// Controls a replica that runs in a child process on a cluster node. The parent sends it requests, called
+// orders, over IPC, and receives responses as well as reports of the replica's events. The child's side is in
+// serve-replica.ts.
 
 import type { ChildProcess } from 'node:child_process'
 import { nodeArguments } from '../cluster/namespace.ts'
@@ -18,7 +20,10 @@ import type {
 
 const stderrCharsMax = 100_000
 
-interface Waiting {
+/** Maximum number of recent reports that an error message quotes. */
+const quotedReportsMax = 20
+
+interface PendingOrder {
   resolve(response: unknown): void
   reject(error: Error): void
 }
@@ -26,12 +31,17 @@ interface Waiting {
 export interface ReplicaProcessOptions {
   /** A script that calls `serveReplica`. */
   readonly program: string
+
   readonly settings: ReplicaSettings
+
   /** Additional environment variables. */
   readonly env?: NodeJS.ProcessEnv
+
   readonly onReport?: (report: Report) => void
-  /** Called if the process ends before the order `close` or a `kill` with SIGKILL. */
-  readonly onCrash?: (lastWords: string) => void
+
+  /** Called if the process exits without having received a `close` order or SIGKILL from us. */
+  readonly onCrash?: (diagnostics: string) => void
+
   /** Time in ms after which an order without a response fails. Must exceed the deadlines of all orders. */
   readonly responseTimeoutMs?: number
 }
@@ -39,36 +49,45 @@ export interface ReplicaProcessOptions {
 export class ReplicaProcess {
   readonly nodeid: number
   readonly reports: Report[] = []
+
   /** The last part of the process's stderr. */
   stderr = ''
+
   readonly #child: ChildProcess
   readonly #onReport: (report: Report) => void
   readonly #responseTimeoutMs: number
-  readonly #waiting = new Map<number, Waiting>()
-  #lastNumber = 0
-  #mayEnd = false
+  readonly #pendingOrders = new Map<number, PendingOrder>()
+  #lastOrderNumber = 0
+
+  /** True once we have told the process to close, or have killed it. */
+  #isExitExpected = false
+
+  /** True once the process has exited and all of its output has arrived. */
   #hasClosed = false
 
-  /** Starts the script in `node`. The script then opens its replica. */
+  /** Spawns the script on `node`, without waiting for it to open its replica. */
   constructor(node: ClusterNode, options: ReplicaProcessOptions) {
     const { program, settings, onReport = () => {}, onCrash = () => {} } = options
     this.nodeid = node.id
     this.#onReport = onReport
     this.#responseTimeoutMs = options.responseTimeoutMs ?? 2 * hangLimitMs
+
     const args = [...nodeArguments(program), JSON.stringify(settings)]
     this.#child = node.spawn(process.execPath, args, {
       env: { ...process.env, ...options.env },
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     })
-    this.#child.on('message', (message) => this.#take(message as ResponseMessage))
-    this.#child.stderr?.on('data', (text: Buffer) => {
-      this.stderr = (this.stderr + text.toString()).slice(-stderrCharsMax)
+
+    this.#child.on('message', (message) => this.#handleMessage(message as ResponseMessage))
+    this.#child.stderr?.on('data', (chunk: Buffer) => {
+      this.stderr = (this.stderr + chunk.toString()).slice(-stderrCharsMax)
     })
-    // At `close`, unlike at `exit`, the whole output has arrived.
+
+    // We listen for `close` rather than `exit`, because only then has all output arrived.
     this.#child.on('close', () => {
       this.#hasClosed = true
-      this.#failAll()
-      if (!this.#mayEnd) onCrash(this.#lastWords())
+      this.#rejectPendingOrders()
+      if (!this.#isExitExpected) onCrash(this.#diagnostics())
     })
   }
 
@@ -84,113 +103,143 @@ export class ReplicaProcess {
   /**
    * Sends an order, and returns the response.
    *
-   * @throws {Error} the order failed, or the process has ended or does not respond in time
+   * @throws {Error} if the order fails, or the process exits or does not respond in time
    */
   order<Kind extends keyof Orders>(
     kind: Kind,
-    asked: Parameters<Orders[Kind]>[0],
+    params: Parameters<Orders[Kind]>[0],
   ): Promise<ReturnType<Orders[Kind]>> {
-    const number = ++this.#lastNumber
-    if (kind === 'close') this.#mayEnd = true
+    this.#lastOrderNumber += 1
+    const number = this.#lastOrderNumber
+    if (kind === 'close') this.#isExitExpected = true
+
     const response = new Promise<ReturnType<Orders[Kind]>>((resolve, reject) => {
-      this.#waiting.set(number, { resolve: resolve as (response: unknown) => void, reject })
-      // If the message cannot be sent, the process is ending. Its end then rejects all pending orders.
-      if (this.#child.connected) this.#child.send({ number, kind, asked }, () => {})
-      else if (this.#hasClosed) this.#failAll()
+      this.#pendingOrders.set(number, { resolve: resolve as (response: unknown) => void, reject })
+
+      // If the message cannot be sent, the process is exiting, and its `close` event rejects all pending
+      // orders.
+      if (this.#child.connected) {
+        this.#child.send({ number, kind, asked: params }, () => {})
+      } else if (this.#hasClosed) {
+        this.#rejectPendingOrders()
+      }
     })
-    return within(
-      response,
-      `the process on node ${this.nodeid} to respond to '${kind}'`,
-      this.#responseTimeoutMs,
-    )
+
+    const description = `the process on node ${this.nodeid} to respond to '${kind}'`
+    return within(response, description, this.#responseTimeoutMs)
   }
 
-  /** Performs an operation of a client. If the process ends first, the outcome of a command is unknown. */
+  /**
+   * Performs a client operation. If the process exits before it responds, the outcome of a write is unknown.
+   */
   async perform(input: ClientInput, deadlineMs: number): Promise<RegisterResult> {
     const invokedAt = instantMs()
     try {
       return await this.order('client', { input, deadlineMs })
     } catch (error) {
       if (this.alive) throw error
+
       const became = input.type === 'read' ? 'unapplied' : 'unknown'
       return { invokedAt, returnedAt: instantMs(), became, code: 'ProcessEnded' }
     }
   }
 
   /**
+   * Waits until the process has reported `event`.
+   *
    * @param from number of earlier reports to ignore
-   * @throws {Error} the report does not come in time, or the process has exited without it
+   * @throws {Error} if the report does not arrive in time, or the process exits first
    */
   waitForReport(event: string, from = 0): Promise<Report> {
     return waitFor({
       what: `'${event}' from the replica on node ${this.nodeid}`,
       look: () => {
-        const report = this.reports.slice(from).find((each) => each.event === event)
+        const report = this.reports.slice(from).find((candidate) => candidate.event === event)
         if (report === undefined && this.#hasClosed) throw this.#exitError()
         return report
       },
-      seen: () => this.#lastWords(),
+      seen: () => this.#diagnostics(),
     })
   }
 
-  /** @throws {Error} `holds` does not become true in time, or the replica has stopped */
-  async waitForStatus(what: string, holds: (status: StatusSummary) => boolean): Promise<StatusSummary> {
-    let last: StatusSummary | null = null
+  /**
+   * Polls the replica's status until it satisfies `predicate`.
+   *
+   * @throws {Error} if that does not happen in time, or the replica stops
+   */
+  async waitForStatus(
+    description: string,
+    predicate: (status: StatusSummary) => boolean,
+  ): Promise<StatusSummary> {
+    let lastStatus: StatusSummary | null = null
     return waitFor({
-      what: `the replica on node ${this.nodeid} to be ${what}`,
+      what: `the replica on node ${this.nodeid} to be ${description}`,
       look: async () => {
-        last = await this.order('status', null)
-        if (last === null) return undefined
-        if (holds(last)) return last
-        if (last.ended === null) return undefined
+        lastStatus = await this.order('status', null)
+        if (lastStatus === null) return undefined
+        if (predicate(lastStatus)) return lastStatus
+        if (lastStatus.ended === null) return undefined
+
         throw new Error(
-          `The replica on node ${this.nodeid} has stopped and will not be ${what}: ${last.ended}`,
+          `The replica on node ${this.nodeid} has stopped and will not be ${description}: ${lastStatus.ended}`,
         )
       },
-      seen: () => `Its last status: ${JSON.stringify(last)}\n${this.#lastWords()}`,
+      seen: () => `Its last status: ${JSON.stringify(lastStatus)}\n${this.#diagnostics()}`,
     })
   }
 
   /** Sends a signal. After SIGKILL, waits until the process has exited. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    if (signal === 'SIGKILL') this.#mayEnd = true
+    if (signal === 'SIGKILL') this.#isExitExpected = true
     this.#child.kill(signal)
     if (signal === 'SIGKILL') await ended(this.#child)
   }
 
-  #take(message: ResponseMessage): void {
+  #handleMessage(message: ResponseMessage): void {
     if ('event' in message) {
-      this.reports.push(message)
-      // Reports that arrive after the process was killed are outdated.
-      if (!this.#mayEnd) this.#onReport(message)
+      this.#handleReport(message)
       return
     }
-    const waiting = this.#waiting.get(message.number)
-    this.#waiting.delete(message.number)
-    if ('error' in message) waiting?.reject(new Error(`Node ${this.nodeid}: ${message.error}`))
-    else waiting?.resolve(message.response)
+
+    const order = this.#pendingOrders.get(message.number)
+    if (order === undefined) return
+    this.#pendingOrders.delete(message.number)
+
+    if ('error' in message) {
+      order.reject(new Error(`Node ${this.nodeid}: ${message.error}`))
+    } else {
+      order.resolve(message.response)
+    }
+  }
+
+  #handleReport(report: Report): void {
+    this.reports.push(report)
+
+    // A report that arrives after the process was killed is out of date.
+    if (!this.#isExitExpected) this.#onReport(report)
   }
 
   #exitError(): Error {
-    return new Error(`The process on node ${this.nodeid} has exited. ${this.#lastWords()}`)
+    return new Error(`The process on node ${this.nodeid} has exited. ${this.#diagnostics()}`)
   }
 
-  #failAll(): void {
+  #rejectPendingOrders(): void {
     const error = this.#exitError()
-    for (const { reject } of this.#waiting.values()) reject(error)
-    this.#waiting.clear()
+    for (const { reject } of this.#pendingOrders.values()) reject(error)
+    this.#pendingOrders.clear()
   }
 
-  #lastWords(): string {
-    const lines = this.reports.slice(-20).map(({ event, text }) => `  ${event} ${text}`)
+  #diagnostics(): string {
+    const lines = this.reports.slice(-quotedReportsMax).map(({ event, text }) => `  ${event} ${text}`)
     return `Its last reports:\n${lines.join('\n')}\n${this.stderr}`
   }
 }
 
-/** The replica of one node. Each start creates a new process. */
+/** Represents a node's replica across restarts, each of which spawns a new process. */
 export class ReplicaSlot implements ControlledProcess {
   /** The running process, or the last one. */
   process: ReplicaProcess
+
   readonly #spawn: () => ReplicaProcess
 
   constructor(spawn: () => ReplicaProcess) {

@@ -1,5 +1,6 @@
-// The script of a replica process. It opens a replica of `registers`, and executes the orders of its parent
-// process.
+// The main function of a replica process. It opens a replica of the `registers` machine, executes the
+// requests (orders) that its parent sends over IPC, and reports the replica's events. The parent's side is in
+// replica-process.ts.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -12,8 +13,8 @@ import {
 import { instantMs } from './journal.ts'
 import {
   type ClientInput,
-  contentsOf,
-  digestOf,
+  computeDigest,
+  flattenRegisters,
   type OrderMessage,
   type Orders,
   type RegisterResult,
@@ -27,9 +28,9 @@ type RegisterReplica = Replica<typeof registers>
 
 export type ReplicaPorts = Pick<ReplicaOptions, 'transport' | 'storage'>
 
-const openPauseMs = 100
+const openRetryDelayMs = 100
 
-/** Codes of a `CorosyncError` that say that the daemon is down, is busy, or has dropped the connection. */
+/** `CorosyncError` codes which mean that the daemon is down, is busy, or has dropped the connection. */
 const transientCodes = new Set([
   'CS_ERR_LIBRARY',
   'CS_ERR_TRY_AGAIN',
@@ -56,126 +57,153 @@ export function report(event: string, text = ''): void {
 }
 
 /**
- * Opens the replica, and serves until the parent process orders `close` or ends. The settings are the first
- * argument of the process.
+ * Opens the replica, and serves until the parent process orders `close` or exits. The settings are read from
+ * the first command line argument.
  *
- * @param openWith the `openReplica` to use, for example that of a copy of core with a seeded fault
+ * @param openWith the `openReplica` to use, for example one from a copy of core with a seeded fault
  */
 export async function serveReplica(
   makePorts: (settings: ReplicaSettings) => Promise<ReplicaPorts>,
   openWith: typeof openReplica = openReplica,
 ): Promise<void> {
   process.on('disconnect', () => process.exit())
+
   const settings = JSON.parse(process.argv[2] ?? '') as ReplicaSettings
+  const { group, voters, limits } = settings
+
+  // Orders are accepted right away, so their handlers must cope with a replica that is not open yet.
   let replica: RegisterReplica | undefined
   process.on('message', (order: OrderMessage) => respond(order, replica))
-  const { group, voters, limits } = settings
-  // A failed attempt closes the storage, so each attempt opens it again.
-  replica = await untilOpen(async () =>
-    openWith({ machine: registers, ...(await makePorts(settings)), group, voters, limits }),
-  )
-  for (const name of reportedEvents) replica.on(name, (event) => report(name, textOf(event)))
+
+  replica = await openWithRetries(async () => {
+    // A failed attempt closes the storage, so each attempt needs new ports.
+    const ports = await makePorts(settings)
+    return openWith({ machine: registers, ...ports, group, voters, limits })
+  })
+
+  for (const name of reportedEvents) {
+    replica.on(name, (event) => report(name, serializeEvent(event)))
+  }
   report('opened')
 }
 
 /**
- * Opens a replica, and waits for the daemon if necessary. Any other error ends the process. The parent
- * process decides how long to wait, and its error then quotes the last `open-failed`.
+ * Retries for as long as the daemon is unavailable, and lets any other error crash the process. There is no
+ * timeout here, because the parent decides how long to wait and then quotes the last `open-failed` report.
  */
-async function untilOpen(open: () => Promise<RegisterReplica>): Promise<RegisterReplica> {
+async function openWithRetries(open: () => Promise<RegisterReplica>): Promise<RegisterReplica> {
   let lastFailure = ''
+
   for (;;) {
     try {
       return await open()
     } catch (error) {
       const { code = '', message } = error as NodeJS.ErrnoException
       if (!transientCodes.has(code)) throw error
+
       if (message !== lastFailure) report('open-failed', message)
       lastFailure = message
-      await sleep(openPauseMs)
+      await sleep(openRetryDelayMs)
     }
   }
 }
 
-/** Compares the name, because a copy of core with a seeded fault can have its own class `QuorateError`. */
+/** Compares the name, because a copy of core with a seeded fault can have its own `QuorateError` class. */
 const isQuorateError = (error: unknown): error is QuorateError =>
   error instanceof Error && error.name === 'QuorateError'
 
-function textOf(event: unknown): string {
+function serializeEvent(event: unknown): string {
   return JSON.stringify(event, (_, value) => {
     if (typeof value === 'bigint') return String(value)
     return value instanceof Error ? value.message : value
   })
 }
 
-async function respond({ number, kind, asked }: OrderMessage, replica: RegisterReplica | undefined) {
+async function respond(
+  { number, kind, asked: params }: OrderMessage,
+  replica: RegisterReplica | undefined,
+): Promise<void> {
   try {
-    const handler = handlers[kind] as (replica: RegisterReplica | undefined, asked: unknown) => unknown
-    process.send?.({ number, response: await handler(replica, asked) })
+    const handler = handlers[kind] as (replica: RegisterReplica | undefined, params: unknown) => unknown
+    process.send?.({ number, response: await handler(replica, params) })
   } catch (error) {
     process.send?.({ number, error: (error as Error).message })
   }
 }
 
-const handlers: {
+type OrderHandlers = {
   readonly [Kind in keyof Orders]: (
     replica: RegisterReplica | undefined,
-    asked: Parameters<Orders[Kind]>[0],
+    params: Parameters<Orders[Kind]>[0],
   ) => Promise<ReturnType<Orders[Kind]>>
-} = {
-  client: (replica, { input, deadlineMs }) => perform(replica, input, deadlineMs),
-  status: async (replica) => (replica === undefined ? null : summaryOf(replica)),
-  digest: (replica, { deadlineMs }) => opened(replica).read(digestOf, { deadlineMs }),
-  contents: (replica, { deadlineMs }) => opened(replica).read(contentsOf, { deadlineMs }),
-  changeVoters: (replica, options) => opened(replica).admin.changeVoters(options),
+}
+
+const handlers: OrderHandlers = {
+  client: (replica, { input, deadlineMs }) => performClientOperation(replica, input, deadlineMs),
+  status: async (replica) => (replica === undefined ? null : summarizeStatus(replica)),
+  digest: (replica, { deadlineMs }) => requireOpen(replica).read(computeDigest, { deadlineMs }),
+  contents: (replica, { deadlineMs }) => requireOpen(replica).read(flattenRegisters, { deadlineMs }),
+  changeVoters: (replica, options) => requireOpen(replica).admin.changeVoters(options),
   async close(replica) {
     await replica?.close()
+
+    // Disconnecting exits the process, so it is deferred until the response has been sent.
     setImmediate(() => process.disconnect())
     return null
   },
 }
 
-function opened(replica: RegisterReplica | undefined): RegisterReplica {
+function requireOpen(replica: RegisterReplica | undefined): RegisterReplica {
   if (replica === undefined) throw new Error('The replica is not open yet: wait for the report `opened`.')
   return replica
 }
 
-async function perform(
+/** Performs and times an operation. A `QuorateError` becomes part of the result instead of being thrown. */
+async function performClientOperation(
   replica: RegisterReplica | undefined,
   input: ClientInput,
   deadlineMs: number,
 ): Promise<RegisterResult> {
   const invokedAt = instantMs()
   if (replica === undefined) return { invokedAt, returnedAt: invokedAt, became: 'unapplied', code: 'NotOpen' }
+
   try {
-    const response = await call(replica, input, deadlineMs)
+    const response = await callReplica(replica, input, deadlineMs)
     return { ...response, invokedAt, returnedAt: instantMs(), became: 'ok' }
   } catch (error) {
     if (!isQuorateError(error)) throw error
-    // A read without a response has no effect in any case.
-    const became = error.outcome ?? (input.type === 'read' ? 'unapplied' : 'unknown')
+
+    // A failed read never has an effect, whereas a failed write may have been applied.
+    const defaultOutcome = input.type === 'read' ? 'unapplied' : 'unknown'
+    const became = error.outcome ?? defaultOutcome
     return { invokedAt, returnedAt: instantMs(), became, code: error.code }
   }
 }
 
-async function call(
+async function callReplica(
   replica: RegisterReplica,
   input: ClientInput,
   deadlineMs: number,
 ): Promise<Pick<RegisterResult, 'value' | 'place'>> {
   const caller = replica.with({ deadlineMs })
-  if (input.type === 'compare-and-set') return { value: await caller.submit.compareAndSet(input) }
-  if (input.type === 'read') {
-    const { value, applied } = await caller.read((state) => registerAt(state, input.key))
-    return { value, place: applied.length }
+
+  switch (input.type) {
+    case 'read': {
+      const { value, applied } = await caller.read((state) => registerAt(state, input.key))
+      return { value, place: applied.length }
+    }
+    case 'write':
+      await caller.submit.write(input)
+      return {}
+    case 'compare-and-set':
+      return { value: await caller.submit.compareAndSet(input) }
   }
-  await caller.submit.write(input)
-  return {}
 }
 
-function summaryOf(replica: RegisterReplica): StatusSummary {
+function summarizeStatus(replica: RegisterReplica): StatusSummary {
   const { primary, members, applied, committed, divergences, slowConsumers, pending, unreadable, ended } =
     replica.status
+
   return {
     primary,
     applied,

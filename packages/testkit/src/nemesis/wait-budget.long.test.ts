@@ -1,9 +1,10 @@
 import { test } from 'uvu'
 import { instance, is, match, not, ok } from 'uvu/assert'
-import { cpuWaits, NotJudged, WaitBudget } from './wait-budget.ts'
+import { NotJudged, readCpuWaits, WaitBudget } from './wait-budget.ts'
 
 interface Second {
   readonly ringId?: string
+
   /** Share of the second that one process waits for a processor. */
   readonly busy?: number
 }
@@ -73,8 +74,8 @@ test('a corosync that finds no ring on an idle host is a violation', () => {
   match(error.message, /Corosync had no lasting ring/)
 })
 
-test('cpuWaits returns how long each process has waited, and leaves out ended processes', () => {
-  const waits = cpuWaits([process.pid, 2 ** 30, undefined])
+test('readCpuWaits returns how long each process has waited, and leaves out ended processes', () => {
+  const waits = readCpuWaits([process.pid, 2 ** 30, undefined])
   is(waits.size, 1)
   ok((waits.get(process.pid) ?? -1) >= 0)
 })

@@ -1,13 +1,17 @@
-// Waits for a cluster on a host that may be busy. The timeout counts only time in which the cluster can work:
-// Corosync has one ring of all nodes, and no process waits for a CPU.
+// Timeouts for tests on a host that may be overloaded. A wait is charged only for the time in which the
+// cluster was able to work, meaning that Corosync had a stable ring of all nodes and the host was not busy.
+// The host counts as busy while one of the test's processes is waiting for a CPU.
 
 import { readFileSync } from 'node:fs'
 import { type Wait, waitFor } from '../cluster/wait.ts'
 
+/** A sample of the conditions that determine whether the cluster can work. */
 export interface Conditions {
   readonly atMs: number
+
   /** Id of the ring of all nodes, or `undefined` if there is none. */
   readonly ringId: string | undefined
+
   /** Time in ms that each process has waited for a CPU since its start, by process id. */
   readonly waitedMs: ReadonlyMap<number, number>
 }
@@ -15,107 +19,155 @@ export interface Conditions {
 /** Thrown if the host was too busy to distinguish a slow group from a stuck one. */
 export class NotJudged extends Error {}
 
-/** Limit of every wait in ms, including time that does not count. */
+/** Upper limit on every wait, including the time that is not charged. */
 export const overallTimeoutMs = 180_000
-/** If the host was busy for more than this share of the time, a missing ring proves nothing. */
-const busyShare = 0.1
-/**
- * Maximum of `Wait.timeoutMs`. A stuck group should reach this limit before `overallTimeoutMs`, where the
- * error blames the host or Corosync.
- */
-const countedMsMax = (1 - busyShare) * overallTimeoutMs
-/** Interval in ms between two looks at the conditions. Each look starts a process on each node. */
-const lookEveryMs = 1000
 
+/** If the host was busy for more than this fraction of the time, a missing ring proves nothing. */
+const busyFraction = 0.1
+
+/**
+ * If the host was busy for more than this fraction of the time, a lost lease proves nothing. The threshold is
+ * higher than `busyFraction`, which the nemesis's own load exceeds on two cores.
+ */
+const starvedFraction = 0.5
+
+/**
+ * Upper limit on `Wait.timeoutMs`. A stuck group should reach it before `overallTimeoutMs`, whose error
+ * blames the host or Corosync instead.
+ */
+const chargedMsMax = (1 - busyFraction) * overallTimeoutMs
+
+/** Minimum time between samples, each of which spawns a process on every node. */
+const sampleIntervalMs = 1000
+
+const nsPerMs = 1e6
+
+/** Tracks the time that one wait has used. */
 export class WaitBudget {
   readonly #wait: Omit<Wait<unknown>, 'look'>
-  #last: Conditions | undefined
+  #lastSample: Conditions | undefined
+
   #totalMs = 0
   #busyMs = 0
-  #countedMs = 0
+  #chargedMs = 0
 
   constructor(wait: Omit<Wait<unknown>, 'look'>) {
     this.#wait = wait
   }
 
   /**
-   * Adds the time since the last call.
+   * Accounts for the time since the previous sample.
    *
-   * @throws {NotJudged} the overall limit is reached, and the host was busy
-   * @throws {Error} the timeout is reached, or Corosync has found no ring although the host was not busy
+   * @throws {NotJudged} if the overall limit is reached and the host was busy
+   * @throws {Error} if the timeout is reached, or Corosync formed no ring although the host was not busy
    */
-  spend(now: Conditions): void {
-    if (this.#last !== undefined) this.#add(this.#last, now)
-    this.#last = now
+  spend(sample: Conditions): void {
+    if (this.#lastSample !== undefined) this.#addInterval(this.#lastSample, sample)
+    this.#lastSample = sample
+
+    this.#checkTimeout()
+    this.#checkOverallTimeout()
+  }
+
+  #addInterval(start: Conditions, end: Conditions): void {
+    const elapsedMs = end.atMs - start.atMs
+    const busyMs = busyMsBetween(start, end)
+    this.#totalMs += elapsedMs
+    this.#busyMs += busyMs
+
+    const wasRingStable = end.ringId !== undefined && end.ringId === start.ringId
+    if (wasRingStable) this.#chargedMs += elapsedMs - busyMs
+  }
+
+  #checkTimeout(): void {
     const { what, seen } = this.#wait
-    const timeoutMs = Math.min(this.#wait.timeoutMs ?? countedMsMax, countedMsMax)
-    if (this.#countedMs >= timeoutMs) {
+    const timeoutMs = Math.min(this.#wait.timeoutMs ?? chargedMsMax, chargedMsMax)
+
+    if (this.#chargedMs >= timeoutMs) {
       throw new Error(
-        `Waited ${inSeconds(timeoutMs)} for ${what}. ` +
+        `Waited ${formatSeconds(timeoutMs)} for ${what}. ` +
           `Time in which the cluster could not work is not included.\n${seen()}`,
       )
     }
+  }
+
+  #checkOverallTimeout(): void {
     if (this.#totalMs < overallTimeoutMs) return
-    const total = inSeconds(this.#totalMs)
-    if (this.#busyMs > busyShare * this.#totalMs) {
+
+    const { what, seen } = this.#wait
+    const total = formatSeconds(this.#totalMs)
+
+    if (this.#busyMs > busyFraction * this.#totalMs) {
+      const busy = formatSeconds(this.#busyMs)
       throw new NotJudged(
-        `Liveness was not judged: the host was busy for ${inSeconds(this.#busyMs)} of the ${total} spent waiting for ${what}.`,
+        `Liveness was not judged: the host was busy for ${busy} of the ${total} spent waiting for ${what}.`,
       )
     }
+
     throw new Error(
-      `Waited ${total} for ${what}. Corosync had no lasting ring of all nodes, and the host was not busy.\n${seen()}`,
+      `Waited ${total} for ${what}. ` +
+        `Corosync had no lasting ring of all nodes, and the host was not busy.\n${seen()}`,
     )
   }
-
-  #add(last: Conditions, now: Conditions): void {
-    const elapsedMs = now.atMs - last.atMs
-    const busyMs = busyMsBetween(last, now)
-    this.#totalMs += elapsedMs
-    this.#busyMs += busyMs
-    if (now.ringId !== undefined && now.ringId === last.ringId) this.#countedMs += elapsedMs - busyMs
-  }
 }
 
-/** Returns the longest time that one process has waited for a CPU. */
-function busyMsBetween(last: Conditions, now: Conditions): number {
-  const waits = [...now.waitedMs].map(([pid, waitedMs]) => waitedMs - (last.waitedMs.get(pid) ?? waitedMs))
-  return Math.min(now.atMs - last.atMs, Math.max(0, ...waits))
-}
-
-/** On two cores, the load of the nemesis itself lets processes wait for more than `busyShare` of the time. */
-const starvedShare = 0.5
-
-/** Returns whether the host was too busy between two looks to blame the group for a lost lease. */
-export const wasBusy = (last: Conditions, now: Conditions): boolean =>
-  busyMsBetween(last, now) > starvedShare * (now.atMs - last.atMs)
-
-export function waitWithBudget<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
+/** Like `waitFor`, except that a `WaitBudget` enforces the timeout. */
+export function waitWithBudget<T>(wait: Wait<T>, sampleConditions: () => Promise<Conditions>): Promise<T> {
   const budget = new WaitBudget(wait)
-  let nextLookMs = performance.now() + lookEveryMs
+  let nextSampleMs = performance.now() + sampleIntervalMs
+
   return waitFor({
     ...wait,
     timeoutMs: Number.POSITIVE_INFINITY,
     look: async () => {
-      const found = await wait.look()
-      if (found !== undefined || performance.now() < nextLookMs) return found
-      budget.spend(await observe())
-      nextLookMs = performance.now() + lookEveryMs
+      const result = await wait.look()
+      if (result !== undefined) return result
+
+      if (performance.now() >= nextSampleMs) {
+        budget.spend(await sampleConditions())
+        nextSampleMs = performance.now() + sampleIntervalMs
+      }
       return undefined
     },
   })
 }
 
-/** Returns how long each process has waited for a CPU, in ms. Processes that have ended are left out. */
-export function cpuWaits(pids: readonly (number | undefined)[]): Map<number, number> {
+/**
+ * Returns whether the host was so busy between two samples that the group cannot be blamed for a lost lease.
+ */
+export function wasBusy(start: Conditions, end: Conditions): boolean {
+  return busyMsBetween(start, end) > starvedFraction * (end.atMs - start.atMs)
+}
+
+/** Returns the longest time that any one process spent waiting for a CPU between two samples. */
+function busyMsBetween(start: Conditions, end: Conditions): number {
+  let longestMs = 0
+  for (const [pid, waitedMs] of end.waitedMs) {
+    const previousMs = start.waitedMs.get(pid)
+    if (previousMs !== undefined) longestMs = Math.max(longestMs, waitedMs - previousMs)
+  }
+
+  return Math.min(end.atMs - start.atMs, longestMs)
+}
+
+/** Returns how many milliseconds each process has spent waiting for a CPU, by process id. */
+export function readCpuWaits(pids: readonly (number | undefined)[]): Map<number, number> {
   const waits = new Map<number, number>()
+
   for (const pid of pids) {
+    if (pid === undefined) continue
+
     try {
-      // The file contains running time and waiting time in ns, and the number of time slices.
+      // The file contains the running time and the waiting time in ns, followed by the number of time slices.
       const [, waitedNs] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')
-      waits.set(pid as number, Number(waitedNs) / 1e6)
-    } catch {}
+      waits.set(pid, Number(waitedNs) / nsPerMs)
+    } catch {
+      // The process has exited, so it is left out.
+    }
   }
   return waits
 }
 
-const inSeconds = (ms: number): string => `${Math.round(ms / 1000)} s`
+function formatSeconds(ms: number): string {
+  return `${Math.round(ms / 1000)} s`
+}
