@@ -1,11 +1,9 @@
-// The verbs that all nouns of a CLI share, and the commands `help` and `version`.
+// Conventions that all Quorate CLIs follow: common verbs have the same aliases everywhere (`ls` and `list`,
+// for example), and there are `help` and `version` commands.
 
 import { type AnyCommand, UsageError } from './index.ts'
 
-const deleting = ['rm', 'del', 'delete', 'remove']
-
-/** Aliases by the name of a command. */
-const aliases: ReadonlyMap<string, readonly string[]> = new Map([
+const aliasesByVerb: ReadonlyMap<string, readonly string[]> = new Map([
   ['ls', ['list']],
   ['get', ['show']],
   ['show', ['get']],
@@ -13,19 +11,21 @@ const aliases: ReadonlyMap<string, readonly string[]> = new Map([
   ['set', ['put']],
   ['add', ['create']],
   ['create', ['add']],
-  ...['delete', 'remove', 'revoke', 'unset'].map(
-    (verb) => [verb, deleting.filter((other) => other !== verb)] as const,
-  ),
+  ['delete', ['rm', 'del', 'remove']],
+  ['remove', ['rm', 'del', 'delete']],
+  ['revoke', ['rm', 'del', 'delete', 'remove']],
+  ['unset', ['rm', 'del', 'delete', 'remove']],
 ])
 
-/** Returns the subcommand with this name or alias. */
-export const findCommand = (parent: AnyCommand, word: string): AnyCommand | undefined =>
-  parent.commands.find((each) => each.name() === word || each.aliases().includes(word))
+/** Finds a direct subcommand by its name or one of its aliases. */
+export function findCommand(parent: AnyCommand, word: string): AnyCommand | undefined {
+  return parent.commands.find((command) => command.name() === word || command.aliases().includes(word))
+}
 
 /**
- * Adds the aliases of all verbs, `help` and `version`. Call it after all other commands have been added.
+ * Adds the aliases and the `help` and `version` commands. Call this after adding all other commands.
  *
- * @param version `undefined` if the application has none. It then gets no command `version`
+ * @param version the application's version, or `undefined` to omit the `version` command
  */
 export function addConventions(root: AnyCommand, version: string | undefined): void {
   if (version !== undefined) {
@@ -35,26 +35,44 @@ export function addConventions(root: AnyCommand, version: string | undefined): v
       .description('print the version')
       .action(() => root.configureOutput().writeOut?.(`${version}\n`))
   }
-  addToTree(root)
+
+  addAliasesAndHelp(root)
 }
 
-function addToTree(parent: AnyCommand): void {
+function addAliasesAndHelp(parent: AnyCommand): void {
   if (parent.commands.length === 0) return
+
   for (const command of parent.commands) {
-    const names = aliases.get(command.name()) ?? []
-    command.aliases(names)
-    // Commander's help shows only the first alias.
-    if (names.length > 1) command.addHelpText('after', `\nAliases: ${names.join(', ')}`)
-    addToTree(command)
+    addAliases(command)
+    addAliasesAndHelp(command)
   }
-  // Commander's own `help` looks only one level down.
+  addHelpCommand(parent)
+}
+
+function addAliases(command: AnyCommand): void {
+  const aliases = aliasesByVerb.get(command.name()) ?? []
+  command.aliases(aliases)
+
+  // Commander's help shows only the first alias.
+  if (aliases.length > 1) command.addHelpText('after', `\nAliases: ${aliases.join(', ')}`)
+}
+
+/** Adds a `help` command that finds nested commands. Commander's own looks only one level down. */
+function addHelpCommand(parent: AnyCommand): void {
   parent
     .command('help', { hidden: parent.parent !== null })
     .description('show the help of a command')
     .argument('[command...]', 'name of the command, such as: token create')
-    .action((words) => {
-      const found = words.reduce<AnyCommand | undefined>((at, word) => at && findCommand(at, word), parent)
-      if (found === undefined) throw new UsageError(`There is no command '${words.join(' ')}'.`)
-      found.outputHelp()
-    })
+    .action((words) => printHelp(parent, words))
+}
+
+function printHelp(parent: AnyCommand, words: readonly string[]): void {
+  let command = parent
+  for (const word of words) {
+    const subcommand = findCommand(command, word)
+    if (subcommand === undefined) throw new UsageError(`There is no command '${words.join(' ')}'.`)
+    command = subcommand
+  }
+
+  command.outputHelp()
 }

@@ -1,30 +1,35 @@
-// Finds out which signals the process was started to ignore, as nohup(1) does with SIGHUP.
+// Detects which signals the parent process wants this process to ignore, as nohup(1) does with SIGHUP.
 //
-// Other programs inherit this from their parent. But Node.js resets all signals before it runs any
-// JavaScript, so this process cannot see it. The script /usr/bin/quorate of the Debian package can, and
-// passes it on in a variable.
+// A process normally inherits ignored signals, but Node.js resets them before it runs any JavaScript. The
+// Debian package's wrapper script, /usr/bin/quorate, can still see them and passes them on in an environment
+// variable.
 
 import { closeSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'
 
-/** Call this once, at the start. */
-export function readIgnoredSignals(): readonly NodeJS.Signals[] {
+const standardDescriptors = [0, 1, 2]
+
+/** Returns the signals to ignore, and removes the variable that lists them. Call this once, at startup. */
+export function consumeIgnoredSignals(): readonly NodeJS.Signals[] {
   const traps = process.env['QUORATE_IGNORED_SIGNALS']
-  // Programs that this one starts have their own signals.
+
+  // The list describes only this process, so child processes must not inherit it.
   delete process.env['QUORATE_IGNORED_SIGNALS']
-  if (traps !== undefined) {
-    return (traps.match(/SIG(HUP|INT|QUIT|TERM|USR1|USR2)\b/g) ?? []) as NodeJS.Signals[]
-  }
-  // Without that script, go by what nohup always leaves behind: a process that belongs to a terminal, but
-  // neither reads from it nor writes to it.
-  return hasTerminal() && ![0, 1, 2].some(isatty) ? ['SIGHUP'] : []
+
+  if (traps === undefined) return looksLikeNohup() ? ['SIGHUP'] : []
+  return (traps.match(/SIG(HUP|INT|QUIT|TERM|USR1|USR2)\b/g) ?? []) as NodeJS.Signals[]
 }
 
-function hasTerminal(): boolean {
+/** Under nohup, a process keeps its controlling terminal but neither reads from it nor writes to it. */
+function looksLikeNohup(): boolean {
+  return hasControllingTerminal() && !standardDescriptors.some(isatty)
+}
+
+function hasControllingTerminal(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r'))
     return true
   } catch {
-    return false // ENXIO: this process has no controlling terminal.
+    return false // Without one, opening /dev/tty fails with ENXIO.
   }
 }

@@ -1,11 +1,11 @@
-// The command line of all Quorate CLIs: commander, with one style of help, errors and exit codes.
-// https://github.com/tj/commander.js
+// The foundation of every Quorate CLI. It wraps commander (https://github.com/tj/commander.js) so that help,
+// error messages and exit codes are consistent, and adds a few argument checks and value parsers.
 
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
-import { constants } from 'node:os'
 import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
+import { exitCodeForSignal, exitCodes } from './exit-codes.ts'
 import type { Io } from './io.ts'
 import { print } from './text.ts'
 
@@ -17,7 +17,7 @@ export { plain, print, table } from './text.ts'
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
 /**
- * A failure with its own exit code. `runCli` prints the message, unless it is empty, and returns the code.
+ * A failure with its own exit code. `runCli` prints the message, if any, and returns the code.
  */
 export class CliError extends Error {
   readonly exitCode: number
@@ -28,17 +28,17 @@ export class CliError extends Error {
   }
 }
 
-/** A mistake in the arguments that only the action can find. `runCli` reports it and returns 2. */
+/** A mistake in the arguments that commander cannot detect. `runCli` adds a pointer to `--help`. */
 export class UsageError extends CliError {
   constructor(message: string) {
-    super(2, message)
+    super(exitCodes.usage, message)
   }
 }
 
 /**
- * A CLI with `--help`. Add arguments, options and commands, and then call {@link runCli}.
+ * Creates an empty CLI with `--help`. Add arguments, options and commands to it, then call {@link runCli}.
  *
- * @param name the command that starts the CLI, for the help and the errors
+ * @param name the command that starts the CLI, as shown in help and error messages
  */
 export function createCli(name: string, description: string): Command {
   return new Command(name)
@@ -48,7 +48,7 @@ export function createCli(name: string, description: string): Command {
     .exitOverride()
 }
 
-/** Receives what a CLI prints. Each message ends with a line feed. */
+/** Receives a CLI's output. Every message ends with a newline. */
 export interface CliOutput {
   out(text: string): void
   err(text: string): void
@@ -62,136 +62,171 @@ const standardOutput: CliOutput = {
 /** Runs a CLI with the arguments of this process. Sets the exit code if the CLI fails. */
 export async function main(cli: AnyCommand): Promise<void> {
   const code = await runCli(cli, process.argv.slice(2))
-  if (code !== 0) process.exitCode = code
+  if (code !== exitCodes.success) process.exitCode = code
 }
 
-/** Like `runCli`, for commands that use `io`. Returns 128 + N if signal N has interrupted the command. */
+/** Like `runCli`, for commands that use `io`. Returns 128 + N if signal N interrupted the command. */
 export async function runWithIo(cli: AnyCommand, args: readonly string[], io: Io): Promise<number> {
   try {
-    // `serve` ignores `io.signal`. If a signal arrived while `serve` was being loaded, the node must not
-    // start.
+    // `serve` ignores `io.signal`, but must not start a node if a signal arrived while it was loading.
     io.signal.throwIfAborted()
+
     return await runCli(cli, args, {
-      // Ignore errors: `io` reports output that cannot be written.
+      // Write errors can be ignored here because `io` reports them itself.
       out: (text) => void io.out(text.trimEnd()).catch(() => undefined),
       err: (text) => io.problem(text.trimEnd()),
     })
   } catch (error) {
-    if (!io.signal.aborted || error !== io.signal.reason) throw error
-    return 128 + constants.signals[io.signal.reason as NodeJS.Signals]
+    const wasInterrupted = io.signal.aborted && error === io.signal.reason
+    if (!wasInterrupted) throw error
+
+    return exitCodeForSignal(io.signal.reason)
   }
 }
 
 /**
- * If a block with `using` throws and its cleanup fails too, a `SuppressedError` hides the cause. Returns that
- * cause.
+ * Unwraps the original error from a `SuppressedError`, which a `using` block throws when both its body and
+ * its cleanup fail. Returns any other error unchanged.
  */
-export const findFirstError = (error: unknown): unknown =>
-  error instanceof Error && 'suppressed' in error ? findFirstError(error.suppressed) : error
+export function findFirstError(error: unknown): unknown {
+  return error instanceof Error && 'suppressed' in error ? findFirstError(error.suppressed) : error
+}
 
 /**
- * Returns the exit code: 0 for success, 2 for wrong arguments, 1 for other errors, or that of a `CliError`.
+ * Runs a CLI, prints any error, and returns the exit code: 0 for success, 2 for invalid arguments, a
+ * `CliError`'s own code, or 1 for any other error.
  */
 export async function runCli(
   cli: AnyCommand,
   args: readonly string[],
   { out, err }: CliOutput = standardOutput,
 ): Promise<number> {
-  for (const each of commandsOf(cli)) {
-    each
+  for (const command of flattenCommands(cli)) {
+    command
       .configureOutput({ writeOut: out, writeErr: err })
-      .showHelpAfterError(seeHelp(each))
+      .showHelpAfterError(formatHelpHint(command))
       .helpCommand(false)
   }
-  let running = cli
+
+  let activeCommand = cli
   cli.hook('preAction', (_, command) => {
-    running = command
-    handleDashes(command, args)
-    rejectEmpty(command)
-    rejectOtherEncodings(args)
+    activeCommand = command
+    handleDoubleDash(command, args)
+    rejectEmptyValues(command)
+    rejectInvalidUtf8(args)
   })
+
   try {
     await cli.parseAsync([...args], { from: 'user' })
-    return 0
-  } catch (thrown) {
-    const error = findFirstError(thrown)
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2 // commander has printed it.
-    // Under jest, the errors of Node.js are not instances of `Error`.
-    if (!(error instanceof Error || types.isNativeError(error))) throw error
-    if (error.message !== '') err(`${error.message}\n`)
-    if (error instanceof UsageError) err(`${seeHelp(running)}\n`)
-    return error instanceof CliError ? error.exitCode : 1
+    return exitCodes.success
+  } catch (error) {
+    return reportError(findFirstError(error), activeCommand, err)
   }
 }
 
+/** Prints an error and returns its exit code. Rethrows any other value, such as the name of a signal. */
+function reportError(error: unknown, command: AnyCommand, printError: CliOutput['err']): number {
+  // Commander has already printed its message. It also throws after `--help`, with exit code 0.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.success : exitCodes.usage
+
+  // Under jest, errors raised by Node.js itself are not instances of `Error`.
+  if (!(error instanceof Error || types.isNativeError(error))) throw error
+
+  if (error.message !== '') printError(`${error.message}\n`)
+  if (error instanceof UsageError) printError(`${formatHelpHint(command)}\n`)
+  return error instanceof CliError ? error.exitCode : exitCodes.failure
+}
+
 /**
- * Rejects an empty option or required argument. It would stand for the current folder, or for everything. In
- * a list that follows another argument, only the first word is required.
+ * Rejects empty options and empty required arguments, which would otherwise mean "the current directory" or
+ * "everything". A variadic argument is checked only if it follows another argument, and then only its first
+ * word.
  */
-function rejectEmpty(command: AnyCommand): void {
-  const fail = (name: string): never => {
-    throw new UsageError(`${name} is empty. Is a shell variable unset?`)
+function rejectEmptyValues(command: AnyCommand): void {
+  for (const [index, argument] of command.registeredArguments.entries()) {
+    const isLeadingList = argument.variadic && index === 0
+    if (!argument.required || isLeadingList) continue
+
+    const [firstWord = ''] = [command.processedArgs[index]].flat()
+    if (firstWord === '') throw emptyValueError(`<${argument.name()}>`)
   }
-  for (const [place, argument] of command.registeredArguments.entries()) {
-    const [first = ''] = [command.processedArgs[place]].flat()
-    if (argument.required && first === '' && !(argument.variadic && place === 0)) fail(`<${argument.name()}>`)
-  }
+
   for (const option of command.options) {
     const name = option.attributeName()
+    if (command.getOptionValueSource(name) !== 'cli') continue
+
     const values = [command.getOptionValue(name)].flat()
-    if (command.getOptionValueSource(name) === 'cli' && values.includes('')) fail(`${option.long}`)
+    if (values.includes('')) throw emptyValueError(`${option.long}`)
   }
 }
 
+function emptyValueError(name: string): UsageError {
+  return new UsageError(`${name} is empty. Is a shell variable unset?`)
+}
+
 /**
- * Rejects an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something
- * else.
+ * Rejects an argument that is not valid UTF-8. Node.js replaces invalid bytes with U+FFFD, so the argument
+ * would name something other than what the user meant.
  */
-function rejectOtherEncodings(args: readonly string[]): void {
-  const changed = args.find((arg) => arg.includes('\ufffd'))
-  const given = '/proc/self/cmdline'
-  if (changed !== undefined && existsSync(given) && !isUtf8(readFileSync(given))) {
-    throw new UsageError(`The argument '${changed}' must be UTF-8 text. Convert it, for example with iconv.`)
+function rejectInvalidUtf8(args: readonly string[]): void {
+  const suspect = args.find((arg) => arg.includes('\ufffd'))
+  if (suspect === undefined) return
+
+  // The user may really have passed U+FFFD, which only the raw bytes can tell.
+  const rawArgsPath = '/proc/self/cmdline'
+  if (existsSync(rawArgsPath) && !isUtf8(readFileSync(rawArgsPath))) {
+    throw new UsageError(`The argument '${suspect}' must be UTF-8 text. Convert it, for example with iconv.`)
   }
 }
 
-/**
- * Rejects `job add -- pg_dump -f FILE`, which lacks the job's name. Commander would use `pg_dump` as the
- * name. Removes the second `--` from `job add -- -x -- COMMAND`, which adds a job named `-x`. Commander would
- * treat this `--` as the first word of COMMAND.
- */
-function handleDashes(
-  { args: given, registeredArguments, processedArgs }: AnyCommand,
-  args: readonly string[],
-): void {
-  const [first, second] = registeredArguments
-  if (!second?.variadic) return
-  const dashes = args.indexOf('--')
-  const areAllAfterDashes = dashes !== -1 && args.length - dashes - 1 === given.length
-  if (given[1] === '--') (processedArgs[1] as string[]).shift()
-  else if (areAllAfterDashes) throw new UsageError(`Write the ${first?.description} before --`)
+/** Corrects commander's handling of `--` for commands of the form `job add NAME -- COMMAND...`. */
+function handleDoubleDash(command: AnyCommand, args: readonly string[]): void {
+  const { args: positionals, registeredArguments, processedArgs } = command
+  const [nameArgument, listArgument] = registeredArguments
+  if (!listArgument?.variadic) return
+
+  // `job add -- -x -- COMMAND` adds a job named `-x`, but commander makes the second `--` part of COMMAND.
+  if (positionals[1] === '--') {
+    const words = processedArgs[1] as string[]
+    words.shift()
+    return
+  }
+
+  // `job add -- pg_dump -f FILE` is missing the name, but commander would name the job `pg_dump`.
+  const dashesIndex = args.indexOf('--')
+  const areAllAfterDashes = dashesIndex !== -1 && args.length - dashesIndex - 1 === positionals.length
+  if (areAllAfterDashes) throw new UsageError(`Write the ${nameArgument?.description} before --`)
 }
 
-const commandsOf = (cli: AnyCommand): AnyCommand[] => [cli, ...cli.commands.flatMap(commandsOf)]
+function flattenCommands(root: AnyCommand): AnyCommand[] {
+  return [root, ...root.commands.flatMap(flattenCommands)]
+}
 
-const seeHelp = (command: AnyCommand): string => `See ${fullName(command)} --help.`
+function formatHelpHint(command: AnyCommand): string {
+  return `See ${fullName(command)} --help.`
+}
 
-const fullName = (command: AnyCommand): string =>
-  command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`
+function fullName(command: AnyCommand): string {
+  return command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`
+}
 
 /**
- * Lets an environment variable stand in for an option: `QUORATE_TLS_CERT` for `--tls-cert`. The command line
- * takes precedence. An empty variable counts as not set. An option that takes no value, such as `--insecure`,
- * is only set by `true` or `1`.
+ * Lets an environment variable supply an option, such as `QUORATE_TLS_CERT` for `--tls-cert`. The command
+ * line takes precedence, and an empty variable counts as unset. A flag such as `--insecure` is enabled only
+ * by `true` or `1`.
  *
- * @param option must not have been added to a command yet
+ * @param option an option that has not been added to a command yet
  */
 export function readEnvironment<T extends Pick<Option, 'name' | 'isBoolean'> & { env(name: string): T }>(
   option: T,
 ): T {
   const name = `QUORATE_${option.name().replaceAll('-', '_').toUpperCase()}`
   const value = process.env[name]
-  if (value === '' || (option.isBoolean() && !/^(true|1)$/i.test(value ?? ''))) delete process.env[name]
+
+  // Commander uses any variable that exists, whatever its value, so delete those that should count as unset.
+  const isDisabledFlag = option.isBoolean() && !/^(true|1)$/i.test(value ?? '')
+  if (value === '' || isDisabledFlag) delete process.env[name]
+
   return option.env(name)
 }
 
@@ -206,15 +241,21 @@ export function wholeNumber({
   return (text) => {
     const value = Number(text)
     if (/^\d+$/.test(text) && value >= min && value <= max) return value
+
     const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`
     throw new InvalidArgumentError(`It must be a whole number ${range}.`)
   }
 }
 
 /** Parses a list of node ids, such as `1,2,3`. */
-export const nodeids = (text: string): number[] => text.split(',').map(wholeNumber({ min: 1 }))
+export function nodeids(text: string): number[] {
+  return text.split(',').map(wholeNumber({ min: 1 }))
+}
 
+/** Parses a decimal number greater than zero. */
 export function positiveNumber(text: string): number {
-  if (/^\d+(\.\d+)?$/.test(text) && Number(text) > 0) return Number(text)
+  const value = Number(text)
+  if (/^\d+(\.\d+)?$/.test(text) && value > 0) return value
+
   throw new InvalidArgumentError('It must be a number above 0.')
 }

@@ -1,11 +1,14 @@
-// The options with which a CLI reaches the nodes of a service, and their environment variables.
+// The connection options of a CLI: which nodes to contact, and with which credentials.
+//
+// A node can be reached over HTTP, with a token or a client certificate, or through its operator socket. This
+// is a Unix socket that needs no credentials, because only root and the service's user can open it.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
 import type { ClientOptions, TlsOptions } from '@quorate/client'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
-interface GivenOptions {
+interface ParsedOptions {
   readonly url: readonly string[]
   readonly tokenFile?: string
   readonly token?: string
@@ -14,25 +17,40 @@ interface GivenOptions {
   readonly key?: string
 }
 
-/** Returns the socket file that a node of this group opens, unless `--operator` names another one. */
-export const defaultSocket = (group: string): string => `/run/${encodeURIComponent(group)}/operator`
+const rootUid = 0
 
-/**
- * Returns the address of the node on this host. Prefers its socket, which needs no token.
- *
- * While a node is down, any local user can take its port. So a user who is meant to use the socket never
- * falls back to the port: one who has named the socket, and root or the owner if the group has a data
- * directory in /var/lib.
- */
-export function findOwnNode(group: string, port: number): string {
-  const named = process.env['QUORATE_OPERATOR']
-  const socket = named || defaultSocket(group)
-  const data = statSync(`/var/lib/${encodeURIComponent(group)}`, { throwIfNoEntry: false })
-  const isOperator = data !== undefined && [0, data.uid].includes(process.geteuid?.() ?? -1)
-  return named || isOperator || mayWrite(socket) ? `unix:${socket}` : `http://127.0.0.1:${port}`
+/** One or more printable ASCII characters other than a space. */
+const tokenPattern = /^[!-~]+$/
+
+/** Returns the path of a group's operator socket when `--operator` is not given. */
+export function defaultSocket(group: string): string {
+  return `/run/${encodeURIComponent(group)}/operator`
 }
 
-function mayWrite(path: string): boolean {
+/**
+ * Returns the URL of the node on this host, preferring its operator socket.
+ *
+ * While a node is down, any local user can bind its port. Users who are expected to use the socket therefore
+ * never fall back to the port. That applies to anyone who sets `QUORATE_OPERATOR` and, if the group has a
+ * data directory in /var/lib, to root and the directory's owner.
+ */
+export function findOwnNode(group: string, port: number): string {
+  const configuredSocket = process.env['QUORATE_OPERATOR']
+  const socket = configuredSocket || defaultSocket(group)
+
+  if (isLocalOperator(group) || configuredSocket || isWritable(socket)) return `unix:${socket}`
+  return `http://127.0.0.1:${port}`
+}
+
+function isLocalOperator(group: string): boolean {
+  const dataDirectory = statSync(`/var/lib/${encodeURIComponent(group)}`, { throwIfNoEntry: false })
+  if (dataDirectory === undefined) return false
+
+  const uid = process.geteuid?.()
+  return uid === rootUid || uid === dataDirectory.uid
+}
+
+function isWritable(path: string): boolean {
   try {
     accessSync(path, constants.W_OK)
     return true
@@ -41,17 +59,16 @@ function mayWrite(path: string): boolean {
   }
 }
 
-/**
- * Turns the message of a response with the status 401 into one for the shell. Its advice about HTTP is left
- * out.
- */
-export const explainUnauthorized = (message: string): string =>
-  `${message.split('. ')[0]}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
+/** Replaces the HTTP advice in the message of a 401 response with advice for CLI users. */
+export function explainUnauthorized(message: string): string {
+  const [firstSentence] = message.split('. ')
+  return `${firstSentence}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
+}
 
 /**
- * Adds advice for the shell to the message of a client's error `unavailable`.
+ * Adds advice for CLI users to the message of an `unavailable` error.
  *
- * @param advice further sentences for the case that no node was found
+ * @param advice sentences to append if no node could be reached
  */
 export function explainUnavailable(
   { message, outcome, cause }: Error & { readonly outcome?: string | undefined },
@@ -60,21 +77,30 @@ export function explainUnavailable(
   if (outcome === 'unknown') {
     return `${message}. If this command changes something, the change may have been applied`
   }
-  // A node has said why it cannot serve the request.
+
+  // If there is a cause, a node responded and has already explained the problem.
   if (cause !== undefined) return message
+
   if (/self.signed certificate|unable to (verify|get)/.test(message)) {
     return `${message}. Give the certificate of the CA with --ca. The command "tls ca" prints it on a host of the group`
   }
   return [message, 'Name the nodes with --url or $QUORATE_URL', ...advice].join('. ')
 }
 
-/** Adds the options with which a command finds the nodes. */
+/** Adds the connection options to a command. Each of them can also be set in the environment. */
 export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
-  const own: readonly string[] = [defaultUrl]
+  const defaultUrls: readonly string[] = [defaultUrl]
+
+  function collectUrls(text: string, previous: readonly string[]): readonly string[] {
+    // For the first `--url`, commander passes the default as `previous`. Replace it instead of extending it.
+    if (previous === defaultUrls) return parseUrls(text)
+    return [...previous, ...parseUrls(text)]
+  }
+
   const options = [
     new Option('--url <url>', 'address of a node; repeat it for each node, the nearest first')
-      .default(own, own.join(' '))
-      .argParser((text, urls: readonly string[]) => [...(urls === own ? [] : urls), ...parseUrls(text)]),
+      .default(defaultUrls, defaultUrl)
+      .argParser(collectUrls),
     new Option('--token-file <file>', 'file that contains the access token'),
     new Option('--token <token>', 'the access token itself, which other users of this host can see'),
     new Option('--ca <file>', "certificate of the CA that signed the nodes' certificates, in PEM"),
@@ -84,57 +110,85 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
   for (const option of options) command.addOption(readEnvironment(option).helpGroup('Connection:'))
 }
 
-/** The arguments of a client. */
+/** The client options that a command line determines. */
 export type NodeOptions = Pick<ClientOptions, 'urls' | 'token' | 'reloadTls' | 'webSocket' | keyof TlsOptions>
 
 /**
- * Returns the options of a client. The command line takes precedence over the environment. The client reads
- * the files again before it gives up, so a token or certificate can be replaced while a command runs.
+ * Converts a command's connection options into client options. The command line takes precedence over the
+ * environment. The client rereads the credential files before it gives up, so a token or certificate can be
+ * rotated while a command runs.
  *
- * @throws {UsageError} a file cannot be read, the token is not a single word, or the key is not that of the
- * certificate
+ * @throws {UsageError} if the URLs mix sockets with HTTP, a file cannot be read, the token is not a single
+ * word, or the key does not match the certificate
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
-  const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
-  if (new Set(urls.map((url) => url.startsWith('unix:'))).size > 1) {
-    throw new UsageError(
-      `--url must not mix the operator's socket with HTTP (got ${urls.join(' ')}). Give only one kind.`,
-    )
-  }
-  const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
-  const readToken = (): string | undefined => {
-    const found = isInFile ? readGivenFile(tokenFile).trim() : token
-    if (found !== undefined && !/^[!-~]+$/.test(found)) {
-      throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
-    }
-    return found
-  }
-  const readTls = (): TlsOptions => ({
-    ca: ca === undefined ? undefined : readGivenFile(ca),
-    ...readPair(cert, key),
-  })
-  const readValidTls = (): TlsOptions => {
-    const tls = readTls()
-    if (tls.ca !== undefined) new X509Certificate(tls.ca)
-    return tls
-  }
-  const firstToken = readToken()
+  const options = command.opts() as unknown as ParsedOptions
+  rejectMixedUrls(options.url)
+
   return {
-    urls,
-    token: isInFile ? () => readAgain([tokenFile], readToken) ?? firstToken : firstToken,
-    ...readTls(),
-    reloadTls: () => readAgain([ca, cert, key], readValidTls) ?? {},
-    // A command makes too few calls to gain from a WebSocket.
+    urls: options.url,
+    token: readTokenOption(command, options),
+    ...readTlsFiles(options),
+    reloadTls: () => rereadTlsFiles(options) ?? {},
+    // A command makes too few calls to benefit from a WebSocket.
     webSocket: false,
   }
 }
 
-function readAgain<Value>(paths: readonly (string | undefined)[], read: () => Value): Value | undefined {
+function rejectMixedUrls(urls: readonly string[]): void {
+  const socketCount = urls.filter((url) => url.startsWith('unix:')).length
+  if (socketCount > 0 && socketCount < urls.length) {
+    throw new UsageError(
+      `--url must not mix the operator's socket with HTTP (got ${urls.join(' ')}). Give only one kind.`,
+    )
+  }
+}
+
+/** Returns the token itself or, if it comes from a file, a function that reads its current value. */
+function readTokenOption(command: AnyCommand, { token, tokenFile }: ParsedOptions): NodeOptions['token'] {
+  if (tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli') {
+    const initialToken = readTokenFile(tokenFile)
+    return () => tryReread([tokenFile], () => readTokenFile(tokenFile)) ?? initialToken
+  }
+
+  if (token !== undefined && !tokenPattern.test(token)) {
+    throw new UsageError('The access token must be a single word.')
+  }
+  return token
+}
+
+function readTokenFile(path: string): string {
+  const token = readGivenFile(path).trim()
+  if (!tokenPattern.test(token)) throw new UsageError(`The access token in ${path} must be a single word.`)
+
+  return token
+}
+
+function readTlsFiles({ ca, cert, key }: ParsedOptions): TlsOptions {
+  return {
+    ca: ca === undefined ? undefined : readGivenFile(ca),
+    ...readClientCertificate(cert, key),
+  }
+}
+
+function rereadTlsFiles(options: ParsedOptions): TlsOptions | undefined {
+  return tryReread([options.ca, options.cert, options.key], () => {
+    const tls = readTlsFiles(options)
+
+    // The constructor throws if the certificate is malformed or only partly written.
+    if (tls.ca !== undefined) new X509Certificate(tls.ca)
+    return tls
+  })
+}
+
+/** Returns the result of `read`, or `undefined` if it fails or the files cannot be read a second time. */
+function tryReread<Value>(paths: readonly (string | undefined)[], read: () => Value): Value | undefined {
   try {
-    // A pipe or a terminal can be read only once.
-    return paths.every((path) => path === undefined || statSync(path, { bigint: true }).isFile())
-      ? read()
-      : undefined
+    // A pipe or a terminal can be read only once. For `bigint`, see `openStdout`.
+    const areRegularFiles = paths.every(
+      (path) => path === undefined || statSync(path, { bigint: true }).isFile(),
+    )
+    return areRegularFiles ? read() : undefined
   } catch {
     // A file may be missing or incomplete while it is being replaced. The client then reports its original
     // failure.
@@ -142,11 +196,15 @@ function readAgain<Value>(paths: readonly (string | undefined)[], read: () => Va
   }
 }
 
-function readPair(cert: string | undefined, key: string | undefined): Pick<NodeOptions, 'cert' | 'key'> {
+function readClientCertificate(
+  cert: string | undefined,
+  key: string | undefined,
+): Pick<NodeOptions, 'cert' | 'key'> {
   if (cert === undefined && key === undefined) return {}
   if (cert === undefined || key === undefined) {
     throw new UsageError('--cert and --key must be given together.')
   }
+
   const pair = { cert: readGivenFile(cert), key: readGivenFile(key) }
   try {
     if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair
@@ -158,6 +216,7 @@ function readPair(cert: string | undefined, key: string | undefined): Pick<NodeO
 
 function parseUrls(text: string): readonly string[] {
   const urls = text.trim().split(/\s+/)
+
   for (const url of urls) {
     if (!/^(https?:\/\/[^/]|unix:\/)/.test(url) || !URL.canParse(url)) {
       throw new InvalidArgumentError(
@@ -165,10 +224,15 @@ function parseUrls(text: string): readonly string[] {
       )
     }
   }
+
   return urls
 }
 
-/** Returns the text of a file that an option names. @throws {UsageError} it cannot be read */
+/**
+ * Reads a text file that the user named in an option.
+ *
+ * @throws {UsageError} if the file cannot be read
+ */
 export function readGivenFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')

@@ -1,13 +1,20 @@
-// Command lines for `sh -c`.
+// Quotes words for a POSIX shell.
+
+const safeWord = /^[\w@%+=:,./-]+$/
 
 /**
- * Returns the command line that runs these words, whatever characters they have. As in a shell, `A=b` sets a
- * variable if it comes before the program.
+ * Joins words into a command line for `sh -c`, quoting them where necessary. As in a shell, a word such as
+ * `A=b` sets a variable if it comes before the command name.
  */
-export const quote = (words: readonly string[]): string =>
-  words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(' ')
+export function quote(words: readonly string[]): string {
+  return words.map(quoteWord).join(' ')
+}
 
-/**
- * Leaves the name of a variable outside of the quotes. Otherwise, the shell would look for a program `A=b`.
- */
-const quoted = (word: string): string => `${word.replaceAll("'", `'\\''`).replace(/^(\w+=)?/, "$1'")}'`
+function quoteWord(word: string): string {
+  if (safeWord.test(word)) return word
+
+  // Keep `NAME=` outside the quotes, or the shell would treat the assignment as a command name.
+  const assignmentPrefix = /^\w+=/.exec(word)?.[0] ?? ''
+  const escaped = word.slice(assignmentPrefix.length).replaceAll("'", `'\\''`)
+  return `${assignmentPrefix}'${escaped}'`
+}

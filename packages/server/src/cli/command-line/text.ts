@@ -1,49 +1,55 @@
-// Text for a terminal. Names, values and error messages come from other users, and must not control it.
+// Prints text safely. Names, values and error messages may come from other users, who must not be able to
+// control the reader's terminal with escape sequences.
 
 import { fstatSync, writeFileSync } from 'node:fs'
 import { Writable } from 'node:stream'
 
+type Output = Writable & { readonly isTTY?: boolean }
+
+const stdoutFd = 1
+
+/** C0 and C1 controls, bidirectional controls, and the Unicode line and paragraph separators. */
+const controlCharacters = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu
+
 /**
- * C0 and C1 controls, the overrides of the writing direction, and Unicode's line and paragraph separators.
+ * The exit code for when the reader closes the pipe, the same as if SIGPIPE had killed the process. It is not
+ * zero because the command's work may be unfinished.
  */
-const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu
+export const closedPipeCode = 141
 
-/** Keeps a string on one line of a list or table, by replacing all its control characters. */
-export const plain = (line: string): string => line.replace(controls, '\u{fffd}')
+/** Replaces every control character with U+FFFD, which also keeps the string on one line. */
+export function plain(line: string): string {
+  return line.replace(controlCharacters, '\u{fffd}')
+}
 
 /**
- * Returns what to write to stdout or stderr. All output passes through here. A pipe or file gets `data`
- * unchanged. A terminal gets whole lines, with no control characters other than tabs and line endings.
+ * Prepares data for stdout or stderr. All output passes through here. A pipe or file gets the data unchanged,
+ * while a terminal gets complete lines with no control characters other than tabs and newlines.
  */
 export function formatFor<Data extends string | Uint8Array>(
   { isTTY }: { readonly isTTY?: boolean },
   data: Data,
 ): Data | string {
   if (!isTTY) return data
+
   const text = Buffer.from(data).toString().replaceAll('\r\n', '\n')
-  return text.replace(/[^\n\t]+/g, plain).replace(/(?<=[^\n])$/, '\n')
+  const sanitized = text.replace(/[^\n\t]+/g, plain)
+  return sanitized === '' || sanitized.endsWith('\n') ? sanitized : `${sanitized}\n`
 }
 
-type Output = Writable & { readonly isTTY?: boolean }
-
 /**
- * Exit code if the reader has closed the pipe, as if SIGPIPE had killed the process. Its work may be
- * unfinished.
- */
-export const closedPipeCode = 141
-
-/**
- * Returns the standard output. If that is a file, Node.js ignores a partial write. So a disk that fills up
- * during the last write would go unnoticed.
+ * Returns a stream for stdout that reports every write error. When stdout is a file, `process.stdout` ignores
+ * partial writes, so a disk that fills up during the last write would go unnoticed.
  */
 export function openStdout(): Output {
-  // Node.js 20 stops resolving the symbolic links of imports after a plain `stat` of a pipe. `bigint` has its
-  // own buffer.
-  if (!fstatSync(1, { bigint: true }).isFile()) return process.stdout
+  // After a plain `stat` of a pipe, Node.js 20 stops resolving symbolic links in imports. The `bigint`
+  // variant avoids this because it uses a separate result buffer.
+  if (!fstatSync(stdoutFd, { bigint: true }).isFile()) return process.stdout
+
   return new Writable({
     write(chunk: Buffer, _, done) {
       try {
-        writeFileSync(1, chunk)
+        writeFileSync(stdoutFd, chunk)
       } catch (error) {
         return done(error as Error)
       }
@@ -52,20 +58,20 @@ export function openStdout(): Output {
   })
 }
 
-/**
- * Writes to stdout or stderr, as `formatFor` describes. Returns false if the caller should wait for `drain`.
- */
-export const print = (stream: Output, data: string | Uint8Array): boolean =>
-  stream.write(formatFor(stream, data))
+/** Writes data as prepared by {@link formatFor}. Returns false if the caller should wait for `drain`. */
+export function print(stream: Output, data: string | Uint8Array): boolean {
+  return stream.write(formatFor(stream, data))
+}
 
-/** Aligns the columns of a table. */
+/** Formats rows as left-aligned columns. The first row determines how many columns are aligned. */
 export function table(rows: readonly (readonly string[])[]): string {
-  const lines = rows.map((row) => row.map(plain))
-  const widths = (lines[0] ?? []).map((_, column) =>
-    Math.max(...lines.map((line) => line[column]?.length ?? 0)),
-  )
-  return lines
-    .map((line) => line.map((cell, column) => cell.padEnd(widths[column] ?? 0)))
-    .map((cells) => cells.join('  ').trimEnd())
-    .join('\n')
+  const safeRows = rows.map((row) => row.map(plain))
+  const firstRow = safeRows[0] ?? []
+  const widths = firstRow.map((_, column) => Math.max(...safeRows.map((row) => row[column]?.length ?? 0)))
+
+  const lines = safeRows.map((row) => {
+    const cells = row.map((cell, column) => cell.padEnd(widths[column] ?? 0))
+    return cells.join('  ').trimEnd()
+  })
+  return lines.join('\n')
 }
