@@ -11,6 +11,7 @@ import { buildService } from './build.ts'
 
 const project = realpathSync(temporaryFolder('project'))
 const entry = join(project, 'main.ts')
+
 /** The name of `entry` in messages and in `withoutFiles`. */
 const own = relative('.', entry)
 

@@ -1,4 +1,8 @@
-// Bundles a service into one file for Linux hosts, on whichever system it is developed.
+// Bundles a service into a single executable file for Linux hosts. The bundler itself runs on any system.
+//
+// The file, which we call a build, consists of a short launcher followed by the bundled code. That code runs
+// three modules in order: the prologue (prologue.ts), the loader for the native addon that talks to Corosync,
+// and the application.
 
 import assert from 'node:assert'
 import { execFile } from 'node:child_process'
@@ -13,65 +17,82 @@ import { checkFileNeeds, renamedGlobals } from './file-needs.ts'
 import { ownBuildGlobal } from './own-build.ts'
 
 /**
- * Prefers the Node.js of Quorate's Debian package, because Debian 12's own is too old. `env` expands the
- * variable.
+ * Prefers the Node.js from Quorate's Debian package, because Debian 12's is too old. `env` expands `${PATH}`.
  */
 const defaultShebang = `#!/usr/bin/env -S PATH=/usr/lib/quorate/node/bin:\${PATH} node`
 
-interface Options extends Pick<BuildOptions, 'conditions'> {
-  /** Replaces the download of the native code. */
+/** Number of hex digits of the code's hash that identify a build. */
+const buildIdLength = 8
+
+interface BuildServiceOptions extends Pick<BuildOptions, 'conditions'> {
+  /** Directories that already contain the native addons. By default, the addons are downloaded. */
   readonly nodePaths?: string[]
-  /** Packages, and modules of the application, that look for files but work without them. */
+
+  /** Packages and application modules that refer to files on disk but work without them. */
   readonly withoutFiles?: readonly string[]
 }
 
 /**
- * Writes a service with its dependencies, the web page and the native code for x64 and arm64 into one ES
- * module. The module loads no other code, except the built-in modules of Node.js.
+ * Bundles a service, its dependencies, the web page and the native addons for x64 and arm64 into one ES
+ * module, which loads nothing but Node.js built-ins.
  *
- * @throws {Error} the code does not compile, it needs other files, or npm cannot download the native code
+ * @throws {Error} if the code does not compile or depends on other files, or if npm cannot download the
+ * addons
  */
 export async function buildService(
   entry: string,
   outfile: string,
-  { withoutFiles = [], ...options }: Options = {},
+  { withoutFiles = [], ...options }: BuildServiceOptions = {},
 ): Promise<void> {
   const shebang = /^#!.*/.exec(readFileSync(entry, 'utf8'))?.[0] ?? defaultShebang
   const prologue = fileURLToPath(new URL(`prologue${extname(import.meta.url)}`, import.meta.url))
-  const loader = createRequire(import.meta.url).resolve('@quorate/corosync-ffi/bundle')
-  const imports = [prologue, loader, resolve(entry)].map(
-    (path, place) => `import * as m${place} from ${JSON.stringify(path)}`,
-  )
+  const addonLoader = createRequire(import.meta.url).resolve('@quorate/corosync-ffi/bundle')
+  const modules = [prologue, addonLoader, resolve(entry)]
+  const nodePaths = options.nodePaths ?? (await downloadAddons(join(addonLoader, '../../package.json')))
+
   const { outputFiles, metafile } = await build({
     ...options,
-    // esbuild drops an unused module if its package.json has `sideEffects: false`.
-    stdin: { contents: `${imports.join('\n')}\nObject.freeze([m0, m1, m2])`, resolveDir: '.' },
+    stdin: { contents: formatRootModule(modules), resolveDir: '.' },
     write: false,
     metafile: true,
     bundle: true,
     platform: 'node',
     target: 'node20',
-    // Only this format has a top-level `await`. The next three options remove all other syntax of modules.
+    // Only ESM supports top-level `await`. The launcher runs the code as a script, however, so the next three
+    // options remove all other module syntax.
     format: 'esm',
     plugins: [requireBuiltins, omitAddons],
     define: renamedGlobals,
     supported: { 'dynamic-import': false },
     loader: { '.node': 'binary' },
-    nodePaths: options.nodePaths ?? (await downloadAddons(join(loader, '../../package.json'))),
+    nodePaths,
   })
   const code = `${outputFiles[0]?.text}`
-  const application = metafile.inputs['<stdin>']?.imports[2]
+
+  const application = metafile.inputs['<stdin>']?.imports[modules.length - 1]
   assert(application)
   checkFileNeeds(code, metafile, application.path, withoutFiles)
+
   mkdirSync(dirname(outfile), { recursive: true })
-  writeFileSync(outfile, formatFile(shebang, parse(outfile).name, code))
+  writeFileSync(outfile, wrapInLauncher(shebang, parse(outfile).name, code))
   chmodSync(outfile, 0o755)
 }
 
+/** Returns the source of a module that imports `paths` in order. */
+function formatRootModule(paths: readonly string[]): string {
+  const bindings = paths.map((_, index) => `m${index}`)
+  const imports = paths.map((path, index) => `import * as ${bindings[index]} from ${JSON.stringify(path)}`)
+
+  // Use every binding, because esbuild drops an unused module whose package.json has `sideEffects: false`.
+  return `${imports.join('\n')}\nObject.freeze([${bindings.join(', ')}])`
+}
+
+/** Turns imports of Node.js built-ins into `require` calls. */
 const requireBuiltins: Plugin = {
   name: 'require built-in modules',
   setup({ onResolve, onLoad }) {
     const namespace = 'built-in'
+
     onResolve({ filter: /^[\w:/]+$/ }, ({ path, kind }) =>
       kind === 'import-statement' && isBuiltin(path) ? { path, namespace } : undefined,
     )
@@ -80,14 +101,15 @@ const requireBuiltins: Plugin = {
 }
 
 /**
- * Only our loader of koffi expects an addon as bytes. Other packages get an error, so that they can use their
- * fallback.
+ * Replaces native addons with modules that throw, which lets their packages use a fallback. koffi is the
+ * exception, because our own loader knows how to load it from bytes.
  */
 const omitAddons: Plugin = {
   name: 'omit native addons',
   setup({ onLoad }) {
     onLoad({ filter: /\.node$/ }, ({ path }) => {
       if (basename(path) === 'koffi.node') return undefined
+
       const message = JSON.stringify(`A build does not contain the native addon ./${basename(path)}`)
       return {
         contents: `module.exports = {}; throw Object.assign(new Error(${message}), { code: 'MODULE_NOT_FOUND' })`,
@@ -97,12 +119,12 @@ const omitAddons: Plugin = {
 }
 
 /**
- * Wraps the code in a string, so that Node.js 12 can parse the file, and say that it is too old. Code that
- * runs from a string also has no `import()`. Stack traces have the line numbers of the file.
+ * Returns the contents of the build. The code is embedded as a string so that even Node.js 12 can parse the
+ * file and report that it is too old. This also denies the code access to `import()`.
  */
-function formatFile(shebang: string, name: string, code: string): string {
-  const id = createHash('sha256').update(code).digest('hex').slice(0, 8)
-  const head = `${shebang}
+function wrapInLauncher(shebang: string, name: string, code: string): string {
+  const id = createHash('sha256').update(code).digest('hex').slice(0, buildIdLength)
+  const launcher = `${shebang}
 import { createRequire } from 'module'
 import { fileURLToPath } from 'url'
 import { runInThisContext } from 'vm'
@@ -116,33 +138,42 @@ globalThis.${ownBuildGlobal} = { id: '${id}', name: ${JSON.stringify(name)}, pat
 const failUnsettled = () => { process.exitCode = 13 }
 process.on('beforeExit', failUnsettled)
 runInThisContext(\`(async (require, __importMeta) => { 'use strict';`
-  const options = `{ filename: path, lineOffset: ${head.split('\n').length - 1} }`
-  return `${head}
-${code.replaceAll(/\\|`|\$\{/g, '\\$&')}})\`, ${options})(createRequire(path), import.meta).then(() => process.off('beforeExit', failUnsettled))
+
+  // The offset makes the line numbers in stack traces match those in the file.
+  const lineOffset = launcher.split('\n').length - 1
+  const scriptOptions = `{ filename: path, lineOffset: ${lineOffset} }`
+  const escapedCode = code.replaceAll(/\\|`|\$\{/g, '\\$&')
+
+  return `${launcher}
+${escapedCode}})\`, ${scriptOptions})(createRequire(path), import.meta).then(() => process.off('beforeExit', failUnsettled))
 `
 }
 
 /**
- * npm installs native code only for its own system. This downloads it once for all hosts, and returns its
- * folders.
+ * Downloads the native addons for every target platform, since npm normally installs only the local
+ * platform's. Returns the directories from which they can be resolved.
  *
- * @param manifest path of the package.json whose optional dependencies contain the code
+ * @param manifestPath the package.json that lists the addons as optional dependencies
  */
-function downloadAddons(manifest: string): Promise<string[]> {
-  const addons: Record<string, string> = JSON.parse(readFileSync(manifest, 'utf8')).optionalDependencies
-  return Promise.all(
-    Object.entries(addons).map(async ([name, version]) => {
-      const addon = `${name}@${version}`
-      const folder = resolve('node_modules/.cache/quorate', addon)
-      const flags = ['--force', '--prefer-offline', '--ignore-scripts', '--no-audit', '--save']
-      // npm writes package.json last, so an interrupted download is repeated.
-      if (!existsSync(join(folder, 'package.json'))) {
-        await promisify(execFile)('npm', ['install', addon, '--prefix', folder, ...flags]).catch((cause) => {
-          const advice = 'The first build needs access to the npm registry'
-          throw new Error(`Cannot download ${addon}. ${advice}.\n${cause.message}`, { cause })
-        })
-      }
-      return join(folder, 'node_modules')
-    }),
-  )
+function downloadAddons(manifestPath: string): Promise<string[]> {
+  const addons: Record<string, string> = JSON.parse(readFileSync(manifestPath, 'utf8')).optionalDependencies
+  return Promise.all(Object.entries(addons).map(([name, version]) => downloadAddon(`${name}@${version}`)))
+}
+
+async function downloadAddon(addon: string): Promise<string> {
+  const cacheDirectory = resolve('node_modules/.cache/quorate', addon)
+
+  // npm writes package.json last, so an interrupted download does not count as cached.
+  const isCached = existsSync(join(cacheDirectory, 'package.json'))
+  if (!isCached) {
+    const flags = ['--force', '--prefer-offline', '--ignore-scripts', '--no-audit', '--save']
+    await promisify(execFile)('npm', ['install', addon, '--prefix', cacheDirectory, ...flags]).catch(
+      (cause) => {
+        const advice = 'The first build needs access to the npm registry'
+        throw new Error(`Cannot download ${addon}. ${advice}.\n${cause.message}`, { cause })
+      },
+    )
+  }
+
+  return join(cacheDirectory, 'node_modules')
 }

@@ -1,9 +1,11 @@
 #!/usr/bin/env node
-// The CLI `quorate-build`.
+// Entry point of the `quorate-build` CLI.
 
 import { statSync } from 'node:fs'
 import { createCli, main } from '../command-line/index.ts'
 import { buildService } from './build.ts'
+
+const bytesPerMegabyte = 1e6
 
 const cli = createCli(
   'quorate-build',
@@ -17,7 +19,9 @@ const cli = createCli(
   )
   .action(async (entry, file, options) => {
     await buildService(entry, file, options)
-    console.log(`Wrote ${file} (${(statSync(file).size / 1e6).toFixed(1)} MB)`)
+
+    const megabytes = statSync(file).size / bytesPerMegabyte
+    console.log(`Wrote ${file} (${megabytes.toFixed(1)} MB)`)
   })
 
 await main(cli)

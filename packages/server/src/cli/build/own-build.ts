@@ -1,18 +1,22 @@
-// The facts that a one-file build knows about itself.
+// Describes the single-file build that this process is running from, if any. The build's launcher publishes
+// the description in a global variable before any bundled code runs (see build.ts).
 
 export interface OwnBuild {
-  /** Start of the hash of the code. */
+  /** The first digits of the bundled code's hash. */
   readonly id: string
-  /** Name of the file that `quorate-build` has written, without its extension. */
+
+  /** The file's original name, without its extension. */
   readonly name: string
-  /** Current path of the file. */
+
+  /** The file's current path. It may have been moved or renamed since it was built. */
   readonly path: string
+
   /** True until the application calls `serve`. */
   isLoading: boolean
 }
 
-/** Name of the global variable that the first lines of a build set. */
+/** Name of the global variable that the launcher sets. */
 export const ownBuildGlobal = '__quorateBuild'
 
-/** `undefined` unless this process runs from a file of `quorate-build`. */
+/** `undefined` unless this process runs from a file written by `quorate-build`. */
 export const ownBuild: OwnBuild | undefined = Reflect.get(globalThis, ownBuildGlobal)
