@@ -10,54 +10,80 @@ export const corosyncPaths = {
   key: '/etc/corosync/authkey',
 }
 
-/** Corosync supports this many networks between the nodes. */
+/** Maximum number of links, which are Corosync's redundant networks between the nodes. */
 export const linksMax = 8
 
-/** Returns the values of all keys in a corosync.conf whose name matches. */
-export const listValues = (conf: string, { source }: RegExp): string[] =>
-  [...conf.matchAll(new RegExp(`^\\s*${source}\\s*:\\s*(\\S+)`, 'gm'))].map(([, value]) => value as string)
+const commentLine = /^\s*#.*/gm
+const nodeBlock = /^\s*node\s*\{[^}]*/gm
 
-/** Returns the addresses of the first node in a corosync.conf, in the order of their links. */
-export const listLinks = (conf: string): string[] =>
-  Array.from({ length: linksMax }, (_, link) =>
-    listValues(conf, new RegExp(`ring${link}_addr`)).slice(0, 1),
-  ).flat()
-
-/** A node in a corosync.conf. */
+/** An entry in the node list. */
 export interface ListedNode {
   readonly nodeid: number
-  /** The addresses of its links. pcs and Proxmox may write host names. */
+
+  /** The node's address on each link. pcs and Proxmox may write host names instead of IP addresses. */
   readonly addresses: readonly string[]
-  /** Those that this host does not have. */
+
+  /** The subset of `addresses` that does not belong to this host. */
   readonly foreign: readonly string[]
 }
 
+/** Returns the value of every key in `conf` that matches `keyPattern`. */
+export function listValues(conf: string, keyPattern: RegExp): string[] {
+  const assignment = new RegExp(`^\\s*${keyPattern.source}\\s*:\\s*(\\S+)`, 'gm')
+  return [...conf.matchAll(assignment)].map(([, value]) => value as string)
+}
+
+/** Returns the addresses of the first node in `conf`, ordered by link number. */
+export function listLinks(conf: string): string[] {
+  const addresses: string[] = []
+  for (let link = 0; link < linksMax; link++) {
+    const [address] = listValues(conf, new RegExp(`ring${link}_addr`))
+    if (address !== undefined) addresses.push(address)
+  }
+  return addresses
+}
+
 /**
- * Returns the nodes in this host's corosync.conf. Empty if the host is not part of a cluster, or this user
- * cannot read it.
+ * Returns the nodes in this host's corosync.conf, sorted by id. The list is empty if the host is not part of
+ * a cluster or this user cannot read the file.
  */
 export async function readNodeList(): Promise<ListedNode[]> {
   const conf = await readFile(corosyncPaths.conf, 'utf8').catch(() => '')
   if (!existsSync(corosyncPaths.key)) return []
-  const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address))
-  const isOwn = async (host: string): Promise<boolean> =>
-    (await lookup(host, { all: true }).catch(() => [])).some(({ address }) =>
-      own.some((each) => normalize(each) === normalize(address)),
-    )
-  const blocks = conf.replaceAll(/^\s*#.*/gm, '').match(/^\s*node\s*\{[^}]*/gm) ?? []
-  const readNode = async (block: string): Promise<ListedNode> => {
-    const addresses = listLinks(block)
-    const areOwn = await Promise.all(addresses.map(isOwn))
-    const foreign = addresses.filter((_, link) => !areOwn[link])
-    return { nodeid: Number(listValues(block, /nodeid/)[0]), addresses, foreign }
-  }
-  return (await Promise.all(blocks.map(readNode))).sort((a, b) => a.nodeid - b.nodeid)
+
+  const localAddresses = listLocalAddresses()
+  const blocks = conf.replaceAll(commentLine, '').match(nodeBlock) ?? []
+
+  const nodes = await Promise.all(blocks.map((block) => resolveNode(block, localAddresses)))
+  return nodes.sort((a, b) => a.nodeid - b.nodeid)
 }
 
-/** An IPv6 address can be written in several ways. */
-const normalize = (address: string): string =>
-  URL.canParse(`http://[${address}]`) ? new URL(`http://[${address}]`).hostname : address
+/** Finds this host's entry, which is the first with at least one local address. */
+export function findOwnEntry(nodes: readonly ListedNode[]): ListedNode | undefined {
+  return nodes.find(({ addresses, foreign }) => foreign.length < addresses.length)
+}
 
-/** Returns the node of this host: the one that has at least one of its addresses. */
-export const findOwnEntry = (nodes: readonly ListedNode[]): ListedNode | undefined =>
-  nodes.find(({ addresses, foreign }) => foreign.length < addresses.length)
+async function resolveNode(block: string, localAddresses: readonly string[]): Promise<ListedNode> {
+  const [nodeid] = listValues(block, /nodeid/)
+  const addresses = listLinks(block)
+
+  const isLocal = await Promise.all(addresses.map((address) => resolvesToAny(address, localAddresses)))
+  const foreign = addresses.filter((_, index) => !isLocal[index])
+  return { nodeid: Number(nodeid), addresses, foreign }
+}
+
+function listLocalAddresses(): string[] {
+  const interfaces = Object.values(networkInterfaces()).flatMap((entries) => entries ?? [])
+  return interfaces.map(({ address }) => normalizeAddress(address))
+}
+
+async function resolvesToAny(host: string, addresses: readonly string[]): Promise<boolean> {
+  const resolved = await lookup(host, { all: true }).catch(() => [])
+  return resolved.some(({ address }) => addresses.includes(normalizeAddress(address)))
+}
+
+/** Uses the URL parser to give an IPv6 address its canonical spelling. Leaves other addresses unchanged. */
+function normalizeAddress(address: string): string {
+  const url = `http://[${address}]`
+  return URL.canParse(url) ? new URL(url).hostname : address
+}

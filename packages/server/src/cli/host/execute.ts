@@ -1,20 +1,25 @@
-// Runs the administration tools of a host.
+// Runs system administration tools such as systemctl and corosync-cmapctl.
 
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError } from '../command-line/index.ts'
 
+/** Replaces the inherited PATH, which lacks Corosync's tools after `su` without `-`. */
+const systemPath = '/usr/sbin:/usr/bin:/sbin:/bin'
+
 /**
- * Returns the output of a command.
+ * Runs a tool without a shell and returns its stdout.
  *
- * @throws {CliError} it has failed; the message contains what it has printed
+ * @throws {CliError} if the tool fails. The message includes its stderr.
  */
-export async function execute(program: string, ...args: string[]): Promise<string> {
-  // `su` without `-` gives root a PATH that lacks Corosync's tools.
-  const env = { ...process.env, PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
+export async function execute(tool: string, ...args: string[]): Promise<string> {
+  const env = { ...process.env, PATH: systemPath }
+
   try {
-    return (await promisify(execFile)(program, args, { env })).stdout
+    const { stdout } = await promisify(execFile)(tool, args, { env })
+    return stdout
   } catch (error) {
-    throw new CliError(1, (error as Error).message.trim())
+    throw new CliError(exitCodes.failure, (error as Error).message.trim())
   }
 }

@@ -2,7 +2,7 @@
 
 import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 
-/** Returns the content of a file; `null` if it does not exist. */
+/** Returns a file's contents, or `null` if it does not exist. */
 export function readIfExists(path: string): Buffer | null {
   try {
     return readFileSync(path)
@@ -12,10 +12,12 @@ export function readIfExists(path: string): Buffer | null {
   }
 }
 
-/** Replaces a file atomically, whatever the umask is. */
+/** Creates or replaces a file atomically, and gives it exactly the permissions in `mode`. */
 export function replaceFile(path: string, content: string | Uint8Array, mode: number): void {
-  const temporary = `${path}.${process.pid}.new`
-  writeFileSync(temporary, content, { mode, flush: true })
-  chmodSync(temporary, mode)
-  renameSync(temporary, path)
+  const temporaryPath = `${path}.${process.pid}.new`
+  writeFileSync(temporaryPath, content, { mode, flush: true })
+
+  // The umask may have cleared some bits when the file was created.
+  chmodSync(temporaryPath, mode)
+  renameSync(temporaryPath, path)
 }

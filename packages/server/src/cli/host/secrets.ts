@@ -1,4 +1,5 @@
-// Keeps the files that may hold secrets away from the other users of a host, and so from their jobs.
+// Finds the files that may hold a service's secrets, and protects them from the host's other users and from
+// the jobs that run as those users.
 
 import {
   appendFileSync,
@@ -13,55 +14,70 @@ import { basename, dirname, join } from 'node:path'
 import { locateSettings, readSettings } from './settings.ts'
 
 const othersReadOrWrite = 0o006
-const othersEnter = 0o001
+const othersTraverse = 0o001
+const ownerOnlyMode = 0o600
 
-/** Returns whether every user can read or change a file or folder. */
-export const isExposed = (path: string): boolean =>
-  existsSync(path) && allows(realpathSync(path), othersReadOrWrite)
+/** Tells `chown` to leave the group unchanged. */
+const unchangedGid = -1
 
-const allows = (path: string, bits: number): boolean =>
-  (statSync(path).mode & bits) !== 0 && (path === '/' || allows(dirname(path), othersEnter))
+const secretNamePattern = /(KEY|SECRET|TOKEN|PASS|PASSWORD|CREDENTIALS)_?(FILE|PATH)?$/
 
-/**
- * Returns a file if it exists, and the copies that editors and dpkg have left beside it, such as
- * `NAME.dpkg-old`.
- */
-export const listWithCopies = (path: string): string[] =>
-  readdirSync(dirname(path))
-    .filter((name) => name.replace(/[.~].*/, '') === basename(path))
-    .map((name) => join(dirname(path), name))
-    .filter((each) => existsSync(each) && statSync(each).isFile())
-
-/**
- * Returns the settings of a service, and the files with credentials that they name. Only root can find the
- * latter.
- */
-export function listSecretFiles(service: string): string[] {
-  const named = Object.entries(readSettings(service))
-    .filter(([name, value]) => secretName.test(name) && !/PUB/.test(name) && value.startsWith('/'))
-    .map(([, value]) => value)
-  return [...listWithCopies(locateSettings(service)), ...named]
+/** Returns whether every user on the host can read or modify a file or directory. */
+export function isExposed(path: string): boolean {
+  return existsSync(path) && grantsToOthers(realpathSync(path), othersReadOrWrite)
 }
 
-const secretName = /(KEY|SECRET|TOKEN|PASS|PASSWORD|CREDENTIALS)_?(FILE|PATH)?$/
+/** Returns whether `path` has any of the permission bits, and other users can traverse all its ancestors. */
+function grantsToOthers(path: string, bits: number): boolean {
+  if ((statSync(path).mode & bits) === 0) return false
+  return path === '/' || grantsToOthers(dirname(path), othersTraverse)
+}
+
+/** Lists a file, if it exists, along with any copies left by editors or dpkg, such as `NAME.dpkg-old`. */
+export function listWithCopies(path: string): string[] {
+  const directory = dirname(path)
+
+  return readdirSync(directory)
+    .filter((name) => name.replace(/[.~].*/, '') === basename(path))
+    .map((name) => join(directory, name))
+    .filter((candidate) => existsSync(candidate) && statSync(candidate).isFile())
+}
 
 /**
- * Closes a file of settings to other users. A service needs no access, because systemd reads the file for it.
- * A missing file is created, because an editor would create it for all to read. debian/quorate.postinst
- * follows the same rule.
+ * Lists a service's settings file, its copies, and the credential files that it refers to. Finding the
+ * credential files requires read access to the settings, which normally only root has.
+ */
+export function listSecretFiles(service: string): string[] {
+  const credentialFiles = Object.entries(readSettings(service))
+    .filter(([name, value]) => isSecretVariable(name) && value.startsWith('/'))
+    .map(([, path]) => path)
+
+  return [...listWithCopies(locateSettings(service)), ...credentialFiles]
+}
+
+function isSecretVariable(name: string): boolean {
+  return secretNamePattern.test(name) && !name.includes('PUB')
+}
+
+/**
+ * Makes a settings file and its copies private to the current user, as debian/quorate.postinst also does. The
+ * service itself needs no access, because systemd reads the file on its behalf.
  *
- * @returns the files that were open to all, or belonged to another user
+ * @returns the files that were accessible to everyone or owned by another user
  */
 export function protectSettings(path: string): string[] {
-  if (!existsSync(path)) appendFileSync(path, '', { mode: 0o600 })
-  const self = Number(process.getuid?.())
-  const open = listWithCopies(path).filter((each) => {
-    const { mode, uid } = statSync(each)
-    return (mode & othersReadOrWrite) !== 0 || uid !== self
+  // Create a missing file now, because an editor would later create it world-readable.
+  if (!existsSync(path)) appendFileSync(path, '', { mode: ownerOnlyMode })
+
+  const currentUid = Number(process.getuid?.())
+  const unprotectedFiles = listWithCopies(path).filter((file) => {
+    const { mode, uid } = statSync(file)
+    return (mode & othersReadOrWrite) !== 0 || uid !== currentUid
   })
-  for (const each of open) {
-    chownSync(each, self, -1)
-    chmodSync(each, 0o600)
+
+  for (const file of unprotectedFiles) {
+    chownSync(file, currentUid, unchangedGid)
+    chmodSync(file, ownerOnlyMode)
   }
-  return open
+  return unprotectedFiles
 }

@@ -1,33 +1,45 @@
-// Reads the file in /etc/default from which a unit takes its environment.
+// Reads a service's settings file in /etc/default, which holds the environment of its systemd unit.
 
 import { readFileSync } from 'node:fs'
 
-export const locateSettings = (name: string): string => `/etc/default/${name}`
+/** Matches `NAME=VALUE`, where the value is single-quoted, double-quoted or unquoted. */
+const assignment = /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)"|((?:[^\n\\]|\\.)*))/gms
 
-/** Returns the variables of a service. Empty if it has no file, or if this user may not read it. */
+const doubleQuotedEscape = /\\(["\\`$\n])/g
+const unquotedEscape = /\\(.)/gs
+
+export function locateSettings(name: string): string {
+  return `/etc/default/${name}`
+}
+
+/** Returns a service's variables, or an empty object if the file is missing or this user cannot read it. */
 export function readSettings(name: string): Readonly<Record<string, string>> {
   try {
     return parseSettings(readFileSync(locateSettings(name), 'utf8'))
   } catch (error) {
-    if (['ENOENT', 'EACCES', 'EISDIR'].includes(`${(error as NodeJS.ErrnoException).code}`)) return {}
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ENOENT' || code === 'EACCES' || code === 'EISDIR') return {}
     throw error
   }
 }
 
-const assignment = /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)"|((?:[^\n\\]|\\.)*))/gms
-
 /**
- * Follows `EnvironmentFile=` in systemd.exec(5). Unlike in a shell or a .env file, `#` and `$` in a value
- * mean nothing.
+ * Parses the `EnvironmentFile=` format of systemd.exec(5). Unlike in a shell or a .env file, `#` and `$` have
+ * no special meaning inside a value.
  */
 export function parseSettings(text: string): Record<string, string> {
-  const resolve = (value: string, escapes: RegExp): string =>
-    value.replace(escapes, (_, character) => (character === '\n' ? '' : character))
-  return Object.fromEntries(
-    [...text.matchAll(assignment)].map(([, name, single, double, bare = '']) => [
-      name,
-      single ??
-        (double === undefined ? resolve(bare.trimEnd(), /\\(.)/gs) : resolve(double, /\\(["\\`$\n])/g)),
-    ]),
-  )
+  return Object.fromEntries([...text.matchAll(assignment)].map(parseAssignment))
+}
+
+function parseAssignment(match: RegExpMatchArray): [name: string, value: string] {
+  const [, name = '', singleQuoted, doubleQuoted, unquoted = ''] = match
+
+  if (singleQuoted !== undefined) return [name, singleQuoted]
+  if (doubleQuoted !== undefined) return [name, resolveEscapes(doubleQuoted, doubleQuotedEscape)]
+  return [name, resolveEscapes(unquoted.trimEnd(), unquotedEscape)]
+}
+
+function resolveEscapes(value: string, pattern: RegExp): string {
+  // An escaped newline continues the value on the next line.
+  return value.replace(pattern, (_, character) => (character === '\n' ? '' : character))
 }

@@ -1,34 +1,48 @@
-// Asks systemd why an installed service does not respond on this host.
+// Reads the state of systemd units, and uses it to explain why a service on this host is not responding.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { plain } from '../command-line/index.ts'
 import { corosyncPaths } from './corosync-conf.ts'
 
-/** Returns the output of a tool; empty if it is missing or fails. */
-const ask = (tool: string, ...args: string[]): string =>
-  spawnSync(tool, args, { encoding: 'utf8', timeout: 5_000 }).stdout?.trim() ?? ''
+const toolTimeoutMs = 5_000
 
-/** Returns the state of the unit; `null` if this host does not have it. */
-export function readUnit(name: string): Readonly<Record<string, string>> | null {
-  const lines = ask(
-    'systemctl',
-    'show',
-    '--property=LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID',
-    `${name}.service`,
-  ).split('\n')
-  const state = Object.fromEntries(lines.map((line) => line.split(/=(.*)/)))
-  return ['loaded', 'masked'].includes(state.LoadState) ? state : null
+/** How far back to search the journal for the reason that a service keeps failing. */
+const recentErrorWindowMs = 120_000
+
+const unitProperties = 'LoadState,ActiveState,SubState,NRestarts,StatusText,Job,MainPID'
+
+interface ServiceProblem {
+  readonly message: string
+  readonly hint: string
 }
 
-export const hasServiceUnit = (name: string): boolean => readUnit(name) !== null
+/** Runs a tool and returns its stdout, whatever its exit code. Returns '' if the tool is missing. */
+function runTool(tool: string, ...args: string[]): string {
+  const { stdout } = spawnSync(tool, args, { encoding: 'utf8', timeout: toolTimeoutMs })
+  return stdout?.trim() ?? ''
+}
+
+/** Returns the properties of a service unit, or `null` if this host has no such unit. */
+export function readUnit(name: string): Readonly<Record<string, string>> | null {
+  const output = runTool('systemctl', 'show', `--property=${unitProperties}`, `${name}.service`)
+
+  // Split each line at its first `=` only, because the value may contain more.
+  const properties = Object.fromEntries(output.split('\n').map((line) => line.split(/=(.*)/)))
+  return ['loaded', 'masked'].includes(properties.LoadState) ? properties : null
+}
+
+export function hasServiceUnit(name: string): boolean {
+  return readUnit(name) !== null
+}
 
 /**
- * Returns the last error that the service has logged since a time in milliseconds since 1970; empty if there
- * is none.
+ * Returns the last error that a service logged, without its trailing period, or '' if there is none.
+ *
+ * @param sinceMs Unix time before which errors are ignored
  */
-export const readLastError = (name: string, sinceMs: number): string =>
-  ask(
+export function readLastError(name: string, sinceMs: number): string {
+  const message = runTool(
     'journalctl',
     `--unit=${name}`,
     `--identifier=${name}`,
@@ -37,47 +51,57 @@ export const readLastError = (name: string, sinceMs: number): string =>
     '--lines=1',
     '--output=cat',
     '--quiet',
-  ).replace(/\.$/, '')
-
-interface ServiceProblem {
-  readonly message: string
-  readonly hint: string
+  )
+  return message.replace(/\.$/, '')
 }
 
-export const unresponsive = (name: string): ServiceProblem => ({
-  message: 'The service runs, but does not respond',
-  hint: `See "journalctl --unit=${name}"`,
-})
+/** Describes a service that does not respond although systemd sees nothing wrong with it. */
+export function unresponsive(name: string): ServiceProblem {
+  return {
+    message: 'The service runs, but does not respond',
+    hint: `See "journalctl --unit=${name}"`,
+  }
+}
 
-/**
- * Call this if the service does not respond. Returns `null` if the host has no unit, or systemd sees no
- * problem.
- */
+/** Diagnoses a service that is not responding. Returns `null` if its unit is active or does not exist. */
 export function findServiceProblem(name: string): ServiceProblem | null {
-  const { ActiveState: state = 'active', SubState: step, NRestarts: restarts } = readUnit(name) ?? {}
-  const log = `see "journalctl --unit=${name}"`
-  if (state === 'active') return null
+  const { ActiveState: state, SubState: subState, NRestarts: restarts } = readUnit(name) ?? {}
+  if (state === undefined || state === 'active') return null
+
+  const corosyncProblem = findCorosyncProblem()
+  if (corosyncProblem !== null) return corosyncProblem
+
+  if (state === 'inactive' || state === 'deactivating') {
+    return { message: 'The service is stopped on this host', hint: `Run "systemctl start ${name}"` }
+  }
+
+  const seeJournal = `see "journalctl --unit=${name}"`
+  if (subState === 'start' && restarts === '0') {
+    return { message: 'The service is still starting on this host', hint: `Wait, or ${seeJournal}` }
+  }
+
+  const lastError = readLastError(name, Date.now() - recentErrorWindowMs)
+  const detail = lastError === '' ? '' : `: ${lastError}`
+  return {
+    message: plain(`The service keeps failing on this host${detail}`),
+    hint: `For details, ${seeJournal}`,
+  }
+}
+
+function findCorosyncProblem(): ServiceProblem | null {
   if (!existsSync(corosyncPaths.key)) {
     return {
       message: 'The service does not run, because this host is not part of a cluster',
       hint: 'Run "quorate cluster init" on the first host, and "quorate cluster join" on the others',
     }
   }
-  if (ask('systemctl', 'is-active', 'corosync') !== 'active') {
+
+  if (runTool('systemctl', 'is-active', 'corosync') !== 'active') {
     return {
       message: 'The service does not run, because Corosync is stopped on this host',
       hint: 'Run "systemctl start corosync", or "pcs cluster start". The service starts with it',
     }
   }
-  if (state === 'inactive' || state === 'deactivating') {
-    return { message: 'The service is stopped on this host', hint: `Run "systemctl start ${name}"` }
-  }
-  if (step === 'start' && restarts === '0') {
-    return { message: 'The service is still starting on this host', hint: `Wait, or ${log}` }
-  }
-  const error = readLastError(name, Date.now() - 120_000)
-  return {
-    message: plain(`The service keeps failing on this host${error && `: ${error}`}`),
-    hint: `For details, ${log}`,
-  }
+
+  return null
 }
