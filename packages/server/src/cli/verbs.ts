@@ -1,10 +1,12 @@
-// The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
+// Adds the subcommands, or verbs, to a service's CLI. Without a verb, the CLI runs a node (see serve.ts).
+//
+// `call` and `watch` are defined here, and expose the service's own operations as plain JSON. The other verbs
+// are the same for every service and live in commands/.
 
 import { ServiceRejection } from '@quorate/client'
 import { plainJson, ServiceCalls } from '@quorate/client/internal'
 import { listTargets } from '../dispatch/services.ts'
-import type { Service } from '../service/define-service.ts'
-import { listPrefixKinds } from '../service/define-service.ts'
+import { listPrefixKinds, type Service } from '../service/define-service.ts'
 import type { Kind } from '../service/operation.ts'
 import {
   type AnyCommand,
@@ -15,23 +17,32 @@ import {
   UsageError,
 } from './command-line/index.ts'
 import { addConventions, createShell, operatorCommands } from './commands/index.ts'
-import { installCommands } from './commands/install/commands.ts'
-import type { Shell } from './commands/shell.ts'
+import { addInstallCommands } from './commands/install/commands.ts'
+import type { ServiceInfo, Shell } from './commands/shell.ts'
 
-/** Exit code if the machine has rejected a command. */
-const rejected = 3
+/** The exit code for a command that the state machine rejected. */
+const rejectedExitCode = 3
 
+/** The defaults of the service's nodes. */
 interface VerbOptions {
-  /** The defaults of the CLI's node. */
   readonly port: number
   readonly group: string
-  /** Port of the direct channel of an installed node. */
+
+  /** The port on which installed nodes connect directly to each other. */
   readonly directPort: number
+}
+
+interface OperationVerb {
+  readonly name: string
+  readonly description: string
+
+  /** The operations to choose from. If there are none, the verb is hidden from the help. */
+  readonly operations: readonly string[]
 }
 
 export function addVerbs(cli: Command, service: Service, options: VerbOptions, io: Io): void {
   const { port, group, directPort } = options
-  const info = {
+  const serviceInfo: ServiceInfo = {
     name: cli.name(),
     group,
     port,
@@ -39,62 +50,99 @@ export function addVerbs(cli: Command, service: Service, options: VerbOptions, i
     startHint: `"${cli.name()} --dev" starts three nodes for a trial`,
     loadMachine: async () => ({ machine: service.machine }),
   }
-  const shell = createShell(info, io)
-  const targets = service.mounts.flatMap(listTargets)
-  const names = (kind: Kind): string[] =>
-    targets.filter(({ key }) => key.startsWith(kind)).map(({ name }) => name)
-  const addVerb = (verb: string, description: string, choices: readonly string[]) => {
-    const command = cli
-      .command(verb, { hidden: choices.length === 0 })
-      .description(description)
-      .addArgument(new Argument('<name>').choices(choices))
-      .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
-    shell.addConnectionOptions(command)
-    return command
-  }
-  addVerb('call', 'submit a command or ask a query, and print the result as JSON', [
-    ...names('commands'),
-    ...names('queries'),
-  ])
+  const shell = createShell(serviceInfo, io)
+
+  addCallVerb(cli, service, shell)
+  addWatchVerb(cli, service, shell)
+  operatorCommands(cli, shell)
+  addInstallCommands(cli, shell, directPort, {
+    machineVersion: service.machine.version,
+    version: service.build,
+  })
+
+  addConventions(cli, service.build)
+  cli.hook('preSubcommand', rejectNodeOptions)
+}
+
+function addCallVerb(cli: Command, service: Service, shell: Shell): void {
+  const commands = listOperations(service, 'commands')
+  const queries = listOperations(service, 'queries')
+  const verb = addOperationVerb(cli, shell, {
+    name: 'call',
+    description: 'submit a command or ask a query, and print the result as JSON',
+    operations: [...commands, ...queries],
+  })
+
+  verb
     .option(
       '--idempotency-key <key>',
       'apply the command only once, however often it is called with this key',
     )
     .addHelpText(
       'after',
-      `\nExit codes: 0 done, 2 wrong arguments or input, ${rejected} rejected by the service, 1 other errors.`,
+      `\nExit codes: 0 done, 2 wrong arguments or input, ${rejectedExitCode} rejected by the service, 1 other errors.`,
     )
-    .action((name, input, { idempotencyKey }, command) =>
-      printEach(command, shell, async function* (calls) {
-        const given = parseInput(input)
-        const isCommand = names('commands').includes(name)
-        yield await (isCommand ? calls.submit(name, given, { idempotencyKey }) : calls.query(name, given))
+    .action((name, inputJson, { idempotencyKey }) =>
+      printResults(verb, shell, async function* (calls) {
+        const input = parseInput(inputJson)
+        if (commands.includes(name)) {
+          yield await calls.submit(name, input, { idempotencyKey })
+        } else {
+          yield await calls.query(name, input)
+        }
       }),
     )
-  const onStartOver = (): void => io.problem('The watch starts over with the current state')
-  addVerb('watch', 'print the current state and then its changes, as lines of JSON', names('watches')).action(
-    (name, input, _, command) =>
-      printEach(command, shell, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
-  )
-  operatorCommands(cli, shell)
-  installCommands(cli, shell, directPort, { machineVersion: service.machine.version, version: service.build })
-  addConventions(cli, service.build)
-  cli.hook('preSubcommand', rejectNodeOptions)
 }
 
-/** A verb would ignore these options. So `--group other uninstall` would remove the default service. */
+function addWatchVerb(cli: Command, service: Service, shell: Shell): void {
+  const verb = addOperationVerb(cli, shell, {
+    name: 'watch',
+    description: 'print the current state and then its changes, as lines of JSON',
+    operations: listOperations(service, 'watches'),
+  })
+
+  const onStartOver = (): void => shell.problem('The watch starts over with the current state')
+  verb.action((name, inputJson) =>
+    printResults(verb, shell, (calls) => calls.watch(name, parseInput(inputJson), { onStartOver })),
+  )
+}
+
+/** Adds a verb whose arguments are an operation's name and its input. The caller supplies the action. */
+function addOperationVerb(cli: Command, shell: Shell, { name, description, operations }: OperationVerb) {
+  const verb = cli
+    .command(name, { hidden: operations.length === 0 })
+    .description(description)
+    .addArgument(new Argument('<name>').choices(operations))
+    .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
+
+  shell.addConnectionOptions(verb)
+  return verb
+}
+
+function listOperations(service: Service, kind: Kind): string[] {
+  const targets = service.mounts.flatMap(listTargets)
+  return targets.filter(({ key }) => key.startsWith(kind)).map(({ name }) => name)
+}
+
+/**
+ * Rejects node options in front of a verb, which would silently ignore them. For example,
+ * `--group other uninstall` would remove the default service.
+ */
 function rejectNodeOptions(cli: AnyCommand, verb: AnyCommand): void {
-  const given = cli.options.find((option) => cli.getOptionValueSource(option.attributeName()) === 'cli')
-  if (given === undefined) return
-  const command = `${cli.name()} ${verb.name()}`
+  const misplaced = cli.options.find((option) => cli.getOptionValueSource(option.attributeName()) === 'cli')
+  if (misplaced === undefined) return
+
+  const invocation = `${cli.name()} ${verb.name()}`
   throw new UsageError(
-    `${given.long ?? given.short} is an option for running a node. Write the options of "${command}" after it: see "${command} --help".`,
+    `${misplaced.long ?? misplaced.short} is an option for running a node. Write the options of "${invocation}" after it: see "${invocation} --help".`,
   )
 }
 
 function parseInput(text: string | undefined): unknown {
+  if (text === undefined) return undefined
+
   try {
-    return text === undefined ? undefined : JSON.parse(text)
+    return JSON.parse(text)
   } catch {
     throw new UsageError(
       `The input must be JSON (got ${text}). A string needs double quotes, as in '"text"'.`,
@@ -102,20 +150,24 @@ function parseInput(text: string | undefined): unknown {
   }
 }
 
-function printEach(
-  command: AnyCommand,
+/** Connects to the nodes, and prints each result of `invoke` as a line of JSON. */
+function printResults(
+  verb: AnyCommand,
   shell: Shell,
-  results: (calls: ServiceCalls) => AsyncIterable<unknown>,
+  invoke: (calls: ServiceCalls) => AsyncIterable<unknown>,
 ): Promise<void> {
-  return shell.withNodes(command, async (nodes) => {
+  return shell.withNodes(verb, async (nodes) => {
+    const calls = new ServiceCalls(nodes, undefined, { codec: plainJson })
+
     try {
-      for await (const result of results(new ServiceCalls(nodes, undefined, { codec: plainJson }))) {
+      for await (const result of invoke(calls)) {
         if (result !== undefined) await shell.out(JSON.stringify(result))
       }
     } catch (error) {
       if (!(error instanceof ServiceRejection)) throw error
+
       const { code, message } = error
-      throw new CliError(rejected, code === message ? code : `${code}: ${message}`)
+      throw new CliError(rejectedExitCode, code === message ? code : `${code}: ${message}`)
     }
   })
 }

@@ -1,4 +1,4 @@
-// The client of the commands that concern the whole group.
+// The client that administration commands use to inspect and manage a group.
 
 import type { AdminClient, ClientOptions, Status, VotersResponse } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
@@ -10,10 +10,10 @@ export interface VotersRequest {
   readonly dryRun: boolean
 }
 
-/** A change of the voters takes two rounds, which can last some seconds if a node has just died. */
-const changeMs = 30_000
+/** Changing the voters takes two protocol rounds, which can last several seconds if a node has just died. */
+const voterChangeTimeoutMs = 30_000
 
-/** Asks about the group itself, and not about one of its services. */
+/** Owns the connections to a group's nodes, and exposes the admin API that every service has. */
 export class GroupClient {
   readonly nodes: Nodes
   readonly admin: AdminClient
@@ -27,8 +27,9 @@ export class GroupClient {
     return this.admin.query.status()
   }
 
+  /** Requests a change of voters. It is safe to repeat the request until the response has `isDone` set. */
   changeVoters(change: VotersRequest): Promise<VotersResponse> {
-    return this.admin.submit.changeVoters(change, { responseTimeoutMs: changeMs })
+    return this.admin.submit.changeVoters(change, { responseTimeoutMs: voterChangeTimeoutMs })
   }
 
   async close(): Promise<void> {

@@ -1,19 +1,19 @@
-// The commands that the CLIs of all services have. This file is a separate entry point, because loading the
-// rest of the server would make each command of the shell slow.
+// The administration commands that every service's CLI shares, and helpers for writing more of them. This is
+// a separate entry point because loading the rest of the server would slow down every command.
 
 import type { Command } from '../command-line/index.ts'
-import { configCommands } from './config.ts'
-import { eventsCommand } from './events.ts'
-import { fencedCommand } from './fenced.ts'
-import { forceCommand } from './force.ts'
-import { membersCommands } from './members.ts'
-import { nodeCommands } from './node.ts'
+import { addConfigCommands } from './config.ts'
+import { addEventsCommand } from './events.ts'
+import { addFencedCommand } from './fenced.ts'
+import { addForceCommand } from './force.ts'
+import { addMembersCommands } from './members.ts'
+import { addNodeCommands } from './node.ts'
 import type { Shell } from './shell.ts'
-import { statusCommand } from './status.ts'
-import { backupCommand, storageCommands } from './storage/commands.ts'
-import { tlsCommands } from './tls.ts'
-import { tokenCommands } from './tokens.ts'
-import { upgradeCommands } from './upgrade.ts'
+import { addStatusCommand } from './status.ts'
+import { addBackupCommand, addStorageCommands } from './storage/commands.ts'
+import { addTlsCommands } from './tls.ts'
+import { addTokenCommands } from './tokens.ts'
+import { addUpgradeCommands } from './upgrade.ts'
 
 export { linkHint, nameLinks, readLinks } from '../../admin/status/links.ts'
 export { hungCorosyncHint } from '../../admin/status/ring-health.ts'
@@ -54,23 +54,26 @@ export {
   withClient,
   withoutRepeats,
 } from './shell.ts'
+export { prepareCallsOf } from './single-calls.ts'
 export { loadStorageActions } from './storage/commands.ts'
 
-/** Adds the operator's commands to a CLI. */
+/** Adds the administration commands to a CLI, in the order in which its help lists them. */
 export function operatorCommands(cli: Command, shell: Shell): void {
-  statusCommand(cli, shell)
-  eventsCommand(cli, shell)
-  membersCommands(cli, shell)
-  nodeCommands(cli, shell)
-  upgradeCommands(cli, shell)
-  configCommands(cli, shell)
-  tokenCommands(cli, shell)
-  tlsCommands(cli, shell)
-  fencedCommand(cli, shell)
-  forceCommand(cli, shell)
-  backupCommand(cli, shell)
+  addStatusCommand(cli, shell)
+  addEventsCommand(cli, shell)
+  addMembersCommands(cli, shell)
+  addNodeCommands(cli, shell)
+  addUpgradeCommands(cli, shell)
+  addConfigCommands(cli, shell)
+  addTokenCommands(cli, shell)
+  addTlsCommands(cli, shell)
+  addFencedCommand(cli, shell)
+  addForceCommand(cli, shell)
+  addBackupCommand(cli, shell)
+
   cli.commandsGroup('Commands for a backup, or the storage of a stopped node:')
-  storageCommands(cli, shell)
+  addStorageCommands(cli, shell)
+
+  // Restore the default help heading for any commands that the caller adds.
   cli.commandsGroup('Commands:')
 }
-export { prepareCallsOf } from './single-calls.ts'

@@ -1,23 +1,34 @@
-// Tries a way to a node before an emergency depends on it.
+// Tests whether other nodes are reachable, so that a broken route shows up before a failover depends on it.
 
 import { errorOf, type Node, type NodeRequest, NoResponse } from '@quorate/client/internal'
 
 /**
- * Sends a request to all nodes concurrently. Returns `null` as soon as one responds with the status, and
- * otherwise the failure of each.
+ * Sends a request to all nodes concurrently.
+ *
+ * @returns `null` as soon as any node responds with `expectedStatus`, or else a message that lists every
+ * failure
  */
-export function probeAny(nodes: readonly Node[], request: NodeRequest, status = 200): Promise<string | null> {
-  const probe = async (node: Node): Promise<null> => {
-    const response = await node.attempt(request)
-    if (response instanceof NoResponse) throw new Error(`${node.url}: ${response.message}`)
-    if (response.status !== status) throw new Error(`${node.url}: ${errorOf(response).message}`)
-    return null
-  }
-  return Promise.any(nodes.map(probe)).catch(({ errors }: AggregateError) =>
-    [...new Set(errors.map(({ message }) => message))].join('; '),
-  )
+export function probeAny(
+  nodes: readonly Node[],
+  request: NodeRequest,
+  expectedStatus = 200,
+): Promise<string | null> {
+  const probes = nodes.map((node) => probeNode(node, request, expectedStatus))
+  return Promise.any(probes).then(() => null, describeFailures)
 }
 
-/** Advice for a host that cannot use the other nodes. */
+async function probeNode(node: Node, request: NodeRequest, expectedStatus: number): Promise<void> {
+  const response = await node.attempt(request)
+
+  if (response instanceof NoResponse) throw new Error(`${node.url}: ${response.message}`)
+  if (response.status !== expectedStatus) throw new Error(`${node.url}: ${errorOf(response).message}`)
+}
+
+function describeFailures({ errors }: AggregateError): string {
+  const distinctMessages = new Set(errors.map(({ message }) => message))
+  return [...distinctMessages].join('; ')
+}
+
+/** Advice to print when a probe fails. */
 export const peerHint =
   'Allow this port between the hosts. If the nodes have certificates from your own CA, install it with update-ca-certificates'

@@ -1,5 +1,6 @@
-// Connects the commands to the nodes: the connection options, their environment variables, and error
-// messages.
+// The context in which CLI commands run. A `Shell` combines the description of a service with the process's
+// input, output and signals. The helpers in this file connect a command to the nodes, keep the user informed
+// while it waits, and turn service errors into messages and exit codes.
 
 import { once } from 'node:events'
 import { type ClientOptions, type Permissions, ServiceError } from '@quorate/client'
@@ -7,6 +8,7 @@ import type { Nodes } from '@quorate/client/base'
 import { longWaitMs } from '@quorate/client/internal'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
+import { exitCodes } from '../command-line/exit-codes.ts'
 import { type AnyCommand, CliError, plain } from '../command-line/index.ts'
 import type { Io } from '../command-line/io.ts'
 import {
@@ -24,32 +26,45 @@ import { GroupClient } from './group-client.ts'
 export interface ServiceInfo {
   /** Name of the CLI, and of the systemd unit. */
   readonly name: string
+
   /** Default group of a node. */
   readonly group: string
+
   /** Default port of a node. */
   readonly port: number
+
   /** Kinds of names to which an identity can be restricted, such as `keys`. Each becomes an option. */
   readonly prefixKinds: readonly string[]
-  /** Advice for the case that no node responds. */
+
+  /** Advice to print when no node responds. */
   readonly startHint: string
+
   /** Returns the machine with which `command` replays stored data. */
   loadMachine(command: AnyCommand, stored: Stored): Promise<LoadedMachine>
+
   /** Names the running effects for which a drain waits. Default: their keys. */
   readonly nameEffects?: (keys: readonly string[]) => readonly string[]
 }
 
 export interface LoadedMachine {
   readonly machine: Machine
-  /** The tools of the machine's own copy of `@quorate/core`, if that may be another one. */
+
+  /** The tools from the machine's copy of `@quorate/core`, if that may differ from the CLI's copy. */
   readonly tools?: typeof import('@quorate/core/internal/tools')
 }
 
-/** The CLI that has the commands. */
+/** Everything that a command needs from the CLI that it belongs to. */
 export interface Shell extends ServiceInfo, Io {
-  /** Adds the options with which a command finds the nodes. */
+  /** Adds `--url` and the credential options to a command. */
   addConnectionOptions(command: AnyCommand): void
-  /** Calls `use` with the nodes that the options of `command` name, and explains their errors. */
+
+  /** Calls `use` with the nodes selected by the command's options. See {@link withClient}. */
   withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void>
+}
+
+export interface OutputOptions {
+  /** Print JSON instead of human-readable text. */
+  readonly json?: boolean | undefined
 }
 
 export function createShell(service: ServiceInfo, io: Io): Shell {
@@ -63,34 +78,48 @@ export function createShell(service: ServiceInfo, io: Io): Shell {
 }
 
 /**
- * A person waits, so a command gives up soon if no node responds. But it survives the death of another host.
+ * A user is waiting, so give up quickly if no node responds at all. Wait longer during an outage, so that a
+ * command survives the failure of another host.
  */
-const timeouts = { deadlineMs: 1_000, outageDeadlineMs: 60_000 }
+const retryDeadlines = { deadlineMs: 1_000, outageDeadlineMs: 60_000 }
 
-/** How long a client may take to close its sessions after a signal, in milliseconds. */
-const closeMs = 2_000
+/** How long a client may take to close its sessions after a signal. */
+const closeTimeoutMs = 2_000
 
-/**
- * Closes a client at the end of a block. After a signal, does not wait for long, because a person waits for
- * the terminal. Any session that remains open expires automatically.
- */
-export const closing = (client: Closable, { signal }: Io): AsyncDisposable => ({
-  async [Symbol.asyncDispose]() {
-    const stop = new AbortController()
-    const hurry = (): void => void setTimeout(() => stop.abort(), closeMs).unref()
-    if (signal.aborted) hurry()
-    else signal.addEventListener('abort', hurry)
-    await client.close({ signal: stop.signal })
-  },
-})
+/** The failover permissions for a command that only reads. */
+export const readerPermissions: Permissions = { role: 'reader', prefixes: null }
 
 export interface Closable {
   close(options: { readonly signal: AbortSignal }): Promise<void>
 }
 
+/**
+ * Closes a client at the end of an `await using` block. After a signal, the wait is cut short because the
+ * user wants the terminal back. Any session that remains open expires automatically.
+ */
+export function closing(client: Closable, { signal }: Io): AsyncDisposable {
+  return {
+    async [Symbol.asyncDispose]() {
+      const timeout = new AbortController()
+      const startTimeout = (): void => {
+        setTimeout(() => timeout.abort(), closeTimeoutMs).unref()
+      }
+
+      if (signal.aborted) {
+        startTimeout()
+      } else {
+        signal.addEventListener('abort', startTimeout)
+      }
+
+      await client.close({ signal: timeout.signal })
+    },
+  }
+}
+
 /** Returns the result of `work`, or throws the reason of `signal` as soon as it fires. */
 export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
   signal.throwIfAborted()
+
   const aborted = once(signal, 'abort').then(() => Promise.reject(signal.reason))
   try {
     return await Promise.race([work(), aborted])
@@ -101,16 +130,19 @@ export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<
   }
 }
 
-/** Says what a command waits for, unless the block ends within five seconds. */
+/** Tells the user what the command is waiting for if a `using` block takes more than five seconds. */
 export function announceWait(
   { problem }: Pick<Io, 'problem'>,
   describe: () => string | Promise<string>,
 ): Disposable {
   let isWaiting = true
   const timer = setTimeout(async () => {
-    const what = await describe()
-    if (isWaiting) problem(plain(`Waiting for ${what}`))
+    const subject = await describe()
+
+    // The block may have finished while `describe` was running.
+    if (isWaiting) problem(plain(`Waiting for ${subject}`))
   }, longWaitMs)
+
   return {
     [Symbol.dispose]() {
       isWaiting = false
@@ -119,42 +151,68 @@ export function announceWait(
   }
 }
 
-/** Says what remains in effect, if a signal interrupts the block. */
-export function noteInterruption({ signal, problem }: Io, note: string): Disposable {
-  const say = (): void => problem(note)
-  signal.addEventListener('abort', say)
-  return { [Symbol.dispose]: () => signal.removeEventListener('abort', say) }
+/** Prints `notice` if a signal interrupts a `using` block. Use it to tell the user what remains in effect. */
+export function noteInterruption({ signal, problem }: Io, notice: string): Disposable {
+  const printNotice = (): void => problem(notice)
+
+  signal.addEventListener('abort', printNotice)
+  return { [Symbol.dispose]: () => signal.removeEventListener('abort', printNotice) }
 }
 
-/** Returns a function that prints a line, unless it repeats the last one. */
+/** Wraps `print` so that it sanitizes lines and skips consecutive duplicates. */
 export function withoutRepeats(print: (line: string) => void): (line: string) => void {
-  let last = ''
+  let lastLine = ''
+
   return (line) => {
-    if (line !== last) print(plain(line))
-    last = line
+    if (line !== lastLine) print(plain(line))
+    lastLine = line
   }
 }
 
 /**
- * Calls `use` with a client, and closes the client afterwards.
+ * Returns a function with which a polling command prints its progress: the response itself with `--json`, and
+ * its description otherwise. Consecutive duplicates are skipped.
+ */
+export function createProgressPrinter(
+  io: Io,
+  { json }: OutputOptions,
+): (response: object, description: string) => Promise<void> {
+  let lastLine = ''
+
+  return async (response, description) => {
+    const line = json ? JSON.stringify(response) : plain(description)
+    if (line !== lastLine) await io.out(line)
+    lastLine = line
+  }
+}
+
+/**
+ * Creates a client from the command's connection options, calls `use` with it, and closes it afterwards.
  *
- * @param needs the permissions of a command that runs for long. If it starts on the operator's socket, it
- * then continues through the other nodes while this host's node is down
- * @throws {CliError} the service rejects a request, or no node responds
- * @throws the reason of `shell.signal`, if it fires before `use` ends
+ * @param failoverPermissions lets a long-running command that starts on the operator socket continue through
+ * the other nodes, with these permissions, while the local node is down
+ * @throws {CliError} if the service rejects a request, or no node responds
+ * @throws the reason of `shell.signal`, if it fires before `use` finishes
  */
 export async function withClient<Client extends Closable>(
-  create: new (options: ClientOptions & { warn(line: string): void }) => Client,
+  clientClass: new (options: ClientOptions & { warn(line: string): void }) => Client,
   command: AnyCommand,
   shell: Shell,
   use: (client: Client) => Promise<void>,
-  needs?: Permissions,
+  failoverPermissions?: Permissions,
 ): Promise<void> {
   const connection = readNodeOptions(command)
-  await using failover = await Failover.start(connection, needs, shell)
-  const messages = { warn: shell.problem, onWait: withoutRepeats(shell.problem) }
-  const client = new create({ ...connection, ...timeouts, ...messages, fallbacks: failover?.fallbacks })
-  await using _ = closing(client, shell)
+  await using failover = await Failover.start(connection, failoverPermissions, shell)
+
+  const client = new clientClass({
+    ...connection,
+    ...retryDeadlines,
+    warn: shell.problem,
+    onWait: withoutRepeats(shell.problem),
+    fallbacks: failover?.fallbacks,
+  })
+  await using _closing = closing(client, shell)
+
   try {
     await unlessAborted(shell.signal, () => use(client))
   } catch (error) {
@@ -163,27 +221,47 @@ export async function withClient<Client extends Closable>(
 }
 
 /**
- * Gives the error of a service its exit code, and a hint about what to do. Returns other errors unchanged.
+ * Converts a `ServiceError` into a `CliError` with an exit code and a hint. Returns other errors unchanged.
  */
-export const forShell = (error: unknown, service: ServiceInfo): unknown =>
-  error instanceof ServiceError ? new CliError(exitCodeOf(error), explain(error, service)) : error
-
-const exitCodes: Readonly<Record<string, number>> = {
-  'bad-request': 2,
-  'not-found': 3,
+export function forShell(error: unknown, service: ServiceInfo): unknown {
+  if (!(error instanceof ServiceError)) return error
+  return new CliError(chooseExitCode(error), explain(error, service))
 }
 
-const exitCodeOf = ({ code }: ServiceError): number => exitCodes[code] ?? 1
+function chooseExitCode({ code }: ServiceError): number {
+  if (code === 'bad-request') return exitCodes.usage
+  if (code === 'not-found') return exitCodes.notFound
+  return exitCodes.failure
+}
 
-/** Returns the message of an error, with a hint about what to do. */
-export function explain(error: ServiceError, { name, group, port, startHint }: ServiceInfo): string {
-  const { code, message } = error
-  if (code === 'unauthorized') return explainUnauthorized(message)
-  // The message can start with the location of the wrong value. Shorten `body/retries` to `retries`. For a
-  // key in the URL, the location is literally `params/*`: omit it.
-  if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')
-  if (code !== 'unavailable') return message
-  const isOwnNode = error.outcome !== 'unknown' && message.includes(`${findOwnNode(group, port)}: connect`)
-  const problem = isOwnNode ? findServiceProblem(name) : null
-  return problem === null ? explainUnavailable(error, startHint) : `${problem.message}. ${problem.hint}`
+/** Rewrites an error's message for CLI users, adding a hint where there is one. */
+export function explain(error: ServiceError, service: ServiceInfo): string {
+  switch (error.code) {
+    case 'unauthorized':
+      return explainUnauthorized(error.message)
+    case 'bad-request':
+      return stripRequestLocation(error.message)
+    case 'unavailable':
+      return explainOutage(error, service)
+    default:
+      return error.message
+  }
+}
+
+/**
+ * A validation message may start with the invalid value's location in the HTTP request. This shortens
+ * `body/retries` to `retries`, and drops the literal `params/*` that stands for a key in the URL.
+ */
+function stripRequestLocation(message: string): string {
+  return message.replace(/^(params|querystring|body)\/(\* )?/, '')
+}
+
+function explainOutage(error: ServiceError, { name, group, port, startHint }: ServiceInfo): string {
+  // If we could not even connect to the local node, systemd may know why.
+  if (error.outcome !== 'unknown' && error.message.includes(`${findOwnNode(group, port)}: connect`)) {
+    const problem = findServiceProblem(name)
+    if (problem !== null) return `${problem.message}. ${problem.hint}`
+  }
+
+  return explainUnavailable(error, startHint)
 }

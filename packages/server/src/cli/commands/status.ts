@@ -1,82 +1,119 @@
-// The command `status`: the group as one of its nodes sees it.
+// The `status` command, which shows the group as one node sees it: a one-line summary, a table of nodes, and
+// any problems. A node counts as silent if its reports are not reaching the node that we asked.
 
 import type { NodeReport, Status } from '@quorate/client'
 import type { Nodes } from '@quorate/client/base'
 import { askMajority, connectAdmin } from '@quorate/client/internal'
+import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError, type Command, plain, table } from '../command-line/index.ts'
 import type { Shell } from './shell.ts'
 import { describeUpgrade, formatVersion, isRollingOut } from './upgrade.ts'
 
-export function statusCommand(cli: Command, shell: Shell): void {
-  showStatus(
-    cli.command('status').description('show whether the group works, its load, and what needs attention'),
-    shell,
-    (status) => loadText(status, shell),
-  )
-}
+const bytesPerMib = 2 ** 20
+const metricColumns = ['APPLIED', 'COMMITS/S', 'P99', 'MEMORY', 'STARTED']
 
-/** Lets a command print the group's status, and fail if something is wrong with the group. */
-export function showStatus(command: Command, shell: Shell, textOf: (status: Status) => string): void {
-  shell.addConnectionOptions(
-    command.option('--json', 'print the whole status as JSON').action(({ json }, self) =>
-      shell.withNodes(self, async (nodes) => {
-        const status = await askAll(nodes, shell)
-        const parts = [standingText(status), textOf(status), ...problemsText(status)]
-        await shell.out(json ? JSON.stringify(status) : parts.join('\n\n'))
-        if (!status.standing.ok) throw new CliError(1)
-      }),
-    ),
-  )
+export function addStatusCommand(cli: Command, shell: Shell): void {
+  const command = cli
+    .command('status')
+    .description('show whether the group works, its load, and what needs attention')
+
+  addStatusAction(command, shell, (status) => formatLoad(status, shell))
 }
 
 /**
- * Returns the status of the first node. If that has no majority, prefers the status of another node that has
- * one.
+ * Makes a command print the group's status and fail if the group is unhealthy.
+ *
+ * @param formatDetails formats the section between the summary and the problems
  */
-async function askAll(nodes: Nodes, { problem }: Shell): Promise<Status> {
-  const first = await connectAdmin(nodes).query.status()
-  const better = first.quorum ? null : await askMajority(nodes)
-  if (better === null) return first
-  const { status } = better
-  problem(`Node ${first.node} is not part of the majority, so this is the status of node ${status.node}`)
+export function addStatusAction(
+  command: Command,
+  shell: Shell,
+  formatDetails: (status: Status) => string,
+): void {
+  command.option('--json', 'print the whole status as JSON').action(({ json }) =>
+    shell.withNodes(command, async (nodes) => {
+      const status = await fetchStatus(nodes, shell)
+      await shell.out(json ? JSON.stringify(status) : formatReport(status, formatDetails(status)))
+
+      if (!status.standing.ok) throw new CliError(exitCodes.failure)
+    }),
+  )
+
+  shell.addConnectionOptions(command)
+}
+
+/**
+ * Returns the status from the first node that responds, unless it lacks a majority and another node has one.
+ */
+async function fetchStatus(nodes: Nodes, { problem }: Shell): Promise<Status> {
+  const firstStatus = await connectAdmin(nodes).query.status()
+  if (firstStatus.quorum) return firstStatus
+
+  const majority = await askMajority(nodes)
+  if (majority === null) return firstStatus
+
+  const { status } = majority
+  problem(
+    `Node ${firstStatus.node} is not part of the majority, so this is the status of node ${status.node}`,
+  )
   return status
 }
 
-function loadText(status: Status, shell: Shell): string {
-  const head = ['NODE', 'STATE', 'APPLIED', 'COMMITS/S', 'P99', 'MEMORY', 'STARTED']
-  const rows = status.nodes.map((node) => [`${node.node}`, stateText(node, status), ...valuesOf(node)])
-  if (!isRollingOut(status)) return table([head, ...rows])
-  const versions = ['VERSION', ...status.nodes.map(formatVersion)]
-  const withVersions = [head, ...rows].map((row, place) => [...row, versions[place] as string])
-  return `${table(withVersions)}\n\n${describeUpgrade(status, shell)}`
+function formatReport({ standing, group, node, problems }: Status, details: string): string {
+  const summary = plain(`${standing.message}. (Group ${group}, as node ${node} sees it)`)
+  const sections = [summary, details]
+
+  const isCoveredBySummary = problems.length === 1 && problems[0]?.isCritical
+  if (problems.length > 0 && !isCoveredBySummary) {
+    const items = problems.map(({ message, hint }) => `- ${plain(message)}.\n  ${plain(hint)}.`)
+    sections.push(['Problems:', ...items].join('\n'))
+  }
+
+  return sections.join('\n\n')
 }
 
-function valuesOf(node: NodeReport): string[] {
-  // The last report of a silent node is no longer true.
-  if (node.state === 'silent') return ['-', '-', '-', '-', '-']
+/**
+ * Formats the table of nodes. During a rollout, it also shows their versions and the state of the upgrade.
+ */
+function formatLoad(status: Status, shell: Shell): string {
+  const showsVersions = isRollingOut(status)
+
+  const header = ['NODE', 'STATE', ...metricColumns]
+  if (showsVersions) header.push('VERSION')
+
+  const rows = status.nodes.map((report) => {
+    const row = [`${report.node}`, formatNodeState(report, status), ...formatMetrics(report)]
+    if (showsVersions) row.push(formatVersion(report))
+    return row
+  })
+
+  const nodeTable = table([header, ...rows])
+  return showsVersions ? `${nodeTable}\n\n${describeUpgrade(status, shell)}` : nodeTable
+}
+
+function formatMetrics(report: NodeReport): string[] {
+  // A silent node's last report is out of date.
+  if (report.state === 'silent') return metricColumns.map(() => '-')
+
   return [
-    `${node.applied}`,
-    `${node.commitsPerSecond}`,
-    node.latencyMs === null ? '-' : `${node.latencyMs.p99.toFixed(1)} ms`,
-    `${Math.round(node.memoryBytes / 2 ** 20)} MiB`,
-    new Date(node.startedMs).toISOString(),
+    `${report.applied}`,
+    `${report.commitsPerSecond}`,
+    report.latencyMs === null ? '-' : `${report.latencyMs.p99.toFixed(1)} ms`,
+    `${Math.round(report.memoryBytes / bytesPerMib)} MiB`,
+    new Date(report.startedMs).toISOString(),
   ]
 }
 
-const standingText = ({ standing, group, node }: Status): string =>
-  plain(`${standing.message}. (Group ${group}, as node ${node} sees it)`)
-
-/** Lists the problems, unless the first line has said everything. */
-function problemsText({ problems }: Status): string[] {
-  if (problems.length <= (problems[0]?.isCritical ? 1 : 0)) return []
-  const items = problems.map(({ message, hint }) => `- ${plain(message)}.\n  ${plain(hint)}.`)
-  return [['Problems:', ...items].join('\n')]
-}
-
-export function stateText({ state, heardMs, drain }: NodeReport, { quorum }: Pick<Status, 'quorum'>): string {
-  // A node without a majority cannot tell a dead node from one that works without it.
+export function formatNodeState(
+  { state, heardMs, drain }: NodeReport,
+  { quorum }: Pick<Status, 'quorum'>,
+): string {
+  // From outside the majority, a dead node looks the same as one that is carrying on without us.
   if (state === 'silent' && !quorum) return 'unknown'
-  const text = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
-  if (drain === null) return text
-  return `${text}, ${drain.effects.length > 0 || drain.isLeading ? 'draining' : 'drained'}`
+
+  const label = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
+  if (drain === null) return label
+
+  const hasWorkLeft = drain.effects.length > 0 || drain.isLeading
+  return hasWorkLeft ? `${label}, draining` : `${label}, drained`
 }

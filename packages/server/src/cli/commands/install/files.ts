@@ -1,4 +1,5 @@
-// The files that `install` writes on a host. The units follow those in debian/, which explain their settings.
+// The paths and contents of the files that `install` writes. The systemd units mirror those in debian/, where
+// comments explain the individual settings.
 
 import { quote } from '../../command-line/index.ts'
 import { defaultSocket } from '../../command-line/nodes.ts'
@@ -8,70 +9,108 @@ import { locateSettings } from '../../host/settings.ts'
 export interface InstalledService {
   /** Name of the CLI, the units and the user. */
   readonly name: string
-  /** Also names the data directory and the folder of the operator's socket. */
+
+  /** Name of the replica group, its data directory and the operator socket's directory. */
   readonly group: string
+
+  /** The port on which the nodes connect directly to each other. */
   readonly directPort: number
 }
 
-type FileName =
-  | 'home'
-  | 'build'
-  | 'previous'
-  | 'replaced'
-  | 'spareNode'
-  | 'cli'
-  | 'unit'
-  | 'stopUnit'
-  | 'access'
-  | 'settings'
-  | 'data'
+export interface ServicePaths {
+  /** The directory that holds the builds. */
+  readonly home: string
 
-export const locateFiles = ({ name, group }: InstalledService): Readonly<Record<FileName, string>> => ({
-  home: `/usr/local/lib/${name}`,
-  build: `/usr/local/lib/${name}/${name}.mjs`,
+  /** The build that the service runs. */
+  readonly build: string
+
   /**
-   * The build to which a failed installation returns. Once the node is ready, the unit renames it to
-   * `previous`.
+   * The build that a failed installation falls back to. The unit renames it to `previous` once the node is
+   * ready.
    */
-  replaced: `/usr/local/lib/${name}/${name}.replaced.mjs`,
-  /** The build to which `rollback` returns, unless `replaced` exists. */
-  previous: `/usr/local/lib/${name}/${name}.previous.mjs`,
-  /** debian/quorate.prerm leaves a copy of the package's Node.js here. */
-  spareNode: `/usr/local/lib/${name}/node`,
-  cli: `/usr/local/bin/${name}`,
-  unit: `/etc/systemd/system/${name}.service`,
-  stopUnit: `/etc/systemd/system/${name}-stop.service`,
-  access: `/etc/corosync/uidgid.d/${name}`,
-  settings: locateSettings(name),
-  data: `/var/lib/${group}`,
-})
+  readonly replaced: string
 
-/** Contents by path. */
+  /** The build that `rollback` returns to, unless `replaced` exists. */
+  readonly previous: string
+
+  /** Where debian/quorate.prerm leaves a copy of the package's Node.js. */
+  readonly spareNode: string
+
+  /** The wrapper script that runs the build. */
+  readonly cli: string
+
+  readonly unit: string
+
+  /** A helper unit that stops the service when Corosync is stopped. */
+  readonly stopUnit: string
+
+  /** The file that admits the service's user to Corosync. */
+  readonly access: string
+
+  readonly settings: string
+  readonly data: string
+}
+
+/** File contents, keyed by path. */
 export type Files = Readonly<Record<string, string>>
 
-/** @param node path of Node.js */
-export function formatFiles(service: InstalledService, node: string): Files {
-  const { name, group, directPort } = service
-  const paths = locateFiles(service)
-  const mark = formatMark(name)
+/** The permissions of the builds and the wrapper script. */
+export const executableMode = 0o755
+
+export function locateFiles({ name, group }: InstalledService): ServicePaths {
+  const home = `/usr/local/lib/${name}`
+
   return {
-    [paths.cli]: `#!/bin/sh
-${mark}
-node=${quote([node])}
+    home,
+    build: `${home}/${name}.mjs`,
+    replaced: `${home}/${name}.replaced.mjs`,
+    previous: `${home}/${name}.previous.mjs`,
+    spareNode: `${home}/node`,
+    cli: `/usr/local/bin/${name}`,
+    unit: `/etc/systemd/system/${name}.service`,
+    stopUnit: `/etc/systemd/system/${name}-stop.service`,
+    access: `/etc/corosync/uidgid.d/${name}`,
+    settings: locateSettings(name),
+    data: `/var/lib/${group}`,
+  }
+}
+
+/** Generates the files that run a service with the Node.js binary at `nodePath`. */
+export function formatFiles(service: InstalledService, nodePath: string): Files {
+  const paths = locateFiles(service)
+
+  return {
+    [paths.cli]: formatWrapperScript(service, paths, nodePath),
+    [paths.access]: formatAccessFile(service),
+    [paths.unit]: formatUnit(service, paths),
+    [paths.stopUnit]: formatStopUnit(service),
+  }
+}
+
+function formatWrapperScript({ name }: InstalledService, paths: ServicePaths, nodePath: string): string {
+  return `#!/bin/sh
+${formatMark(name)}
+node=${quote([nodePath])}
 [ -e "$node" ] || [ ! -e ${paths.spareNode} ] || node=${paths.spareNode}
 build=${paths.build}
 # The previous build installs itself, because the current one may crash.
 [ "$1" != rollback ] || [ ! -e ${paths.previous} ] || build=${paths.previous}
 [ "$1" != rollback ] || [ ! -e ${paths.replaced} ] || build=${paths.replaced}
 exec "$node" --max-semi-space-size=16 --no-memory-reducer "$build" "$@"
-`,
-    [paths.access]: `${mark}
+`
+}
+
+function formatAccessFile({ name }: InstalledService): string {
+  return `${formatMark(name)}
 uidgid {
   uid: ${name}
   gid: ${name}
 }
-`,
-    [paths.unit]: `${mark}
+`
+}
+
+function formatUnit({ name, group, directPort }: InstalledService, paths: ServicePaths): string {
+  return `${formatMark(name)}
 # Put settings into ${paths.settings}, and other changes into "systemctl edit ${name}".
 [Unit]
 Description=The replicated service ${name}
@@ -123,8 +162,11 @@ UMask=0077
 
 [Install]
 WantedBy=corosync.service
-`,
-    [paths.stopUnit]: `${mark}
+`
+}
+
+function formatStopUnit({ name }: InstalledService): string {
+  return `${formatMark(name)}
 [Unit]
 Description=Stop of ${name} before Corosync stops
 PartOf=corosync.service
@@ -134,6 +176,5 @@ After=corosync.service
 Type=oneshot
 RemainAfterExit=yes
 ExecStop=/bin/sh -c 'if systemctl list-jobs --no-legend corosync.service | grep -qw stop; then systemctl stop --no-block ${name}.service; fi'
-`,
-  }
+`
 }

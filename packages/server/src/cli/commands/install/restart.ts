@@ -1,4 +1,5 @@
-// Restarts an installed service, and follows the state that its node reports to systemd.
+// Restarts an installed service and waits for the outcome. We follow the startup by polling the unit's state
+// and the status line that the node sends to systemd (see notify-systemd.ts).
 
 import { pause } from '@quorate/client/base'
 import { plain } from '../../command-line/index.ts'
@@ -6,46 +7,92 @@ import { execute } from '../../host/execute.ts'
 import { readLastError, readUnit } from '../../host/unit-state.ts'
 import { announceWait, type Shell, withoutRepeats } from '../shell.ts'
 
-export type Start =
+export type StartOutcome =
   | { readonly state: 'ready' }
-  /** The group is new, and starts when these nodes run, too. */
+  /** The group is new, and will start once the missing nodes are running too. */
   | { readonly state: 'bootstrap'; readonly missing: readonly number[] }
-  /** The node runs, but cannot take part in the group. */
+  /** The node is running but cannot take part in the group. */
   | { readonly state: 'blocked'; readonly reason: string }
   | { readonly state: 'failed'; readonly reason: string }
 
-/** Pause between two looks at the unit, in milliseconds. It is well below the unit's `RestartSec`. */
-const lookMs = 200
+/** Well below the unit's `RestartSec`. */
+const pollIntervalMs = 200
 
-/** A node that stays without a majority for this long needs the operator. In milliseconds. */
-const blockedMs = 60_000
+/** A node that makes no progress toward a majority for this long needs the operator's help. */
+const blockedAfterMs = 60_000
 
-/** Waits as long as the node replays its log or catches up. systemd fails a start that makes no progress. */
-export async function restartService(shell: Shell): Promise<Start> {
-  const { name, signal } = shell
-  {
-    using _ = announceWait(shell, () => 'the old process to finish its work')
-    await execute('systemctl', 'stop', `${name}.service`)
-  }
+/** How long a startup may take before its status is printed. */
+const quietPeriodMs = 5_000
+
+const bootstrapStatus = /^not primary \(bootstrap, missing nodes: (.*?)\)/
+const progressStatus = /^(replaying|catching up|migrating|restoring)/
+
+/** A startup whose outcome is not known yet. */
+type PendingStart = { readonly state: 'queued' } | { readonly state: 'starting'; readonly statusLine: string }
+
+/**
+ * Restarts the service. There is no timeout while the node replays its log or catches up, because systemd
+ * itself fails a startup that makes no progress.
+ */
+export async function restartService(shell: Shell): Promise<StartOutcome> {
+  const unit = `${shell.name}.service`
+  await stopUnit(unit, shell)
+
+  // `reset-failed` also zeroes NRestarts, so any other value from now on means that this startup failed.
   const startedMs = Date.now()
-  // This also sets NRestarts to 0.
-  await execute('systemctl', 'reset-failed', `${name}.service`)
-  await execute('systemctl', 'start', '--no-block', `${name}.service`)
-  const say = withoutRepeats(shell.problem)
-  for (let progressMs = performance.now(); ; await pause(lookMs, { signal })) {
+  await execute('systemctl', 'reset-failed', unit)
+  await execute('systemctl', 'start', '--no-block', unit)
+
+  return waitForOutcome(startedMs, shell)
+}
+
+async function stopUnit(unit: string, shell: Shell): Promise<void> {
+  using _notice = announceWait(shell, () => 'the old process to finish its work')
+  await execute('systemctl', 'stop', unit)
+}
+
+async function waitForOutcome(startedMs: number, { name, signal, problem }: Shell): Promise<StartOutcome> {
+  const printProgress = withoutRepeats(problem)
+  let lastProgressMs = performance.now()
+
+  for (;;) {
     signal.throwIfAborted()
-    const { ActiveState: state, SubState: step, NRestarts, StatusText: text = '', Job } = readUnit(name) ?? {}
-    if (state === 'active' && NRestarts === '0') return { state: 'ready' }
-    const isQueued = state !== 'activating' && Boolean(Job)
-    if (isQueued || state === undefined) continue
-    if (!step?.startsWith('start') || NRestarts !== '0') {
-      return { state: 'failed', reason: readLastError(name, startedMs) || 'The process has ended' }
+
+    const start = readStartState(name, startedMs)
+    if (start.state !== 'queued' && start.state !== 'starting') return start
+
+    if (start.state === 'starting') {
+      const { statusLine } = start
+      if (statusLine === '' || progressStatus.test(statusLine)) {
+        lastProgressMs = performance.now()
+      } else if (performance.now() - lastProgressMs > blockedAfterMs) {
+        return { state: 'blocked', reason: statusLine }
+      }
+
+      if (Date.now() - startedMs > quietPeriodMs) {
+        printProgress(plain(`Waiting for the node: ${statusLine || 'starting'}`))
+      }
     }
-    const missing = /^not primary \(bootstrap, missing nodes: (.*?)\)/.exec(text)?.[1]
-    if (missing !== undefined) return { state: 'bootstrap', missing: missing.split(', ').map(Number) }
-    if (text === '' || /^(replaying|catching up|migrating|restoring)/.test(text)) {
-      progressMs = performance.now()
-    } else if (performance.now() - progressMs > blockedMs) return { state: 'blocked', reason: text }
-    if (Date.now() - startedMs > 5_000) say(plain(`Waiting for the node: ${text || 'starting'}`))
+
+    await pause(pollIntervalMs, { signal })
   }
+}
+
+function readStartState(name: string, startedMs: number): StartOutcome | PendingStart {
+  const { ActiveState, SubState, NRestarts, Job, StatusText: statusLine = '' } = readUnit(name) ?? {}
+  const hasRestarted = NRestarts !== '0'
+  if (ActiveState === 'active' && !hasRestarted) return { state: 'ready' }
+
+  // If the unit's state could not be read, keep waiting just as for a job that has not run yet.
+  const isJobWaiting = ActiveState !== 'activating' && Boolean(Job)
+  if (isJobWaiting || ActiveState === undefined) return { state: 'queued' }
+
+  if (!SubState?.startsWith('start') || hasRestarted) {
+    return { state: 'failed', reason: readLastError(name, startedMs) || 'The process has ended' }
+  }
+
+  const missing = bootstrapStatus.exec(statusLine)?.[1]
+  if (missing !== undefined) return { state: 'bootstrap', missing: missing.split(', ').map(Number) }
+
+  return { state: 'starting', statusLine }
 }

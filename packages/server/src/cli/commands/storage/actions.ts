@@ -1,5 +1,5 @@
-// The implementation of the commands for data directories. commands.ts loads this file only when such a
-// command runs, because this file needs all of `@quorate/core`.
+// Implements the commands for data directories and backups. commands.ts declares them and loads this file on
+// demand, because it pulls in all of `@quorate/core`.
 
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
@@ -11,17 +11,18 @@ import { defaultVotersMax } from '../../../admin/members/plan.ts'
 import type { AnyCommand } from '../../command-line/index.ts'
 import type { Io } from '../../command-line/io.ts'
 import { readNodeOptions } from '../../command-line/nodes.ts'
-import { findOwnEntry, readNodeList } from '../../host/corosync-conf.ts'
+import { findOwnEntry, type ListedNode, readNodeList } from '../../host/corosync-conf.ts'
 import { announceWait, forShell, type Shell } from '../shell.ts'
-import { logLines } from './log-lines.ts'
+import { formatLogLines } from './log-lines.ts'
 import {
-  backupText,
-  checkText,
-  inspection,
-  inspectionText,
+  formatBackup,
+  formatInspection,
+  formatReplay,
+  formatReplayJson,
+  formatRestore,
+  formatUpgradeCheck,
+  inspectSource,
   type RestoredStorage,
-  replayText,
-  restoreText,
 } from './output.ts'
 import { openSource, type Source } from './source.ts'
 
@@ -35,41 +36,57 @@ interface RangeOptions extends ReadOptions {
   readonly to?: number | undefined
 }
 
-export const inspect = (dir: string, { json, archive }: ReadOptions, io: Io): Promise<void> =>
-  withSource(dir, archive, io, async (source) => {
-    const found = await inspection(source, io.signal)
-    await io.out(json ? JSON.stringify(found) : inspectionText(found))
-  })
+/** The file name that stands for stdin or stdout. */
+const standardStream = '-'
 
-export const printLog = (dir: string, options: RangeOptions, io: Io): Promise<void> =>
-  withSource(dir, options.archive, io, async ({ stored }) => {
-    for (const line of logLines(stored, options)) {
+const progressIntervalMs = 200
+const bytesPerMib = 2 ** 20
+
+/** Prints a summary of a data directory or backup. */
+export function inspect(path: string, { json, archive }: ReadOptions, io: Io): Promise<void> {
+  return withSource(path, archive, io, async (source) => {
+    const summary = await inspectSource(source, io.signal)
+    await io.out(json ? JSON.stringify(summary) : formatInspection(summary))
+  })
+}
+
+export function printLog(path: string, options: RangeOptions, io: Io): Promise<void> {
+  return withSource(path, options.archive, io, async ({ stored }) => {
+    for (const line of formatLogLines(stored, options)) {
       io.signal.throwIfAborted()
       await io.out(line)
     }
   })
+}
 
-export const replay = (
+/** Replays the log, by default up to the last entry known to be committed, and prints the resulting state. */
+export function replay(
   command: AnyCommand,
-  dir: string,
+  path: string,
   options: RangeOptions,
   shell: Shell,
-): Promise<void> =>
-  withSource(dir, options.archive, shell, async ({ stored }) => {
-    const { json = false, to = stored.record.commit } = options
-    const cut = upTo(stored, to)
+): Promise<void> {
+  return withSource(path, options.archive, shell, async ({ stored }) => {
+    const truncated = upTo(stored, options.to ?? stored.record.commit)
     const { machine, tools = { stateAtEnd } } = await shell.loadMachine(command, stored)
-    await shell.out(replayText(await tools.stateAtEnd(machine, cut, shell.signal), stored.record, json))
-  })
 
-export const check = (command: AnyCommand, dir: string, options: ReadOptions, shell: Shell): Promise<void> =>
-  withSource(dir, options.archive, shell, async ({ stored }) => {
+    const result = await tools.stateAtEnd(machine, truncated, shell.signal)
+    await shell.out(options.json ? formatReplayJson(result) : formatReplay(result, stored.record))
+  })
+}
+
+/** Tests whether this build can open, replay and migrate the data. */
+export function check(command: AnyCommand, path: string, options: ReadOptions, shell: Shell): Promise<void> {
+  return withSource(path, options.archive, shell, async ({ stored }) => {
     const { machine, tools = { checkUpgrade } } = await shell.loadMachine(command, stored)
-    using _ = announceWait(shell, () => 'the replay and the migration')
-    const found = await tools.checkUpgrade(machine, stored, shell.signal)
-    await shell.out(options.json ? JSON.stringify(found) : checkText(found))
-  })
 
+    using _notice = announceWait(shell, () => 'the replay and the migration')
+    const result = await tools.checkUpgrade(machine, stored, shell.signal)
+    await shell.out(options.json ? JSON.stringify(result) : formatUpgradeCheck(result))
+  })
+}
+
+/** Downloads a backup from a running group. */
 export async function backUpGroup(
   command: AnyCommand,
   file: string,
@@ -77,30 +94,39 @@ export async function backUpGroup(
   shell: Shell,
 ): Promise<void> {
   const blocks = downloadBackup({ ...readNodeOptions(command), onWait: shell.problem, signal: shell.signal })
-  await save(file, blocks, options, shell).catch((error: unknown) => {
+
+  try {
+    await saveBackup(file, blocks, options, shell)
+  } catch (error) {
     throw forShell(error, shell)
+  }
+}
+
+/** Creates a backup from a stopped node's data directory, or from another backup. */
+export function backUpStorage(path: string, file: string, options: RangeOptions, io: Io): Promise<void> {
+  return withSource(path, options.archive, io, async ({ stored }) => {
+    const selected = options.to === undefined ? stored : upTo(stored, options.to)
+    if (endOf(selected).index === 0) {
+      throw new Error('There is nothing to back up: the log is empty, or --to is 0')
+    }
+
+    await saveBackup(file, encodeBackup(selected), options, io)
   })
 }
 
-export const backUpStorage = (dir: string, file: string, options: RangeOptions, io: Io): Promise<void> =>
-  withSource(dir, options.archive, io, async ({ stored }) => {
-    const cut = options.to === undefined ? stored : upTo(stored, options.to)
-    if (endOf(cut).index === 0) throw new Error('There is nothing to back up: the log is empty, or --to is 0')
-    await save(file, encodeBackup(cut), options, io)
-  })
-
-async function save(
+async function saveBackup(
   file: string,
   blocks: AsyncIterable<Uint8Array>,
   { json }: ReadOptions,
   io: Io,
 ): Promise<void> {
-  if (file === '-') {
+  if (file === standardStream) {
     for await (const block of checkBlocks(blocks)) await io.write(block)
     return
   }
+
   const summary = await withProgress(io, 'written', (work) => writeBackup(resolve(file), blocks, work))
-  await io.out(json ? JSON.stringify(summary) : backupText(summary))
+  await io.out(json ? JSON.stringify(summary) : formatBackup(summary))
 }
 
 export async function restoreBackup(
@@ -110,44 +136,64 @@ export async function restoreBackup(
   io: Io,
 ): Promise<void> {
   await using backup = await readBackup(file, io)
-  const found = await restoreStored(backup.stored, dir, options, io)
-  await io.out(json ? JSON.stringify(found) : restoreText(found))
+  const restored = await restoreStored(backup.stored, dir, options, io)
+  await io.out(json ? JSON.stringify(restored) : formatRestore(restored))
 }
 
-/** Opens a backup, and checks all of it. `-` is the standard input. */
+/** Opens a backup and verifies all of it. Reads stdin if `file` is `-`. */
 export async function readBackup(
   file: string,
   io: Io,
 ): Promise<{ readonly stored: Stored } & AsyncDisposable> {
-  const opened = await withProgress(io, 'read', (work) =>
-    openBackup(file === '-' ? file : resolve(file), work),
-  )
-  return { stored: opened.stored, [Symbol.asyncDispose]: () => opened.close() }
+  const path = file === standardStream ? file : resolve(file)
+  const backup = await withProgress(io, 'read', (work) => openBackup(path, work))
+
+  return { stored: backup.stored, [Symbol.asyncDispose]: () => backup.close() }
 }
 
 /**
- * Creates a data directory from a backup. By default, the node and the voters are those of this host's
- * corosync.conf.
+ * Creates a data directory from the contents of a backup. Unless overridden, the node id and the voters come
+ * from this host's corosync.conf or, failing that, from the backup.
  */
 export async function restoreStored(
   stored: Stored,
   dir: string,
-  given: NewGroupOptions,
+  overrides: NewGroupOptions,
   io: Io,
 ): Promise<RestoredStorage> {
   const path = resolve(dir)
-  const nodes = await readNodeList()
-  const nodeids = nodes.map(({ nodeid }) => nodeid)
-  const nodeid = given.nodeid ?? findOwnEntry(nodes)?.nodeid ?? stored.owner.nodeid
-  // The backup's `voters.max` applies once the group runs, and may then add further voters.
-  // With `votequorum`, none can be added later, so all nodes vote.
-  const { policy, nodeids: before } = stored.record.voters
-  const votersMax =
-    (given.policy ?? policy) === 'votequorum' ? nodeids.length : Math.max(defaultVotersMax, before.length)
-  const listed = nodeids.includes(nodeid) ? [...new Set([nodeid, ...nodeids])].slice(0, votersMax) : undefined
-  const options = { ...given, nodeid, voters: given.voters ?? listed }
+  const clusterNodes = await readNodeList()
+
+  const defaultNodeid = findOwnEntry(clusterNodes)?.nodeid ?? stored.owner.nodeid
+  const nodeid = overrides.nodeid ?? defaultNodeid
+  const voters = overrides.voters ?? chooseVoters(nodeid, clusterNodes, stored, overrides)
+  const options = { ...overrides, nodeid, voters }
+
   const { owner, record } = await withProgress(io, 'written', (work) => restore(stored, path, options, work))
   return { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
+}
+
+/**
+ * Picks voters from the cluster, starting with the restored node. Returns `undefined` if it is not a member.
+ */
+function chooseVoters(
+  restoredNodeid: number,
+  clusterNodes: readonly ListedNode[],
+  stored: Stored,
+  overrides: NewGroupOptions,
+): number[] | undefined {
+  const nodeids = clusterNodes.map(({ nodeid }) => nodeid)
+  if (!nodeids.includes(restoredNodeid)) return undefined
+
+  const candidates = [...new Set([restoredNodeid, ...nodeids])]
+  const oldVoters = stored.record.voters
+
+  // Under `votequorum`, voters cannot be added later, so every node votes from the start.
+  const policy = overrides.policy ?? oldVoters.policy
+  if (policy === 'votequorum') return candidates
+
+  // Once the group is running, the backup's `voters.max` setting applies and may add more voters.
+  return candidates.slice(0, Math.max(defaultVotersMax, oldVoters.nodeids.length))
 }
 
 async function withSource(
@@ -164,29 +210,31 @@ async function withSource(
   }
 }
 
-/** Time between two updates of the progress. */
-const intervalMs = 200
-
 /**
- * Runs `work` and shows its progress on a terminal.
- *
- * @param done word after the number of bytes: `read` or `written`
+ * Runs a task while showing a byte count on the terminal. Without a terminal, only a long wait is announced.
  */
-async function withProgress<T>(io: Io, done: string, work: (work: LongWork) => Promise<T>): Promise<T> {
+async function withProgress<T>(
+  io: Io,
+  verb: 'read' | 'written',
+  task: (work: LongWork) => Promise<T>,
+): Promise<T> {
   const { progress, signal } = io
   if (progress === undefined) {
-    using _ = announceWait(io, () => `the data to be ${done}`)
-    return await work({ signal })
+    using _notice = announceWait(io, () => `the data to be ${verb}`)
+    return await task({ signal })
   }
-  let shownMs = performance.now()
-  const show = (bytes: number): void => {
+
+  let lastUpdateMs = performance.now()
+  const showBytes = (bytes: number): void => {
     const nowMs = performance.now()
-    if (nowMs - shownMs < intervalMs) return
-    shownMs = nowMs
-    progress(`${Math.floor(bytes / 2 ** 20)} MiB ${done}`)
+    if (nowMs - lastUpdateMs < progressIntervalMs) return
+
+    lastUpdateMs = nowMs
+    progress(`${Math.floor(bytes / bytesPerMib)} MiB ${verb}`)
   }
+
   try {
-    return await work({ signal, progress: show })
+    return await task({ signal, progress: showBytes })
   } finally {
     progress('')
   }

@@ -1,29 +1,46 @@
-// The commands for the storage of a stopped replica: inspect, log, replay, check and restore. Also `backup`,
-// which reads such a data directory or asks a running group.
+// Declares the commands that work offline on a data directory or a backup: `inspect`, `log`, `replay`,
+// `check` and `restore`. It also declares `backup`, which can read from a running group as well. actions.ts
+// implements them.
 
 import { isatty } from 'node:tty'
-import { type Command, nodeids, Option, UsageError, wholeNumber } from '../../command-line/index.ts'
+import {
+  type AnyCommand,
+  type Command,
+  nodeids,
+  Option,
+  UsageError,
+  wholeNumber,
+} from '../../command-line/index.ts'
 import type { Shell } from '../shell.ts'
 
-export const loadStorageActions = (): Promise<typeof import('./actions.ts')> => import('./actions.ts')
+const stdoutFd = 1
 
-const archiveOption = [
-  '--archive <k>',
-  'read an old state that the replica has archived, instead of the current one; 1 is the oldest',
-  wholeNumber({ min: 1 }),
-] as const
+interface BackupOptions {
+  readonly json?: true
+  readonly storage?: string
+  readonly to?: number
+  readonly archive?: number
+}
 
-const backupNotes = `
+/** Loads the implementations on demand, because importing them would slow down every other command. */
+export function loadStorageActions(): Promise<typeof import('./actions.ts')> {
+  return import('./actions.ts')
+}
+
+const archiveHelp =
+  'read an old state that the replica has archived, instead of the current one; 1 is the oldest'
+
+const backupHelp = `
 The backup contains every change that was confirmed before this command started. The group works on meanwhile.
 Run the command as root on a host of the group, or give it the access token of an operator.`
 
-const checkNotes = `
+const checkHelp = `
 Run it with a new build before an upgrade, for example in CI. It needs no Corosync, and exits with 1 if a
 node would not start, or the group would not switch to the new version. The backup of a running group has
 only the state. To find changed reducers, too, use one of "backup --storage", which also has the log.`
 
-export function backupCommand(cli: Command, shell: Shell): void {
-  const command = cli
+export function addBackupCommand(cli: Command, shell: Shell): void {
+  const subcommand = cli
     .command('backup')
     .description('write a backup of the running group')
     .argument('<file>', 'the new file; - is the standard output')
@@ -31,63 +48,93 @@ export function backupCommand(cli: Command, shell: Shell): void {
     .optionsGroup('Without a running group:')
     .option('--storage <dir>', 'read the storage of a stopped node, or another backup')
     .option('--to <n>', 'last entry of its log', wholeNumber())
-    .option(...archiveOption)
-    .addHelpText('after', backupNotes)
-    .action(async (file, { storage, ...options }, self) => {
-      if (storage === undefined && (options.to ?? options.archive) !== undefined) {
-        throw new UsageError(
-          '--to and --archive need --storage: a running group gives only its current state.',
-        )
+    .option('--archive <k>', archiveHelp, wholeNumber({ min: 1 }))
+    .addHelpText('after', backupHelp)
+    .action(async (file, options, command) => {
+      checkBackupOptions(command, file, options)
+
+      const actions = await loadStorageActions()
+      if (options.storage === undefined) {
+        await actions.backUpGroup(command, file, options, shell)
+      } else {
+        await actions.backUpStorage(options.storage, file, options, shell)
       }
-      if (storage !== undefined && self.getOptionValueSource('url') === 'cli') {
-        throw new UsageError('Give either --url for a running group, or --storage for a stopped node.')
-      }
-      if (file === '-' && options.json) {
-        throw new UsageError('--json needs a file, because - prints the backup.')
-      }
-      if (file === '-' && isatty(1)) throw new UsageError('A backup is binary. Redirect it, or name a file.')
-      const { backUpGroup, backUpStorage } = await loadStorageActions()
-      await (storage === undefined
-        ? backUpGroup(self, file, options, shell)
-        : backUpStorage(storage, file, options, shell))
     })
-  shell.addConnectionOptions(command)
+
+  shell.addConnectionOptions(subcommand)
 }
 
-export function storageCommands(cli: Command, shell: Shell): void {
-  const reading = (name: string, description: string) =>
-    cli
-      .command(name)
-      .description(description)
-      .argument('<dir>', 'storage of a replica, or a backup')
-      .option('--json', 'print one JSON object on each line')
-      .option(...archiveOption)
+function checkBackupOptions(
+  command: AnyCommand,
+  file: string,
+  { storage, to, archive, json }: BackupOptions,
+): void {
+  if (storage === undefined && (to !== undefined || archive !== undefined)) {
+    throw new UsageError('--to and --archive need --storage: a running group gives only its current state.')
+  }
+  if (storage !== undefined && command.getOptionValueSource('url') === 'cli') {
+    throw new UsageError('Give either --url for a running group, or --storage for a stopped node.')
+  }
 
-  reading('inspect', 'show what the storage contains').action(async (dir, options) =>
-    (await loadStorageActions()).inspect(dir, options, shell),
-  )
+  if (file === '-') {
+    if (json) throw new UsageError('--json needs a file, because - prints the backup.')
+    if (isatty(stdoutFd)) throw new UsageError('A backup is binary. Redirect it, or name a file.')
+  }
+}
 
-  reading('log', 'print the log, one line for each entry')
+export function addStorageCommands(cli: Command, shell: Shell): void {
+  addReadCommand(cli, 'inspect')
+    .description('show what the storage contains')
+    .action(async (dir, options) => {
+      const actions = await loadStorageActions()
+      await actions.inspect(dir, options, shell)
+    })
+
+  addReadCommand(cli, 'log')
+    .description('print the log, one line for each entry')
     .option('--from <n>', 'first entry', wholeNumber())
     .option('--to <n>', 'last entry', wholeNumber())
     .action(async (dir, options) => {
       const { from = 0, to = Number.POSITIVE_INFINITY } = options
       if (from > to) throw new UsageError(`--from ${from} is after --to ${to}.`)
-      await (await loadStorageActions()).printLog(dir, options, shell)
+
+      const actions = await loadStorageActions()
+      await actions.printLog(dir, options, shell)
     })
 
-  reading('replay', 'print the state after an entry of the log')
+  addReadCommand(cli, 'replay')
+    .description('print the state after an entry of the log')
     .option(
       '--to <n>',
       'last entry; default: the last one that the replica knew to be committed',
       wholeNumber(),
     )
-    .action(async (dir, options, self) => (await loadStorageActions()).replay(self, dir, options, shell))
+    .action(async (dir, options, command) => {
+      const actions = await loadStorageActions()
+      await actions.replay(command, dir, options, shell)
+    })
 
-  reading('check', 'test that this build can open, replay and migrate the data; changes nothing')
-    .addHelpText('after', checkNotes)
-    .action(async (dir, options, self) => (await loadStorageActions()).check(self, dir, options, shell))
+  addReadCommand(cli, 'check')
+    .description('test that this build can open, replay and migrate the data; changes nothing')
+    .addHelpText('after', checkHelp)
+    .action(async (dir, options, command) => {
+      const actions = await loadStorageActions()
+      await actions.check(command, dir, options, shell)
+    })
 
+  addRestoreCommand(cli, shell)
+}
+
+/** Adds a command with the argument and options that all read-only storage commands share. */
+function addReadCommand(cli: Command, name: string) {
+  return cli
+    .command(name)
+    .argument('<dir>', 'storage of a replica, or a backup')
+    .option('--json', 'print one JSON object on each line')
+    .option('--archive <k>', archiveHelp, wholeNumber({ min: 1 }))
+}
+
+function addRestoreCommand(cli: Command, shell: Shell): void {
   cli
     .command('restore')
     .description('make a data directory for a new group')
@@ -111,7 +158,8 @@ export function storageCommands(cli: Command, shell: Shell): void {
       ).choices(['majority', 'votequorum'] as const),
     )
     .option('--group <name>', 'name of the group; default: that of the backup')
-    .action(async (file, dir, { node: nodeid, ...options }) =>
-      (await loadStorageActions()).restoreBackup(file, dir, { nodeid, ...options }, shell),
-    )
+    .action(async (file, dir, { node: nodeid, ...options }) => {
+      const actions = await loadStorageActions()
+      await actions.restoreBackup(file, dir, { nodeid, ...options }, shell)
+    })
 }

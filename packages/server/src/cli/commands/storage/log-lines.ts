@@ -1,4 +1,7 @@
-// Output of the command `log`: one line for each entry.
+// Formats a stored log for the `log` command, with one line of text or JSON per entry.
+//
+// An entry identifies its sender by incarnation, which stands for one run of a replica. Operators think in
+// node ids, so we translate incarnations wherever the stored data tells us their node.
 
 import type { Incarnation } from '@quorate/core'
 import {
@@ -10,7 +13,7 @@ import {
   endOf,
 } from '@quorate/core/internal/tools'
 import type { Entry, EntryBody, Stored } from '@quorate/core/ports'
-import { participantsText, timeText } from './output.ts'
+import { formatClusterTime, formatParticipants } from './output.ts'
 
 interface LogOptions {
   readonly json?: true | undefined
@@ -19,51 +22,66 @@ interface LogOptions {
 }
 
 /** Maximum number of commands to show for an entry, which may have hundreds. */
-const shownMax = 20
+const shownCommandsMax = 20
 
 type BodyOf<Type extends EntryBody['type']> = Extract<EntryBody, { type: Type }>
-type Nodes = ReadonlyMap<Incarnation, number>
+type NodeidsByIncarnation = ReadonlyMap<Incarnation, number>
 
-/** @throws {Error} the log has no entry in this range */
-export function* logLines(stored: Stored, { json, from, to }: LogOptions): Generator<string> {
+/** A decoded command, or the reason why an entry's commands could not be decoded. */
+type CommandOrFault = Command | { readonly fault: string }
+
+/**
+ * Yields a line for each entry in the range. In text, `?` marks entries that are not known to be committed.
+ *
+ * @throws {Error} if a range was requested and contains no entries
+ */
+export function* formatLogLines(stored: Stored, { json, from, to }: LogOptions): Generator<string> {
   const { start, entries, record } = stored
-  const nodes = nodesOf(stored)
-  const first = Math.max(from ?? 0, start.index + 1)
-  const last = Math.min(to ?? Number.POSITIVE_INFINITY, endOf(stored).index)
-  if (first > last && (from ?? to) !== undefined) {
-    throw new Error(`There is no such entry: ${rangeOf(stored)}`)
+  const nodeids = mapIncarnationsToNodeids(stored)
+
+  const firstStoredIndex = start.index + 1
+  const firstIndex = Math.max(from ?? 0, firstStoredIndex)
+  const lastIndex = Math.min(to ?? Number.POSITIVE_INFINITY, endOf(stored).index)
+  const isRangeRequested = from !== undefined || to !== undefined
+  if (isRangeRequested && firstIndex > lastIndex) {
+    throw new Error(`There is no such entry: ${describeStoredRange(stored)}`)
   }
-  for (let index = first; index <= last; index++) {
-    const { body } = entries[index - start.index - 1] as Entry
+
+  for (let index = firstIndex; index <= lastIndex; index++) {
+    const { body } = entries[index - firstStoredIndex] as Entry
     const committed = index <= record.commit
-    if (json) yield JSON.stringify({ index, committed, ...objectOf(body, nodes) })
-    else yield [index, committed ? ' ' : '?', timeText(body.timeMs, record), textOf(body, nodes)].join(' ')
+
+    if (json) {
+      yield JSON.stringify({ index, committed, ...toJsonFields(body, nodeids) })
+    } else {
+      const marker = committed ? ' ' : '?'
+      yield `${index} ${marker} ${formatClusterTime(body.timeMs, record)} ${formatBody(body, nodeids)}`
+    }
   }
 }
 
-function rangeOf(stored: Stored): string {
-  const { start, entries } = stored
-  return entries.length === 0
-    ? 'this log is empty'
-    : `this log has entries ${start.index + 1} to ${endOf(stored).index}`
+function describeStoredRange(stored: Stored): string {
+  if (stored.entries.length === 0) return 'this log is empty'
+  return `this log has entries ${stored.start.index + 1} to ${endOf(stored).index}`
 }
 
-/** Returns the nodes of all incarnations in the log's VIEW entries and in the last epoch. */
-function nodesOf({ entries, record }: Stored): Nodes {
-  const nodes = new Map<Incarnation, number>()
+/** Collects the participants of the log's VIEW entries and of the latest epoch. */
+function mapIncarnationsToNodeids({ entries, record }: Stored): NodeidsByIncarnation {
   const views = entries.map(({ body }) => body).filter((body) => body.type === 'view')
+
+  const nodeids = new Map<Incarnation, number>()
   for (const { participants } of [...views, record.epoch]) {
-    for (const { incarnation, nodeid } of participants) nodes.set(incarnation, nodeid)
+    for (const { incarnation, nodeid } of participants) nodeids.set(incarnation, nodeid)
   }
-  return nodes
+  return nodeids
 }
 
-function textOf(body: EntryBody, nodes: Nodes): string {
+function formatBody(body: EntryBody, nodeids: NodeidsByIncarnation): string {
   switch (body.type) {
     case 'view':
-      return `view ${viewText(body)}`
+      return `view ${formatView(body)}`
     case 'commands':
-      return `commands ${commandsText(body, nodes)}`
+      return `commands ${formatCommands(body, nodeids)}`
     case 'tick':
       return 'tick'
     case 'clock':
@@ -71,51 +89,64 @@ function textOf(body: EntryBody, nodes: Nodes): string {
   }
 }
 
-function viewText({ ballot, participants, members, left, versions }: BodyOf<'view'>): string {
-  const present = members.map(({ nodeid, pid }) => `${nodeid}:${pid}`).join(', ')
-  const gone = left.map(({ nodeid, pid, reason }) => `${nodeid}:${pid} (${reason})`).join(', ')
-  return (
-    `${describeBallot(ballot)}, participants ${participantsText(participants)}; members ${present}; ` +
-    `${gone && `left ${gone}; `}` +
-    `protocol ${versions.protocol}, machine ${versions.machine}`
-  )
+function formatView({ ballot, participants, members, left, versions }: BodyOf<'view'>): string {
+  const present = members.map(({ nodeid, pid }) => `${nodeid}:${pid}`)
+  const departed = left.map(({ nodeid, pid, reason }) => `${nodeid}:${pid} (${reason})`)
+
+  const parts = [
+    `${describeBallot(ballot)}, participants ${formatParticipants(participants)}`,
+    `members ${present.join(', ')}`,
+  ]
+  if (departed.length > 0) parts.push(`left ${departed.join(', ')}`)
+  parts.push(`protocol ${versions.protocol}, machine ${versions.machine}`)
+
+  return parts.join('; ')
 }
 
-function commandsText(body: BodyOf<'commands'>, nodes: Nodes): string {
+function formatCommands(body: BodyOf<'commands'>, nodeids: NodeidsByIncarnation): string {
   const { origin, session, first } = body
-  const calls = readCommands(body).map((command) => ('fault' in command ? command.fault : callText(command)))
-  const more = calls.length > shownMax ? `; … ${calls.length - shownMax} more` : ''
-  const shown = calls.slice(0, shownMax).join('; ')
-  return `${originText(origin, nodes)}, session ${session}, number ${first}: ${shown}${more}`
+  const nodeid = nodeids.get(origin)
+  const sender = nodeid === undefined ? `incarnation ${origin}` : `node ${nodeid}`
+
+  const commands = decodeCommands(body).map(formatCommand)
+  const shown = commands.slice(0, shownCommandsMax)
+  if (commands.length > shownCommandsMax) shown.push(`… ${commands.length - shownCommandsMax} more`)
+
+  return `${sender}, session ${session}, number ${first}: ${shown.join('; ')}`
 }
 
-const callText = ({ name, input }: Command): string => `${name}(${input === undefined ? '' : asBrief(input)})`
+function formatCommand(command: CommandOrFault): string {
+  if ('fault' in command) return command.fault
 
-const originText = (origin: Incarnation, nodes: Nodes): string => {
-  const nodeid = nodes.get(origin)
-  return nodeid === undefined ? `incarnation ${origin}` : `node ${nodeid}`
+  const input = command.input === undefined ? '' : asBrief(command.input)
+  return `${command.name}(${input})`
 }
 
-function objectOf(body: EntryBody, nodes: Nodes): object {
+function toJsonFields(body: EntryBody, nodeids: NodeidsByIncarnation): object {
   if (body.type !== 'commands') return body
-  const { commands: _, ...rest } = body
-  const commands = readCommands(body).map((command) =>
+
+  const { commands: _encoded, ...header } = body
+  const commands = decodeCommands(body).map((command) =>
     'fault' in command ? command : { name: command.name, input: asJson(command.input) },
   )
-  return { ...rest, nodeid: nodes.get(body.origin) ?? null, commands }
+  return { ...header, nodeid: nodeids.get(body.origin) ?? null, commands }
 }
 
-/** People paste this output into reports, and the metadata has private keys. */
-const withoutSecrets = ({ name, input }: Command): Command => ({
-  name,
-  input: name === '$metadata' ? (input as { readonly key?: unknown } | null)?.key : input,
-})
-
-/** Decodes commands. If this fails, returns the error as text, so that later entries are still printed. */
-function readCommands(body: BodyOf<'commands'>): (Command | { readonly fault: string })[] {
+/**
+ * Decodes an entry's commands. Returns a fault instead of throwing, so that later entries are still printed.
+ */
+function decodeCommands(body: BodyOf<'commands'>): CommandOrFault[] {
   try {
-    return [...commandsOf(body)].map(withoutSecrets)
+    return [...commandsOf(body)].map(redactSecrets)
   } catch (error) {
     return [{ fault: `(unreadable: ${(error as Error).message})` }]
   }
+}
+
+/** Drops metadata values, which include private keys, because people paste this output into bug reports. */
+function redactSecrets({ name, input }: Command): Command {
+  if (name !== '$metadata') return { name, input }
+
+  const update = input as { readonly key?: unknown } | null
+  return { name, input: update?.key }
 }

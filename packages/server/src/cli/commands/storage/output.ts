@@ -1,4 +1,5 @@
-// Results of the commands for data directories, as objects and as text.
+// The results of the storage commands and their human-readable form. `inspect` prints the fields of the
+// storage record under their protocol names, which docs/protocol.md explains.
 
 import {
   asJson,
@@ -8,7 +9,7 @@ import {
   type StateAt,
   type UpgradeCheck,
 } from '@quorate/core/internal/tools'
-import type { StorageOwner, StorageRecord } from '@quorate/core/ports'
+import type { StorageOwner, StorageRecord, Stored } from '@quorate/core/ports'
 import type { BackupSummary } from '@quorate/storage'
 import { cliName } from '../../../service/cli-name.ts'
 import { table } from '../../command-line/index.ts'
@@ -18,77 +19,89 @@ interface Inspection {
   readonly owner: StorageOwner
   readonly record: StorageRecord
   readonly snapshot: { readonly index: number; readonly bytes: number } | null
+
   /** Range of the entries in the log. In an empty log, `last` is `first - 1`. */
   readonly log: {
     readonly first: number
     readonly last: number
     readonly entries: number
+
     /** Size of all payloads. */
     readonly bytes: number
   }
+
   /** Archives, oldest first. `commit` is the last entry known to be committed. */
   readonly archives: readonly { readonly commit: number; readonly last: number }[]
-  /** Size of all files of the storage, or of the backup. */
+
+  /** Total size of the data directory or the backup. */
   readonly diskBytes: number
+
   /** SHA-256 of a backup; `null` for a data directory. */
   readonly digest: string | null
 }
 
-/** Inspects a data directory or a backup. Reads the whole snapshot to find damage in it. */
-export async function inspection(
-  { stored, archives, diskBytes, digest }: Source,
-  signal: AbortSignal,
-): Promise<Inspection> {
-  const { owner, record, snapshot, start, entries } = stored
-  let snapshotBytes = 0
-  for await (const { length } of snapshot?.chunks ?? []) {
-    signal.throwIfAborted()
-    snapshotBytes += length
-  }
-  const bytes = entries.reduce((sum, { payload }) => sum + payload.length, 0)
+/** Summarizes a data directory or a backup. */
+export async function inspectSource(source: Source, signal: AbortSignal): Promise<Inspection> {
+  const { stored, diskBytes, digest } = source
+  const { owner, record, start, entries } = stored
+
+  const snapshot = await inspectSnapshot(stored, signal)
+  const logBytes = entries.reduce((sum, { payload }) => sum + payload.length, 0)
+  const archives = await source.archives()
+
   return {
     owner,
     record,
     diskBytes,
     digest,
-    snapshot: snapshot && { index: snapshot.index, bytes: snapshotBytes },
-    log: { first: start.index + 1, last: endOf(stored).index, entries: entries.length, bytes },
-    archives: (await archives()).map((archive) => ({
-      commit: archive.record.commit,
-      last: endOf(archive).index,
-    })),
+    snapshot,
+    log: { first: start.index + 1, last: endOf(stored).index, entries: entries.length, bytes: logBytes },
+    archives: archives.map((archive) => ({ commit: archive.record.commit, last: endOf(archive).index })),
   }
 }
 
-export function inspectionText({ owner, record, snapshot, log, ...rest }: Inspection): string {
-  const { group, promised, epoch, blank, certain, commit, storeId } = record
-  const generation = group && describeBallot(group.generation)
-  return table([
-    ['replica', ownerText(owner)],
-    ['group id', group === null ? 'none' : `${group.random}, generation ${generation}`],
-    ['voters', votersText(record.voters)],
-    ['store id', `${storeId}`],
-    ['promised', describeBallot(promised)],
-    ['epoch', `${describeBallot(epoch.ballot)}, of ${participantsText(epoch.participants)}`],
-    ['blank', blank ? 'yes' : 'no'],
-    ['certain', count(certain)],
-    ['commit', count(commit)],
-    [
-      'snapshot',
-      snapshot === null ? 'none' : `after entry ${count(snapshot.index)}, ${count(snapshot.bytes)} bytes`,
-    ],
-    ['log', logText(log)],
-    ...rest.archives.map((archive, i) => [
-      `archive ${i + 1}`,
-      `committed up to ${count(archive.commit)}, log up to ${count(archive.last)}`,
-    ]),
-    ['on disk', `${count(rest.diskBytes)} bytes`],
-    ...(rest.digest === null ? [] : [['sha256', rest.digest]]),
-  ])
+/** Measures the snapshot by reading all of it, which also uncovers any corruption. */
+async function inspectSnapshot({ snapshot }: Stored, signal: AbortSignal): Promise<Inspection['snapshot']> {
+  if (snapshot === null) return null
+
+  let bytes = 0
+  for await (const chunk of snapshot.chunks) {
+    signal.throwIfAborted()
+    bytes += chunk.length
+  }
+  return { index: snapshot.index, bytes }
 }
 
-export const backupText = ({ file, bytes, digest, index }: BackupSummary): string =>
-  `${file}: ${count(bytes)} bytes, with the state after entry ${count(index)}\nsha256 ${digest}`
+export function formatInspection(inspection: Inspection): string {
+  const { owner, record, snapshot, log, archives, diskBytes, digest } = inspection
+  const archiveRows = archives.map(({ commit, last }, index) => [
+    `archive ${index + 1}`,
+    `committed up to ${formatNumber(commit)}, log up to ${formatNumber(last)}`,
+  ])
+
+  const rows = [
+    ['replica', formatOwner(owner)],
+    ['group id', formatGroupId(record.group)],
+    ['voters', formatVoters(record.voters)],
+    ['store id', `${record.storeId}`],
+    ['promised', describeBallot(record.promised)],
+    ['epoch', `${describeBallot(record.epoch.ballot)}, of ${formatParticipants(record.epoch.participants)}`],
+    ['blank', record.blank ? 'yes' : 'no'],
+    ['certain', formatNumber(record.certain)],
+    ['commit', formatNumber(record.commit)],
+    ['snapshot', formatSnapshot(snapshot)],
+    ['log', formatLogRange(log)],
+    ...archiveRows,
+    ['on disk', `${formatNumber(diskBytes)} bytes`],
+  ]
+  if (digest !== null) rows.push(['sha256', digest])
+
+  return table(rows)
+}
+
+export function formatBackup({ file, bytes, digest, index }: BackupSummary): string {
+  return `${file}: ${formatNumber(bytes)} bytes, with the state after entry ${formatNumber(index)}\nsha256 ${digest}`
+}
 
 export interface RestoredStorage {
   readonly path: string
@@ -98,72 +111,87 @@ export interface RestoredStorage {
   readonly index: number
 }
 
-export function restoreText({ path, owner, voters, group, index }: RestoredStorage): string {
-  const { nodeids } = voters
-  const others = nodeids.filter((nodeid) => nodeid !== owner.nodeid)
-  const start =
-    others.length === 0
+export function formatRestore({ path, owner, voters, group, index }: RestoredStorage): string {
+  const otherVoters = voters.nodeids.filter((nodeid) => nodeid !== owner.nodeid)
+  const nextStep =
+    otherVoters.length === 0
       ? 'Start its replica.'
-      : `Start its replica, and one with an empty data directory on each other node (${others.join(', ')}). The group starts when all of them run.`
+      : `Start its replica, and one with an empty data directory on each other node (${otherVoters.join(', ')}). The group starts when all of them run.`
+
   return [
-    `${path}: storage ${ownerText(owner)}, with the state after entry ${count(index)}`,
+    `${path}: storage ${formatOwner(owner)}, with the state after entry ${formatNumber(index)}`,
     `new group id ${group?.random}`,
-    `voters ${votersText(voters)}`,
+    `voters ${formatVoters(voters)}`,
     `The group keeps this policy. Each node needs it, too: QUORATE_POLICY=${voters.policy}`,
-    `${start} Never start a replica of the old group again.`,
+    `${nextStep} Never start a replica of the old group again.`,
     `Warning: tokens and certificates that were revoked after this backup are valid again. Check "${cliName()} token ls".`,
   ].join('\n')
 }
 
-export function replayText(
-  { index, state, digest, timeMs, versions }: StateAt,
-  record: StorageRecord,
-  json: boolean,
-): string {
-  if (json) return JSON.stringify({ index, digest, timeMs, versions, state: asJson(state) })
-  const head = [
-    `index ${index}`,
-    `digest ${digest}`,
-    `time ${timeText(timeMs, record)}`,
-    `version ${versions.machine}`,
-  ]
-  return `${head.join(', ')}\n${asText(state)}`
+export function formatReplayJson({ index, state, digest, timeMs, versions }: StateAt): string {
+  return JSON.stringify({ index, digest, timeMs, versions, state: asJson(state) })
 }
 
-export function checkText({ replayed, from, to }: UpgradeCheck): string {
+export function formatReplay(
+  { index, state, digest, timeMs, versions }: StateAt,
+  record: StorageRecord,
+): string {
+  const time = formatClusterTime(timeMs, record)
+  return `index ${index}, digest ${digest}, time ${time}, version ${versions.machine}\n${asText(state)}`
+}
+
+export function formatUpgradeCheck({ replayed, from, to }: UpgradeCheck): string {
   const migration =
     from === to ? `needs no migration of version ${to}` : `migrates it from version ${from} to ${to}`
   const replay =
     replayed === 0
       ? 'The data has no log, so no reducer has run. To test the reducers, check a "backup --storage" of a stopped node'
-      : `Entries that it has replayed: ${count(replayed)}`
+      : `Entries that it has replayed: ${formatNumber(replayed)}`
+
   return `This build opens the data, and ${migration}.\n${replay}.`
 }
 
-/**
- * Converts cluster time to the date and time of the replica's own clock. Returns `-` before the first entry.
- */
-export const timeText = (timeMs: number, { wallAheadMs }: StorageRecord): string =>
-  timeMs === 0 ? '-' : new Date(timeMs + (wallAheadMs ?? 0)).toISOString()
+/** Formats a cluster time as a date on the replica's own clock, or as `-` before the first entry. */
+export function formatClusterTime(timeMs: number, { wallAheadMs }: StorageRecord): string {
+  if (timeMs === 0) return '-'
+  return new Date(timeMs + (wallAheadMs ?? 0)).toISOString()
+}
 
-const ownerText = ({ group, nodeid, machine }: StorageOwner): string =>
-  `of group '${group}' on node ${nodeid}, machine '${machine}'`
-
-const votersText = ({ nodeids, policy, next }: StorageRecord['voters']): string =>
-  `${nodeids.join(', ')} by ${policy}${next === undefined ? '' : `, changing to ${next.join(', ')}`}`
-
-type Participants = StorageRecord['epoch']['participants']
-
-export function participantsText(participants: Participants): string {
+export function formatParticipants(participants: StorageRecord['epoch']['participants']): string {
   if (participants.length === 0) return 'nobody'
+
   return participants
-    .map(({ nodeid, pid, role }) => `${nodeid}:${pid}${role === 'voter' ? '' : ` (${role})`}`)
+    .map(({ nodeid, pid, role }) => (role === 'voter' ? `${nodeid}:${pid}` : `${nodeid}:${pid} (${role})`))
     .join(', ')
 }
 
-function logText({ first, last, entries, bytes }: Inspection['log']): string {
-  if (entries === 0) return `no entry after ${count(last)}`
-  return `${count(first)} to ${count(last)}: ${count(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${count(bytes)} bytes`
+function formatOwner({ group, nodeid, machine }: StorageOwner): string {
+  return `of group '${group}' on node ${nodeid}, machine '${machine}'`
 }
 
-const count = (value: number): string => value.toLocaleString('en-US')
+function formatGroupId(group: StorageRecord['group']): string {
+  if (group === null) return 'none'
+  return `${group.random}, generation ${describeBallot(group.generation)}`
+}
+
+function formatVoters({ nodeids, policy, next }: StorageRecord['voters']): string {
+  const current = `${nodeids.join(', ')} by ${policy}`
+  return next === undefined ? current : `${current}, changing to ${next.join(', ')}`
+}
+
+function formatSnapshot(snapshot: Inspection['snapshot']): string {
+  if (snapshot === null) return 'none'
+  return `after entry ${formatNumber(snapshot.index)}, ${formatNumber(snapshot.bytes)} bytes`
+}
+
+function formatLogRange({ first, last, entries, bytes }: Inspection['log']): string {
+  if (entries === 0) return `no entry after ${formatNumber(last)}`
+
+  const range = `${formatNumber(first)} to ${formatNumber(last)}`
+  const noun = entries === 1 ? 'entry' : 'entries'
+  return `${range}: ${formatNumber(entries)} ${noun}, ${formatNumber(bytes)} bytes`
+}
+
+function formatNumber(value: number): string {
+  return value.toLocaleString('en-US')
+}

@@ -1,4 +1,5 @@
-// The source that a command reads: the storage of a replica, one of its archives, or a backup.
+// Gives the storage commands one interface to everything they can read: a backup, a replica's data directory,
+// or an archive, which is an earlier state that the replica set aside in that directory.
 
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -9,75 +10,100 @@ import { openBackup } from '@quorate/storage/internal'
 
 export interface Source {
   readonly stored: Stored
-  /** Size of all files of the storage, or of the backup. */
+
+  /** Total size of the data directory or the backup. */
   readonly diskBytes: number
+
   /** Reads the archives. A backup has none. */
   archives(): Promise<readonly Stored[]>
+
   /** SHA-256 of a backup; `null` for a data directory. */
   readonly digest: string | null
+
   close(): Promise<void>
 }
 
+/** An open backup or data directory. `stored` is `null` if no replica has written to the directory yet. */
+type Container = Omit<Source, 'stored'> & { readonly stored: Stored | null }
+
+const stdinPath = '-'
+
 /**
- * Opens a data directory or a backup.
+ * Opens a data directory or a backup. The caller must close the result.
  *
- * @param archive number of the archive to read, 1 for the oldest; `undefined` for the current contents
- * @throws {QuorateError} as `readStorage` and `openBackup`; `BadOption`: there is no such archive
+ * @param location a path, or `-` to read a backup from stdin
+ * @param archive the archive to read, counting from 1 for the oldest, or `undefined` for the current contents
+ * @throws {QuorateError} `BadOption` if the path is unreadable or lacks the requested contents, or any error
+ * from `readStorage` or `openBackup`
  */
-export async function openSource(given: string, archive?: number, work: LongWork = {}): Promise<Source> {
-  const path = given === '-' ? given : resolve(given)
-  const source = await (isFile(path) ? fromBackup(path, work) : fromDirectory(path))
+export async function openSource(location: string, archive?: number, work: LongWork = {}): Promise<Source> {
+  const path = location === stdinPath ? location : resolve(location)
+  const container = isBackup(path) ? await openBackupFile(path, work) : await openDataDirectory(path)
+
   try {
-    return { ...source, stored: await chosen(path, source, archive) }
+    const stored = await selectContents(path, container, archive)
+    return { ...container, stored }
   } catch (error) {
-    await source.close()
+    await container.close()
     throw error
   }
 }
 
-function isFile(path: string): boolean {
+/** Anything that exists and is not a directory counts as a backup, including a pipe. */
+function isBackup(path: string): boolean {
+  if (path === stdinPath) return true
+
   try {
-    return path === '-' || statSync(path, { bigint: true, throwIfNoEntry: false })?.isDirectory() === false
+    // `bigint` works around a bug in Node.js 20 (see `openStdout`).
+    const stats = statSync(path, { bigint: true, throwIfNoEntry: false })
+    return stats !== undefined && !stats.isDirectory()
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    const todo =
+    const advice =
       code === 'EACCES' ? `Read it as its owner, not as user ${process.getuid?.()}` : 'Correct the cause'
-    return bad(`${path} cannot be read (${message}). ${todo}`)
+    throw badOptionError(`${path} cannot be read (${message}). ${advice}`)
   }
 }
 
-type Found = Omit<Source, 'stored'> & { readonly stored: Stored | null }
-
-async function fromBackup(path: string, work: LongWork): Promise<Found> {
-  return { ...(await openBackup(path, work)), archives: async () => [] }
+async function openBackupFile(path: string, work: LongWork): Promise<Container> {
+  const backup = await openBackup(path, work)
+  return { ...backup, archives: async () => [] }
 }
 
-async function fromDirectory(path: string): Promise<Found> {
+async function openDataDirectory(path: string): Promise<Container> {
   const reader = await readStorage(path)
-  const stored = await reader.load()
-  const { diskBytes } = reader
-  return { stored, diskBytes, digest: null, archives: () => reader.archives(), close: () => reader.close() }
+
+  return {
+    stored: await reader.load(),
+    diskBytes: reader.diskBytes,
+    digest: null,
+    archives: () => reader.archives(),
+    close: () => reader.close(),
+  }
 }
 
-async function chosen(
+async function selectContents(
   path: string,
-  { stored, archives }: Found,
+  container: Container,
   archive: number | undefined,
 ): Promise<Stored> {
   if (archive === undefined) {
-    return stored ?? bad(`${path} is a data directory to which no replica has written yet`)
+    if (container.stored !== null) return container.stored
+    throw badOptionError(`${path} is a data directory to which no replica has written yet`)
   }
-  const all = await archives()
-  return (
-    all[archive - 1] ??
-    bad(
-      all.length === 0
-        ? `${path} contains no archive`
-        : `${path} has no archive ${archive}. The highest archive number is ${all.length}`,
+
+  const archives = await container.archives()
+  if (archives.length === 0) throw badOptionError(`${path} contains no archive`)
+
+  const selected = archives[archive - 1]
+  if (selected === undefined) {
+    throw badOptionError(
+      `${path} has no archive ${archive}. The highest archive number is ${archives.length}`,
     )
-  )
+  }
+  return selected
 }
 
-function bad(message: string): never {
-  throw new QuorateError('BadOption', message)
+function badOptionError(message: string): QuorateError {
+  return new QuorateError('BadOption', message)
 }
