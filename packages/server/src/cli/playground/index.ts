@@ -1,5 +1,5 @@
-// Exports of `@quorate/server/internal/playground`: the parts of `--dev`, for a playground with a tour or
-// another stage.
+// Entry point of `@quorate/server/internal/playground`. It exposes the building blocks of `--dev` for custom
+// playgrounds, which may add a guided tour or run their nodes elsewhere.
 
 export { openLog } from '../log.ts'
 export { actions, nodeids, Playground, type TourStep } from './playground.ts'

@@ -1,88 +1,122 @@
-// Describes a machine's code as data, so that `--dev` can say what a save has changed.
+// An outline is a JSON summary of a state machine: the shape of its state and a digest of each function.
+// `--dev` compares the outlines of consecutive runs to tell the developer what an edit changed, and to decide
+// whether the saved data is still usable.
 
 import { createHash } from 'node:crypto'
 import type { CombinedMachine, Machine } from '@quorate/core'
 
-/** One version of a machine. Its keys are phrases such as `reducer 'buy'`. */
+/** The outline of one machine version. Both maps are keyed by readable labels such as `reducer 'buy'`. */
 export interface Outline {
-  /**
-   * The type of each top-level field in the initial state, such as `a number`. Saved data fits only the same
-   * type.
-   */
+  /** The type of the initial state and of each of its top-level fields, such as `a number`. */
   readonly types: Readonly<Record<string, string>>
-  /** A digest of each function's source. It does not cover the functions that one calls. */
+
+  /**
+   * A digest of each function's source and each setting's default. Helpers that they call are not covered.
+   */
   readonly code: Readonly<Record<string, string>>
 }
 
-/** Returns the outlines of a machine and of its previous versions, by version. */
+/** A function in a machine's definition, or a setting's default. */
+interface Definition {
+  readonly label: string
+  readonly value: unknown
+}
+
+const digestLength = 12
+
+/** The type of a field that starts out without a value. It is compatible with every other type. */
+const unknownType = 'nothing'
+
+/** Returns the outlines of a machine and all its previous versions, keyed by version. */
 export function outlineVersions(machine: Machine | undefined): Record<number, Outline> {
   if (machine === undefined) return {}
+
+  const outline = outlineMachine(machine)
+  return { ...outlineVersions(machine.previous), [machine.version]: outline }
+}
+
+function outlineMachine(machine: Machine): Outline {
+  // Treat an ordinary machine as a combined machine with a single, unnamed part.
   const { parts = { '': machine } } = machine as Partial<CombinedMachine>
   const types: Record<string, string> = {}
   const code: Record<string, string> = {}
+
   for (const [name, part] of Object.entries(parts)) {
-    const where = name && ` of ${name}`
+    const partSuffix = name === '' ? '' : ` of ${name}`
+    const versionSuffix = name === '' ? '' : ` of version ${part.version}`
+
     const state = part.functions.initial()
-    types[`the state${where}`] = `${describeType(state)}${name && ` of version ${part.version}`}`
-    if (describeType(state) === 'an Object') {
+    const stateType = describeType(state)
+    types[`the state${partSuffix}`] = `${stateType}${versionSuffix}`
+
+    if (stateType === 'an Object') {
       for (const [field, value] of Object.entries(state as object)) {
-        types[`field '${field}'${where}`] = describeType(value)
+        types[`field '${field}'${partSuffix}`] = describeType(value)
       }
     }
-    for (const [label, run] of listFunctions(part)) {
-      code[`${label}${where}`] = createHash('sha256').update(`${run}`).digest('base64url').slice(0, 12)
+
+    for (const { label, value } of listDefinitions(part)) {
+      code[`${label}${partSuffix}`] = digestSource(value)
     }
   }
-  return { ...outlineVersions(machine.previous), [machine.version]: { types, code } }
+
+  return { types, code }
 }
 
-type Functions = Readonly<Record<string, unknown>>
-
-function* listFunctions(machine: Machine): Iterable<[label: string, run: unknown]> {
+function* listDefinitions(machine: Machine): Iterable<Definition> {
   const { initial, onMembership, onSettings, reducers, timers, effects } = Reflect.get(machine, 'definition')
-  for (const [label, run] of Object.entries({
-    initial,
-    onMembership,
-    onSettings,
-    migrate: machine.functions.migrate,
-  })) {
-    if (run !== undefined) yield [label, run]
+
+  const hooks = { initial, onMembership, onSettings, migrate: machine.functions.migrate }
+  for (const [label, value] of Object.entries(hooks)) {
+    if (value !== undefined) yield { label, value }
   }
-  for (const [name, value] of Object.entries(machine.settings?.defaults ?? {})) {
-    yield [`setting '${name}'`, value]
-  }
-  for (const [name, run] of Object.entries(reducers as Functions)) yield [`reducer '${name}'`, run]
-  for (const [name, run] of Object.entries(timers as Functions)) yield [`timer '${name}'`, run]
-  for (const [name, effect] of Object.entries(effects as Functions)) {
-    yield [`effect '${name}'`, Object(effect).done]
+
+  yield* labelEntries('setting', machine.settings?.defaults ?? {})
+  yield* labelEntries('reducer', reducers)
+  yield* labelEntries('timer', timers)
+
+  // Only an effect's `done` handler changes the state.
+  for (const { label, value: effect } of labelEntries('effect', effects)) {
+    yield { label, value: Object(effect).done }
   }
 }
 
-/** A field that starts without a value can have any type later. */
-const anyType = 'nothing'
+function labelEntries(kind: string, valuesByName: object): Definition[] {
+  return Object.entries(valuesByName).map(([name, value]) => ({ label: `${kind} '${name}'`, value }))
+}
+
+function digestSource(value: unknown): string {
+  return createHash('sha256').update(`${value}`).digest('base64url').slice(0, digestLength)
+}
 
 function describeType(value: unknown): string {
-  if (value === null || value === undefined) return anyType
+  if (value === null || value === undefined) return unknownType
+
   const name = typeof value === 'object' ? (value.constructor?.name ?? 'Object') : typeof value
-  return `${/^[AO]/.test(name) ? 'an' : 'a'} ${name}`
+  const article = /^[AO]/.test(name) ? 'an' : 'a'
+  return `${article} ${name}`
 }
 
-/** Returns why data of the earlier outline does not fit; `undefined` if it does. */
-export function findMisfit(earlier: Outline, { types }: Outline): string | undefined {
-  for (const [field, before] of Object.entries(earlier.types)) {
-    const now = types[field] ?? anyType
-    if (now !== before && now !== anyType && before !== anyType) {
-      return `${field} was ${before}, and is now ${now}`
-    }
+/** Describes the first type change that makes the old machine's data unusable, if there is one. */
+export function findTypeConflict(oldOutline: Outline, newOutline: Outline): string | undefined {
+  for (const [label, oldType] of Object.entries(oldOutline.types)) {
+    const newType = newOutline.types[label] ?? unknownType
+    const isCompatible = newType === oldType || newType === unknownType || oldType === unknownType
+    if (!isCompatible) return `${label} was ${oldType}, and is now ${newType}`
   }
+
   return undefined
 }
 
-/** Returns phrases such as `adds reducer 'refund'`. */
-export function listEdits(earlier: Outline, outline: Outline): string[] {
-  const before = { ...earlier.types, ...earlier.code }
-  const now = { ...outline.types, ...outline.code }
-  return Object.keys({ ...before, ...now })
-    .filter((label) => before[label] !== now[label])
-    .map((label) => `${label in before ? (label in now ? 'changes' : 'removes') : 'adds'} ${label}`)
+/** Lists the differences between two outlines as phrases such as `adds reducer 'refund'`. */
+export function listEdits(oldOutline: Outline, newOutline: Outline): string[] {
+  const before = { ...oldOutline.types, ...oldOutline.code }
+  const after = { ...newOutline.types, ...newOutline.code }
+  const editedLabels = Object.keys({ ...before, ...after }).filter((label) => before[label] !== after[label])
+
+  return editedLabels.map((label) => {
+    if (!(label in before)) return `adds ${label}`
+    if (!(label in after)) return `removes ${label}`
+    return `changes ${label}`
+  })
 }

@@ -1,4 +1,8 @@
-// A group to play with: causes faults on a stage, and follows what the replicas do.
+// The playground lets a developer inject faults into a three-node group and watch the replicas react.
+//
+// The nodes run on a stage (see stage.ts), which carries out the faults. The playground applies one action at
+// a time, tracks which nodes are down or isolated, and combines the nodes' reports into the state that the
+// web page shows. It can also run a tour, a scripted series of such actions.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PlaygroundNode, PlaygroundReport, PlaygroundState } from '@quorate/page'
@@ -14,194 +18,280 @@ export type Action = (typeof actions)[number]
 /** A step of a guided tour. */
 export interface TourStep {
   readonly title: string
-  /** Acts, and waits for the effect. Returns a short report on what has happened. */
+
+  /** Performs the step and waits for it to take effect. Returns a short description of the outcome. */
   run(playground: Playground): Promise<string>
 }
 
-/** Interval at which the nodes are asked for their reports, in milliseconds. */
-const pollMs = 80
+interface ReadOptions {
+  /** Keeps the nodes in slow motion for as long as their state is being polled. */
+  readonly isSlow?: boolean
+}
 
-/** Timeout of `until`. */
-const timeoutMs = 120_000
+const pollIntervalMs = 80
+const waitTimeoutMs = 120_000
 
 export class Playground {
   readonly stage: Stage
-  /** Fires when the playground stops. */
-  readonly signal: AbortSignal
-  readonly #steps: readonly TourStep[]
-  readonly #processes = new Map<number, PlaygroundNode['process']>()
-  readonly #isolated = new Set<number>()
-  #outcomes: string[] = []
-  #agreement: PlaygroundState['agreement'] = null
-  #hasDiverged = false
-  #lastAction: Promise<unknown> = Promise.resolve()
-  #isTouring = false
 
-  /** @param signal cancels all waits */
+  /** Fires when the playground stops, which cancels all waits. */
+  readonly signal: AbortSignal
+
+  readonly #tour: Tour
+  readonly #processStates = new Map<number, PlaygroundNode['process']>()
+  readonly #isolatedNodes = new Set<number>()
+
+  /** Resolves when all queued actions have finished. Never rejects. */
+  #actionQueue: Promise<void> = Promise.resolve()
+
+  /** The last index at which all nodes had the same digest, or `null` while a node is away or differs. */
+  #agreement: PlaygroundState['agreement'] = null
+
+  #hasDiverged = false
+
   constructor(stage: Stage, steps: readonly TourStep[], signal: AbortSignal) {
     this.stage = stage
-    this.#steps = steps
+    this.#tour = new Tour(steps)
     this.signal = signal
   }
 
-  /** Yields the state again and again. @param isSlow true keeps the nodes in slow motion meanwhile */
-  async *follow(isSlow = false): AsyncGenerator<PlaygroundState> {
-    for (; !this.signal.aborted; await sleep(pollMs)) yield await this.#read(isSlow)
+  /** Polls the nodes and yields their state, changed or not, until the playground stops. */
+  async *follow(options: ReadOptions = {}): AsyncGenerator<PlaygroundState> {
+    while (!this.signal.aborted) {
+      yield await this.#refreshState(options)
+      await sleep(pollIntervalMs)
+    }
   }
 
   /**
-   * Waits until `select` returns a truthy value, and returns that.
+   * Waits until `select` returns a truthy value, and returns that value.
    *
-   * @param select gets the reports of the nodes 1, 2 and 3
-   * @throws {Error} it takes two minutes. The message contains `what`
+   * @param description the awaited condition, for the error message
+   * @param select receives the reports of nodes 1, 2 and 3, and the whole state
+   * @throws {Error} if the condition is not met within two minutes
    */
   async until<T>(
-    what: string,
+    description: string,
     select: (reports: (PlaygroundReport | null)[], state: PlaygroundState) => T,
   ): Promise<NonNullable<Exclude<T, false>>> {
-    const endMs = performance.now() + timeoutMs
+    const deadlineMs = performance.now() + waitTimeoutMs
+
     for await (const state of this.follow()) {
-      const found = select(
-        state.nodes.map(({ report }) => report),
-        state,
-      )
-      if (found) return found as NonNullable<Exclude<T, false>>
-      if (performance.now() > endMs) throw new Error(`Waited ${timeoutMs / 1000} s in vain until ${what}`)
+      const reports = state.nodes.map(({ report }) => report)
+      const result = select(reports, state)
+      if (result) return result as NonNullable<Exclude<T, false>>
+
+      if (performance.now() > deadlineMs) {
+        throw new Error(`Waited ${waitTimeoutMs / 1000} s in vain until ${description}`)
+      }
     }
+
     throw this.signal.reason
   }
 
   /**
-   * Causes a fault or repairs it, after all earlier actions. Does nothing if the node is in that state
-   * already.
+   * Injects or repairs a fault once all earlier actions have finished. Has no effect if the node is already
+   * in the requested state.
    *
-   * @throws {RequestError} `last-copies`: the group could not recover from this wipe
+   * @throws {RequestError} `last-copies` if the group could not recover from a wipe
    */
   act(action: Action, node: number): Promise<void> {
-    const done = this.#lastAction.then(() => this.#act(action, node))
-    this.#lastAction = done.catch(() => 'the caller gets the error')
-    return done
+    const result = this.#actionQueue.then(() => this.#perform(action, node))
+
+    // A failure goes to the caller, and must not block later actions.
+    this.#actionQueue = result.catch(() => {})
+    return result
   }
 
-  /** Restarts and reconnects all nodes, and waits until they have the same state. Returns its index. */
+  /**
+   * Reconnects and restarts all nodes, and waits until they agree on a state. Returns that state's log index.
+   */
   async recover(): Promise<number> {
-    for (const action of ['reconnect', 'restart'] as const) {
-      for (const node of nodeids) await this.act(action, node)
-    }
+    for (const node of nodeids) await this.act('reconnect', node)
+    for (const node of nodeids) await this.act('restart', node)
+
     return this.until('all nodes have the same state', (_, { agreement }) => agreement?.index)
   }
 
-  /** @throws {RequestError} `node-down` */
+  /**
+   * Writes a key to a node's CMAP, Corosync's configuration map.
+   *
+   * @throws {RequestError} `node-down` if the node is not running
+   */
   async setKey(node: number, key: string, value: number): Promise<void> {
-    if (this.#processOf(node) !== 'running') {
+    if (this.#processStateOf(node) !== 'running') {
       throw new RequestError(409, 'node-down', `Node ${node} is down, and so is its CMAP. Restart it first`)
     }
+
     await this.stage.setKey(node, key, value)
   }
 
   /**
-   * Runs the next step of the tour, or its first after the last. Returns the outcome.
+   * Runs the next step of the tour and returns its outcome. After the last step, the tour starts over.
    *
-   * @throws {RequestError} `no-step`: a step is still running, or there is no tour
+   * @throws {RequestError} `no-step` if a step is still running, or there is no tour
    */
-  async runStep(): Promise<string> {
-    if (this.#outcomes.length === this.#steps.length) this.#outcomes = []
-    const step = this.#steps[this.#outcomes.length]
-    if (step === undefined || this.#isTouring) {
-      throw new RequestError(409, 'no-step', step ? 'A step is still running' : 'This service has no tour')
-    }
-    this.#isTouring = true
-    try {
-      const outcome = await step.run(this)
-      this.#outcomes.push(outcome)
-      return outcome
-    } finally {
-      this.#isTouring = false
-    }
+  runStep(): Promise<string> {
+    return this.#tour.runNextStep(this)
   }
 
-  /** Waits for the current action, and then stops all nodes. */
+  /** Waits for the queued actions, and then stops all nodes. */
   async close(): Promise<void> {
-    await this.#lastAction
+    await this.#actionQueue
     await this.stage.close()
   }
 
-  async #act(action: Action, node: number): Promise<void> {
+  async #perform(action: Action, node: number): Promise<void> {
     this.signal.throwIfAborted()
-    if (action === 'isolate' || action === 'reconnect') return this.#setIsolated(node, action === 'isolate')
-    if (action === 'restart') return this.#restart(node)
-    if (action === 'wipe') await this.#checkCopies(node)
-    const isRunning = this.#processOf(node) === 'running'
-    if (action === 'crash' && !isRunning) return
-    // Show the outcome immediately, because a node that is cut off needs seconds to close.
-    this.#processes.set(node, action === 'wipe' ? 'wiped' : 'crashed')
+
+    switch (action) {
+      case 'crash':
+        return this.#crash(node)
+      case 'wipe':
+        return this.#wipe(node)
+      case 'restart':
+        return this.#restart(node)
+      case 'isolate':
+        this.#isolatedNodes.add(node)
+        return this.#applyPartition()
+      case 'reconnect':
+        this.#isolatedNodes.delete(node)
+        return this.#applyPartition()
+    }
+  }
+
+  async #crash(node: number): Promise<void> {
+    if (this.#processStateOf(node) !== 'running') return
+
+    // Show the outcome immediately, because a node that is cut off takes seconds to close.
+    this.#processStates.set(node, 'crashed')
+    await this.stage.crash(node)
+  }
+
+  async #wipe(node: number): Promise<void> {
+    await this.#checkWipeIsSafe(node)
+
+    const wasRunning = this.#processStateOf(node) === 'running'
+    this.#processStates.set(node, 'wiped')
     try {
-      if (isRunning) await this.stage.crash(node)
-      if (action === 'wipe') await this.stage.wipe(node)
+      if (wasRunning) await this.stage.crash(node)
+      await this.stage.wipe(node)
     } catch (error) {
-      this.#processes.set(node, 'crashed')
+      this.#processStates.set(node, 'crashed')
       throw error
     }
   }
 
   async #restart(node: number): Promise<void> {
-    const before = this.#processOf(node)
-    if (before === 'running') return
-    this.#processes.set(node, 'starting')
+    const previousState = this.#processStateOf(node)
+    if (previousState === 'running') return
+
+    this.#processStates.set(node, 'starting')
     try {
       await this.stage.restart(node)
-      this.#processes.set(node, 'running')
+      this.#processStates.set(node, 'running')
     } catch (error) {
-      this.#processes.set(node, before)
+      this.#processStates.set(node, previousState)
       throw error
     }
   }
 
-  #setIsolated(node: number, isIsolated: boolean): Promise<void> {
-    if (isIsolated) this.#isolated.add(node)
-    else this.#isolated.delete(node)
-    const connected = nodeids.filter((each) => !this.#isolated.has(each))
-    const components = [connected, ...[...this.#isolated].map((each) => [each])]
-    return this.stage.partition(components.filter(({ length }) => length > 0))
+  /** Puts each isolated node into its own network component, and all other nodes into a shared one. */
+  #applyPartition(): Promise<void> {
+    const components = [...this.#isolatedNodes].map((node) => [node])
+    const connected = nodeids.filter((node) => !this.#isolatedNodes.has(node))
+    if (connected.length > 0) components.unshift(connected)
+
+    return this.stage.partition(components)
   }
 
-  /** After the loss of a second disk, only `force` could restart the group. */
-  async #checkCopies(wiped: number): Promise<void> {
-    const { nodes } = await this.#read(false)
-    const weak = nodes.find(
-      ({ node, report, isIsolated }) => node !== wiped && (isIsolated || !report?.isPrimary),
-    )
-    if (weak === undefined) return
-    const message = `Three nodes survive the loss of one disk, but only with the two others. Bring node ${weak.node} back first`
+  /**
+   * Requires both other nodes to be healthy, because only `force` can revive a group that has lost two disks.
+   */
+  async #checkWipeIsSafe(target: number): Promise<void> {
+    const { nodes } = await this.#refreshState()
+    const unhealthy = nodes.find((peer) => peer.node !== target && !isHealthy(peer))
+    if (unhealthy === undefined) return
+
+    const message = `Three nodes survive the loss of one disk, but only with the two others. Bring node ${unhealthy.node} back first`
     throw new RequestError(409, 'last-copies', message)
   }
 
-  #processOf(node: number): PlaygroundNode['process'] {
-    return this.#processes.get(node) ?? 'running'
+  #processStateOf(node: number): PlaygroundNode['process'] {
+    return this.#processStates.get(node) ?? 'running'
   }
 
-  async #read(isSlow: boolean): Promise<PlaygroundState> {
+  async #refreshState({ isSlow = false }: ReadOptions = {}): Promise<PlaygroundState> {
     const reports = await Promise.all(nodeids.map((node) => this.stage.report(node, isSlow)))
-    const nodes = nodeids.map((node, place) => {
-      const process = this.#processOf(node)
-      const report = (process === 'running' || process === 'starting') && reports[place]
-      return { node, process, isIsolated: this.#isolated.has(node), report: report || null }
-    })
-    this.#compareDigests(nodes)
-    const tour = this.#steps.map(({ title }, place) => ({ title, outcome: this.#outcomes[place] ?? null }))
-    return { stage: this.stage.kind, nodes, agreement: this.#agreement, hasDiverged: this.#hasDiverged, tour }
+    const nodes = nodeids.map((node, index) => this.#describeNode(node, reports[index] ?? null))
+    this.#updateAgreement(nodes)
+
+    return {
+      stage: this.stage.kind,
+      nodes,
+      agreement: this.#agreement,
+      hasDiverged: this.#hasDiverged,
+      tour: this.#tour.describe(),
+    }
   }
 
-  /** Nodes apply an entry at slightly different times. Between these, the last agreement stays. */
-  #compareDigests(nodes: readonly PlaygroundNode[]): void {
-    const [first, ...others] = nodes.map(({ report, isIsolated }) =>
-      report?.isPrimary && !isIsolated ? report : null,
-    )
-    if (!first || others.includes(null)) this.#agreement = null
-    else if (others.every((each) => each?.applied === first.applied)) {
-      const isEqual = others.every((each) => each?.digest === first.digest)
-      this.#hasDiverged = !isEqual
-      this.#agreement = isEqual ? { index: first.applied, digest: first.digest } : null
+  #describeNode(node: number, report: PlaygroundReport | null): PlaygroundNode {
+    const process = this.#processStateOf(node)
+    const isAlive = process === 'running' || process === 'starting'
+    return { node, process, isIsolated: this.#isolatedNodes.has(node), report: isAlive ? report : null }
+  }
+
+  #updateAgreement(nodes: readonly PlaygroundNode[]): void {
+    const reference = nodes[0]?.report
+    if (!reference || !nodes.every(isHealthy)) {
+      this.#agreement = null
+      return
+    }
+
+    // Nodes apply an entry at slightly different times. Keep the last result until they are level again.
+    const { applied, digest } = reference
+    if (nodes.some(({ report }) => report?.applied !== applied)) return
+
+    this.#hasDiverged = nodes.some(({ report }) => report?.digest !== digest)
+    this.#agreement = this.#hasDiverged ? null : { index: applied, digest }
+  }
+}
+
+function isHealthy({ report, isIsolated }: PlaygroundNode): boolean {
+  return !isIsolated && report?.isPrimary === true
+}
+
+/** Tracks the progress through a tour. A step that fails remains the next step. */
+class Tour {
+  readonly #steps: readonly TourStep[]
+
+  /** The outcomes of the completed steps. Its length is therefore the index of the next step. */
+  #outcomes: string[] = []
+
+  #isStepRunning = false
+
+  constructor(steps: readonly TourStep[]) {
+    this.#steps = steps
+  }
+
+  describe(): PlaygroundState['tour'] {
+    return this.#steps.map(({ title }, index) => ({ title, outcome: this.#outcomes[index] ?? null }))
+  }
+
+  async runNextStep(playground: Playground): Promise<string> {
+    if (this.#outcomes.length === this.#steps.length) this.#outcomes = []
+
+    const step = this.#steps[this.#outcomes.length]
+    if (step === undefined) throw new RequestError(409, 'no-step', 'This service has no tour')
+    if (this.#isStepRunning) throw new RequestError(409, 'no-step', 'A step is still running')
+
+    this.#isStepRunning = true
+    try {
+      const outcome = await step.run(playground)
+      this.#outcomes.push(outcome)
+      return outcome
+    } finally {
+      this.#isStepRunning = false
     }
   }
 }

@@ -1,123 +1,170 @@
-// The playground's part within a node. It reports the replica's log and events, and slows down its disk and
-// its transfers, which are otherwise too fast to watch.
+// A probe is the playground's agent inside a node. It reports the replica's log and events to the web page.
+// It also provides slow motion, which delays disk writes and state transfers that would otherwise be too fast
+// to watch.
 
 import type { InspectedEntry, Machine, Storage, Transport } from '@quorate/core'
 import { asJson } from '@quorate/core/internal/tools'
 import type { PlaygroundEntry, PlaygroundReport } from '@quorate/page'
 import type { NodeOptions, OpenNode } from '../../node/node.ts'
 
-/** The page lists ten entries, and skips the housekeeping between them. */
+/** More than the ten entries that the page lists, because it skips the housekeeping entries between them. */
 const entriesMax = 50
+
 const inputLengthMax = 1_000
+const shownDigestLength = 8
 const eventsMax = 8
 const eventKinds = ['ring', 'round', 'transfer', 'settings']
 const hostNames = ['alpha', 'beta', 'gamma']
 
-const slow = {
+const slowMotion = {
   /** Slow motion stops this long after the last report that asked for it. */
   leaseMs: 1_000,
-  diskMs: 500,
-  directMs: 250,
-  /** The rest of a larger transfer runs at full speed. */
+  diskDelayMs: 500,
+  /** Delay on the direct channel between nodes, which carries state transfers. */
+  networkDelayMs: 250,
+  /** Beyond this size, a transfer continues at full speed. */
   transferBytesMax: 64 * 1024,
 }
 
 export class Probe {
   #slowUntilMs = 0
-  /** Bytes of the current or next transfer at the last report. Infinite while the replica is up to date. */
-  #transferBytes = 0
 
-  /** Returns the options with which to open the node. */
+  /** True if, at the last report, the replica was waiting for a state transfer or was in its early part. */
+  #isEarlyInTransfer = true
+
+  /** Returns the node options that attach this probe to a node's transport and storage. */
   options(nodeid: number, transport: Transport, storage: Storage) {
-    const afterDisk = createDelay()
-    const afterNetwork = createDelay()
-    let written = Promise.resolve()
-    const slowStorage: Storage = {
-      load: () => storage.load(),
-      write: (write, done) =>
-        storage.write(write, (error) => {
-          written = afterDisk(this.#delayMs(write.append?.length ? slow.diskMs : 0), () => done(error))
-        }),
-      close: () => storage.close().then(() => written),
-    }
-    const join: Transport['join'] = (group, listener, direct) =>
-      transport.join(group, listener, (event) => {
-        const delayMs = this.#delayMs(this.#transferBytes < slow.transferBytesMax ? slow.directMs : 0)
-        void afterNetwork(delayMs, () => direct?.(event))
-      })
     return {
       name: hostNames[nodeid - 1],
-      storage: slowStorage,
-      transport: { ...transport, join },
-      // Even a small state then arrives in several chunks, and a slow donor does not count as stalled.
-      bounds: { limits: { chunkBytesMax: 1024 }, timeouts: { stallMs: 8 * slow.directMs } },
+      storage: this.#wrapStorage(storage),
+      transport: this.#wrapTransport(transport),
+      bounds: {
+        // Make even a small state arrive in several chunks.
+        limits: { chunkBytesMax: 1024 },
+        // A delayed transfer must not count as stalled.
+        timeouts: { stallMs: 8 * slowMotion.networkDelayMs },
+      },
     } satisfies Partial<NodeOptions>
   }
 
-  /** @param isSlow true starts or continues slow motion */
-  report({ replica, service, timeline }: OpenNode<Machine>, isSlow: boolean): PlaygroundReport {
-    if (isSlow) this.#slowUntilMs = performance.now() + slow.leaseMs
-    const { primary, applied, catchingUp } = replica.status
-    this.#transferBytes = catchingUp?.bytes ?? (primary ? Number.POSITIVE_INFINITY : 0)
-    const { entries, digest } = replica.admin.inspect(entriesMax)
-    const settings = service.settings
-      .list()
-      .filter(({ scope, type, value }) => scope === 'group' && type === 'integer' && value !== null)
+  /**
+   * Reports the node's current state.
+   *
+   * @param isSlow whether to start or extend slow motion
+   */
+  report(node: OpenNode<Machine>, isSlow: boolean): PlaygroundReport {
+    if (isSlow) this.#slowUntilMs = performance.now() + slowMotion.leaseMs
+
+    const { primary, applied, catchingUp } = node.replica.status
+    this.#isEarlyInTransfer = catchingUp === null ? !primary : catchingUp.bytes < slowMotion.transferBytesMax
+
+    const { entries, digest } = node.replica.admin.inspect(entriesMax)
     return {
       isPrimary: primary,
       applied,
-      digest: digest.toString(16).padStart(14, '0').slice(-8),
+      digest: digest.toString(16).padStart(shownDigestLength, '0').slice(-shownDigestLength),
       entries: entries.map(describeEntry),
       transfer: catchingUp,
-      events: timeline
-        .since(0)
-        .filter(({ kind }) => eventKinds.includes(kind))
-        .slice(-eventsMax),
-      settings: Object.fromEntries(settings.map(({ key, value }) => [key, Number(value)])),
+      events: listRecentEvents(node),
+      settings: readIntegerSettings(node),
     }
   }
 
-  #delayMs(slowMs: number): number {
-    return performance.now() < this.#slowUntilMs ? slowMs : 0
+  /** In slow motion, delays the completion of writes that append to the log. */
+  #wrapStorage(storage: Storage): Storage {
+    const enqueue = createDelayQueue()
+    let lastCompletion = Promise.resolve()
+
+    return {
+      load: () => storage.load(),
+      write: (write, done) =>
+        storage.write(write, (error) => {
+          const delayMs = write.append?.length && this.#isSlow() ? slowMotion.diskDelayMs : 0
+          lastCompletion = enqueue(delayMs, () => done(error))
+        }),
+      close: () => storage.close().then(() => lastCompletion),
+    }
+  }
+
+  /** In slow motion, delays incoming events on the direct channel during the early part of a transfer. */
+  #wrapTransport(transport: Transport): Transport {
+    const enqueue = createDelayQueue()
+
+    return {
+      ...transport,
+      join: (group, listener, onDirectEvent) =>
+        transport.join(group, listener, (event) => {
+          const delayMs = this.#isEarlyInTransfer && this.#isSlow() ? slowMotion.networkDelayMs : 0
+          void enqueue(delayMs, () => onDirectEvent?.(event))
+        }),
+    }
+  }
+
+  #isSlow(): boolean {
+    return performance.now() < this.#slowUntilMs
   }
 }
 
-/** Returns a function that runs a task after a delay, but never before an earlier task. */
-function createDelay(): (delayMs: number, task: () => void) => Promise<void> {
-  let last = Promise.resolve()
+/** Returns a function that runs a task after a delay, but never ahead of an earlier task. */
+function createDelayQueue(): (delayMs: number, task: () => void) => Promise<void> {
+  let lastTask = Promise.resolve()
+
   return (delayMs, task) => {
-    const due = delayMs > 0 && new Promise((resolve) => setTimeout(resolve, delayMs))
-    last = Promise.all([last, due]).then(task)
-    return last
+    const delay = delayMs > 0 ? new Promise((resolve) => setTimeout(resolve, delayMs)) : null
+    lastTask = Promise.all([lastTask, delay]).then(task)
+    return lastTask
   }
 }
 
-/** Descriptions of those of the framework's own commands that a user causes. */
-const ownCommands: Readonly<Record<string, string>> = {
+function listRecentEvents({ timeline }: OpenNode<Machine>): PlaygroundReport['events'] {
+  const events = timeline.since(0).filter(({ kind }) => eventKinds.includes(kind))
+  return events.slice(-eventsMax)
+}
+
+function readIntegerSettings({ service }: OpenNode<Machine>): PlaygroundReport['settings'] {
+  const settings = service.settings
+    .list()
+    .filter(({ scope, type, value }) => scope === 'group' && type === 'integer' && value !== null)
+
+  return Object.fromEntries(settings.map(({ key, value }) => [key, Number(value)]))
+}
+
+/** Labels for the framework commands that result from a user's action. The others are housekeeping. */
+const frameworkCommandLabels: Readonly<Record<string, string>> = {
   $drain: 'a node drains or resumes',
   $settings: 'settings change',
 }
 
-/** Commands that the built-in services submit without a user's action. */
+/** Commands that the built-in services submit automatically. */
 const routineCommands = ['locks/keepAlive', 'store/keepAlive', 'jobs/announce', 'jobs/report']
 
-const isHousekeeping = (name: string): boolean =>
-  name.startsWith('$') ? !(name in ownCommands) : routineCommands.includes(name)
+function isFrameworkCommand(name: string): boolean {
+  return name.startsWith('$')
+}
 
-/** Describes an entry by its first command that is not housekeeping. */
+function isHousekeeping(name: string): boolean {
+  if (isFrameworkCommand(name)) return !(name in frameworkCommandLabels)
+  return routineCommands.includes(name)
+}
+
+/**
+ * Describes a log entry for the page. A batch is represented by its first command that is not housekeeping.
+ */
 export function describeEntry({ type, nodeids, commands, ...position }: InspectedEntry): PlaygroundEntry {
   const subject =
     type === 'view'
       ? { name: 'new epoch of nodes', input: nodeids }
       : commands.find(({ name }) => !isHousekeeping(name))
   const { name, input } = subject ?? { name: type }
-  // The inputs of the framework's own commands may contain secrets.
-  const isShown = !name.startsWith('$') && input !== undefined
+
+  // The input of a framework command may contain secrets.
+  const showsInput = !isFrameworkCommand(name) && input !== undefined
+
   return {
     ...position,
     isHousekeeping: subject === undefined,
-    name: name.replace(/\$\w+$/, (own) => ownCommands[own] ?? own),
-    input: isShown ? asJson(input, inputLengthMax) : null,
+    name: name.replace(/\$\w+$/, (command) => frameworkCommandLabels[command] ?? command),
+    input: showsInput ? asJson(input, inputLengthMax) : null,
     count: commands.length,
   }
 }

@@ -1,10 +1,11 @@
-// Runs a playground until Ctrl-C. It has a dedicated HTTP server, so that the page works while all nodes are
-// down, and so that no node has a route that causes faults.
+// Serves the playground's web page and the HTTP API behind it (see playground.ts). The playground has its own
+// server so that the page keeps working while all nodes are down, and so that no node ever exposes a route
+// that injects faults.
 
 import { timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
-import { loadPageFiles, type PageFiles } from '@quorate/page'
+import { loadPageFiles, type PageFiles, type PlaygroundState } from '@quorate/page'
 import Fastify from 'fastify'
 import { validatorCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import type { Logger } from 'pino'
@@ -22,131 +23,184 @@ export interface PlaygroundOptions {
   openStage(playgroundUrl: string): Promise<Stage>
 
   /**
-   * Port of the first node. The playground listens on 127.0.0.1, after the three nodes. 0 stands for any free
-   * port.
+   * Port of the first node. The playground listens on 127.0.0.1, on the port after those of the three nodes.
+   * 0 picks free ports.
    */
   readonly port: number
 
   readonly log: Logger
 
-  /** The token of nodes that keep their data. Default: a new one. */
+  /** The access token to reuse if the nodes keep their data. By default, a new token is generated. */
   readonly savedToken?: string | undefined
 
   /** Stops the playground. */
   readonly signal: AbortSignal
 
-  /** Returns shell commands to print. */
+  /** Returns example shell commands to print at startup. */
   readonly examples?: ((urls: readonly string[], token: string) => readonly string[]) | undefined
 
   readonly tour?: readonly TourStep[]
 
-  /** Uses the nodes until the signal fires. If it fails, the playground stops. */
+  /** Runs a workload against the nodes until the signal fires. If it fails, the playground stops. */
   load?(urls: readonly string[], token: string, signal: AbortSignal): Promise<void>
 }
 
-/** @throws {Error} a port is in use, or a node does not start. Nothing is left running then */
+/** The token travels in the query string because `EventSource` cannot set headers. */
+const querystring = z.object({ token: z.string().default(''), slow: z.stringbool().default(false) })
+
+const nodeParams = z.object({ node: z.coerce.number().pipe(z.literal(nodeids)) })
+const actionParams = nodeParams.extend({ action: z.enum(actions) })
+const cmapBody = z.object({ key: z.string().regex(/^quorate\.[\w.-]+$/), value: z.uint32() })
+
+/**
+ * Runs a playground until `options.signal` fires.
+ *
+ * @throws {Error} if a port is in use or a node fails to start. Nothing is left running in that case.
+ */
 export async function servePlayground(options: PlaygroundOptions): Promise<void> {
-  const { port, log, examples, tour = [], load, savedToken } = options
-  const failed = new AbortController()
-  const signal = AbortSignal.any([options.signal, failed.signal])
+  const { port, tour = [], load, savedToken } = options
+  const shutdown = new AbortController()
+  const signal = AbortSignal.any([options.signal, shutdown.signal])
   const token = savedToken ?? generateToken()
-  const app = Fastify({ forceCloseConnections: true }).withTypeProvider<ZodTypeProvider>()
+
+  // The nodes need the server's URL, so the server must listen before the playground exists. Requests are
+  // held back until it does.
   let playground: Playground | undefined
-  // Requests wait for the nodes. After an error status, the `EventSource` of an open page would never
-  // reconnect.
-  let markStarted = (): void => {}
-  const started = new Promise<void>((resolve) => {
-    markStarted = resolve
-  })
-  app.addHook('onRequest', () => started)
+  const app = Fastify({ forceCloseConnections: true }).withTypeProvider<ZodTypeProvider>()
+  const releaseRequests = holdRequests(app)
   addRoutes(app, token, () => playground as Playground)
+
   try {
     await app.ready()
-    const playgroundUrl = `http://127.0.0.1:${await listen(app.server, port && port + nodeids.length)}`
-    playground = new Playground(await options.openStage(playgroundUrl), tour, signal)
-    await playground.stage.addToken(token).catch((cause: RequestError) => {
-      if (cause.code !== 'credential-in-use') throw cause
-      throw new Error(
-        'The saved token was revoked. To get a new one, delete the file dev-token in the data directory',
-      )
-    })
-    markStarted()
-    const urls = listUrls(playground)
-    for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} listens on ${url}`)
-    const commands = examples?.(urls, token) ?? []
-    if (commands.length > 0) {
-      log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)
-    }
-    log.info(
-      `Open ${playgroundUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then ${savedToken ? 'keep' : 'lose'} their data`,
-    )
-    await Promise.all([load?.(urls, token, signal), signal.aborted || once(signal, 'abort')])
+    const boundPort = await listen(app.server, port === 0 ? 0 : port + nodeids.length)
+    const playgroundUrl = `http://127.0.0.1:${boundPort}`
+
+    const stage = await options.openStage(playgroundUrl)
+    playground = new Playground(stage, tour, signal)
+    await registerToken(stage, token)
+    releaseRequests()
+
+    const nodeUrls = listNodeUrls(playground)
+    logInstructions(playgroundUrl, nodeUrls, token, options)
+
+    const workload = load?.(nodeUrls, token, signal)
+    const stopped = signal.aborted ? Promise.resolve() : once(signal, 'abort')
+    await Promise.all([workload, stopped])
   } finally {
-    failed.abort()
+    shutdown.abort()
     app.server.close().closeAllConnections()
     await playground?.close()
   }
 }
 
-const listUrls = ({ stage }: Playground): string[] => nodeids.map((node) => stage.url(node))
+/**
+ * Makes requests wait until the returned function is called. Rejecting them instead would break a page that
+ * is already open, because an `EventSource` never reconnects after an error status.
+ */
+function holdRequests(app: Routes): () => void {
+  let release = (): void => {}
+  const released = new Promise<void>((resolve) => {
+    release = resolve
+  })
 
-function addRoutes(app: Routes, token: string, playground: () => Playground): void {
+  app.addHook('onRequest', () => released)
+  return release
+}
+
+function registerToken(stage: Stage, token: string): Promise<void> {
+  return stage.addToken(token).catch((error: RequestError) => {
+    if (error.code !== 'credential-in-use') throw error
+
+    throw new Error(
+      'The saved token was revoked. To get a new one, delete the file dev-token in the data directory',
+    )
+  })
+}
+
+function logInstructions(
+  playgroundUrl: string,
+  nodeUrls: readonly string[],
+  token: string,
+  { log, examples, savedToken }: PlaygroundOptions,
+): void {
+  for (const [index, url] of nodeUrls.entries()) log.info(`Node ${index + 1} listens on ${url}`)
+
+  const commands = examples?.(nodeUrls, token) ?? []
+  if (commands.length > 0) {
+    log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)
+  }
+
+  const consequence = savedToken ? 'keep their data' : 'lose their data'
+  log.info(
+    `Open ${playgroundUrl}/#token=${token} in a browser. Press Ctrl-C to stop these nodes, which then ${consequence}`,
+  )
+}
+
+function listNodeUrls({ stage }: Playground): string[] {
+  return nodeids.map((node) => stage.url(node))
+}
+
+function addRoutes(app: Routes, token: string, getPlayground: () => Playground): void {
   app.setValidatorCompiler(validatorCompiler)
   app.setErrorHandler((error: RequestError & { readonly statusCode?: number }, _, reply) => {
     const { status = error.statusCode ?? 500, code, message } = error
     return reply.code(status).send({ error: { code, message } })
   })
-  addPageRoutes(app, async () => nameNodes(await loadPageFiles(), listUrls(playground())))
 
-  // Neither other users of this host nor foreign pages know the token. `EventSource` cannot send it in a
-  // header.
-  const querystring = z.object({ token: z.string().default(''), slow: z.stringbool().default(false) })
-  const guarded = {
-    async preHandler({ query }: { readonly query: unknown }): Promise<void> {
-      const given = Buffer.from((query as { readonly token: string }).token)
-      const own = Buffer.from(token)
-      if (given.length !== own.length || !timingSafeEqual(given, own)) {
-        throw new RequestError(401, 'unauthorized', 'Open the address that the playground has printed')
-      }
-    },
-  }
-  const params = z.object({ node: z.coerce.number().pipe(z.literal(nodeids)) })
+  addPageRoutes(app, async () => injectNodeUrls(await loadPageFiles(), listNodeUrls(getPlayground())))
 
-  app.get('/playground/events', { schema: { querystring }, ...guarded }, ({ query }, reply) =>
-    reply
-      .type('text/event-stream')
-      .send(Readable.from(listChanges(playground(), query.slow), { objectMode: false })),
-  )
-  app.post('/playground/tour', { schema: { querystring }, ...guarded }, async () => ({
-    outcome: await playground().runStep(),
+  const preHandler = requireToken(token)
+
+  app.get('/playground/events', { schema: { querystring }, preHandler }, ({ query }, reply) => {
+    const events = toServerSentEvents(getPlayground().follow({ isSlow: query.slow }))
+    return reply.type('text/event-stream').send(Readable.from(events, { objectMode: false }))
+  })
+
+  app.post('/playground/tour', { schema: { querystring }, preHandler }, async () => ({
+    outcome: await getPlayground().runStep(),
   }))
+
   app.post(
     '/playground/nodes/:node/:action',
-    { schema: { querystring, params: params.extend({ action: z.enum(actions) }) }, ...guarded },
-    ({ params }) => playground().act(params.action, params.node),
+    { schema: { querystring, params: actionParams }, preHandler },
+    ({ params }) => getPlayground().act(params.action, params.node),
   )
-  const body = z.object({ key: z.string().regex(/^quorate\.[\w.-]+$/), value: z.uint32() })
+
   app.post(
     '/playground/nodes/:node/cmap',
-    { schema: { querystring, params, body }, ...guarded },
-    ({ params, body }) => playground().setKey(params.node, body.key, body.value),
+    { schema: { querystring, params: nodeParams, body: cmapBody }, preHandler },
+    ({ params, body }) => getPlayground().setKey(params.node, body.key, body.value),
   )
 }
 
-/** Yields a comment if nothing has changed, so that the stream notices a reader who has left. */
-async function* listChanges(playground: Playground, isSlow: boolean): AsyncGenerator<string> {
-  let last = ''
-  for await (const state of playground.follow(isSlow)) {
-    const json = JSON.stringify(state)
-    yield json === last ? ':\n' : `data: ${json}\n\n`
-    last = json
+/** Returns a hook that keeps out other local users and other websites, neither of which knows the token. */
+function requireToken(token: string): (request: { readonly query: unknown }) => Promise<void> {
+  const expected = Buffer.from(token)
+
+  return async ({ query }) => {
+    const actual = Buffer.from((query as z.output<typeof querystring>).token)
+    if (actual.length !== expected.length || !timingSafeEqual(actual, expected)) {
+      throw new RequestError(401, 'unauthorized', 'Open the address that the playground has printed')
+    }
   }
 }
 
-/** Tells the page that it belongs to a playground, and where the nodes are. */
-function nameNodes(files: PageFiles | null, urls: readonly string[]): PageFiles | null {
+async function* toServerSentEvents(states: AsyncIterable<PlaygroundState>): AsyncGenerator<string> {
+  let lastJson = ''
+
+  for await (const state of states) {
+    // If nothing has changed, send an empty comment so that the stream notices when its reader has left.
+    const json = JSON.stringify(state)
+    yield json === lastJson ? ':\n' : `data: ${json}\n\n`
+    lastJson = json
+  }
+}
+
+/** Adds a meta tag that tells the page that it belongs to a playground, and where to find the nodes. */
+function injectNodeUrls(files: PageFiles | null, urls: readonly string[]): PageFiles | null {
   const page = files?.get('index.html')
   if (!files || !page) return null
+
   const text = page.text.replace('<title>', `<meta name="playground" content="${urls.join(' ')}"><title>`)
   return new Map(files).set('index.html', { ...page, text })
 }
