@@ -1,4 +1,5 @@
-// The log of a node: text for people, or one JSON object per line.
+// Opens a node's log on stdout, either as human-readable text or as one JSON object per line. If stdout is
+// the systemd journal, each line also carries its syslog priority.
 
 import { type Logger, pino } from 'pino'
 import { createLog, openOutput } from '../overload/log-limits.ts'
@@ -7,42 +8,60 @@ import { isJournal } from './host/journal.ts'
 
 export type LogFormat = 'text' | 'json'
 
-/** @param format default: text in the journal and at a terminal, and otherwise JSON */
+/** Turns one of pino's JSON lines into the line to write. */
+type LineFormatter = (line: string) => string
+
+/** Maps pino's levels to the priorities of syslog(3). */
+const priorityByLevel: Readonly<Record<number, number>> = {
+  60: 2, // fatal: LOG_CRIT
+  50: 3, // error: LOG_ERR
+  40: 4, // warn: LOG_WARNING
+  30: 6, // info: LOG_INFO
+}
+const debugPriority = 7
+
+/**
+ * Fields that are left out of text in the journal. The journal records the time, process and host itself, and
+ * an event's message already repeats its details.
+ */
+const fieldsOmittedInJournal = ['time', 'pid', 'hostname', 'reqId', 'event']
+
+/** Opens the log. The format defaults to text for the journal or a terminal, and to JSON otherwise. */
 export async function openLog(format?: LogFormat): Promise<Logger> {
-  const hasPriorities = isJournal()
-  const isText = format === undefined ? hasPriorities || process.stdout.isTTY : format === 'text'
-  if (!hasPriorities && !isText) return createLog()
-  const formatLine = hasPriorities ? (line: string) => formatForJournal(line, isText) : await loadPretty()
+  if (isJournal()) return createFormattedLog((line) => formatForJournal(line, format ?? 'text'))
+
+  const isText = format === undefined ? process.stdout.isTTY : format === 'text'
+  if (!isText) return createLog()
+
+  return createFormattedLog(await loadTextFormatter())
+}
+
+function createFormattedLog(formatLine: LineFormatter): Logger {
   const output = openOutput()
   return pino({}, { write: (line) => void output.write(formatLine(line)) })
 }
 
-async function loadPretty(): Promise<(line: string) => string> {
+async function loadTextFormatter(): Promise<LineFormatter> {
   const { prettyFactory } = await import('pino-pretty')
-  const ignore = 'pid,hostname,reqId,audit,event'
-  const format = prettyFactory({ colorize: false, ignore, translateTime: 'SYS:HH:MM:ss' })
-  // Lines quote the names and messages of clients.
-  return (line) => formatFor(process.stdout, format(line))
+  const prettify = prettyFactory({
+    colorize: false,
+    ignore: 'pid,hostname,reqId,audit,event',
+    translateTime: 'SYS:HH:MM:ss',
+  })
+
+  // Log lines quote names and messages from clients, so they must be sanitized for a terminal.
+  return (line) => formatFor(process.stdout, prettify(line))
 }
 
-/** The priorities of syslog(3), by pino's levels. */
-const priorities: Readonly<Record<number, number>> = { 60: 2, 50: 3, 40: 4, 30: 6 }
+/** Formats a line with the priority prefix that sd-daemon(3) describes. */
+function formatForJournal(line: string, format: LogFormat): string {
+  const { level, msg = '', ...fields } = JSON.parse(line)
+  const priority = priorityByLevel[level] ?? debugPriority
+  if (format === 'json') return `<${priority}>${line.trimEnd()}\n`
 
-/**
- * Prefixes a line with its priority, as in sd-daemon(3). Text is always one line, so that no client can forge
- * another. It omits what the journal records itself, and the facts that the message of an event repeats.
- */
-function formatForJournal(line: string, isText: boolean): string {
-  const {
-    level,
-    msg = '',
-    time: _,
-    pid: _pid,
-    hostname: _host,
-    reqId: _id,
-    event: _event,
-    ...facts
-  } = JSON.parse(line)
-  const text = Object.keys(facts).length === 0 ? msg : `${msg} ${JSON.stringify(facts)}`
-  return `<${priorities[level] ?? 7}>${isText ? plain(text.replaceAll('\n', ' ')) : line.trimEnd()}\n`
+  for (const name of fieldsOmittedInJournal) delete fields[name]
+  const text = Object.keys(fields).length === 0 ? msg : `${msg} ${JSON.stringify(fields)}`
+
+  // Keep the text on one line, so that a client cannot forge a log entry.
+  return `<${priority}>${plain(text.replaceAll('\n', ' '))}\n`
 }

@@ -11,7 +11,7 @@ import { occupyPort } from '@quorate/test-support/occupy-port'
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { untilEnd } from './start/on-corosync.ts'
+import { waitForShutdown } from './start/on-corosync.ts'
 
 const program = fileURLToPath(new URL('./serve.test-support.ts', import.meta.url))
 const start = (...options: string[]) => spawn(process.execPath, [...process.execArgv, program, ...options])
@@ -99,12 +99,12 @@ test('--dev stops its nodes and exits if its start fails after they are open', a
 test('a replica that stops while the program is still starting makes the program fail', async () => {
   const ended = new QuorateError('StorageFailed', 'The disk is full')
   const replica = { status: { ended }, on: () => () => {} } as unknown as Replica
-  is(await untilEnd(replica, new AbortController().signal).catch((error) => error), ended)
+  is(await waitForShutdown(replica, new AbortController().signal).catch((error) => error), ended)
 })
 
 test('a signal that arrives while the program is still starting ends it', async () => {
   const replica = { status: { ended: null }, on: () => () => {} } as unknown as Replica
-  await untilEnd(replica, AbortSignal.abort())
+  await waitForShutdown(replica, AbortSignal.abort())
 })
 
 test('the error for a port that is in use says what to do', async () => {

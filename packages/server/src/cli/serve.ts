@@ -1,4 +1,9 @@
-// The binary of a service: one node on this host's Corosync, or three nodes in one process for development.
+// Turns a service into a binary. By default, the binary runs one node on this host's Corosync, and with
+// `--dev` it runs three nodes in one process. Given a subcommand, or verb, it acts as a client or an
+// administration tool instead (see verbs.ts).
+//
+// `startNode` opens the node itself. This file adds the command line, signal handling and systemd
+// integration.
 
 import { once } from 'node:events'
 import { type Machine, QuorateError } from '@quorate/core'
@@ -12,6 +17,7 @@ import { cliName, phraseForCli, setCliName } from '../service/cli-name.ts'
 import type { Service } from '../service/define-service.ts'
 import { ownBuild } from './build/own-build.ts'
 import { duration } from './command-line/duration.ts'
+import { exitCodes } from './command-line/exit-codes.ts'
 import {
   CliError,
   type Command,
@@ -31,33 +37,51 @@ import { type StartedNode, startNode } from './start/start-node.ts'
 import { notifyReplay, notifySystemd } from './systemd/index.ts'
 import { addVerbs } from './verbs.ts'
 
-/** `Own` is the type of the options that only this service has. */
+const defaultPort = 8080
+const portMax = 65_535
+const defaultDrainTimeoutMs = 60_000
+
+/** Default distance between an installed node's client port and its direct port. */
+const directPortOffset = 10_000
+
+/** How long open handles may keep the process alive after a verb has finished or a node has stopped. */
+const exitGraceMs = { verb: 500, node: 5_000 }
+
+/** Describes a service's binary. `Own` is the type of the options that are specific to the service. */
 export interface ServiceCli<M extends Machine, Own = object> {
-  /** Returns the service for the options of the command line. */
+  /** Creates the service from the parsed command-line options. */
   readonly service: (options: Own & Pick<Options, 'dev' | 'port' | 'tlsCert'>) => Service<M>
+
   /** Name of the binary. */
   readonly name: string
+
   /** Purpose of the service, for `--help`. */
   readonly description: string
-  /** Port to listen on, unless `--port` names another. */
+
+  /** Port to listen on, unless `--port` overrides it. */
   readonly port: number
+
   /**
-   * Port of the direct channel between the nodes, unless `--direct-port` names another. Default: `port` +
+   * Port of the direct channel between the nodes, unless `--direct-port` overrides it. Default: `port` +
    * 10,000 after `install`, so that a firewall can admit it, and otherwise any free port.
    */
   readonly directPort?: number
-  /** Group of replicas, unless `--group` names another. Default: the name of the binary. */
+
+  /** Group of replicas, unless `--group` overrides it. Default: the name of the binary. */
   readonly group?: string
+
   /**
-   * Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.`
+   * Prefix of the keys in Corosync's map, unless `--config-prefix` overrides it. Default: `quorate.GROUP.`
    */
   readonly configPrefix?: string
-  /** Adds options that only this service has. Each can also be set by an environment variable. */
+
+  /** Adds service-specific options. Each can also be set by an environment variable. */
   readonly addOptions?: (cli: Command) => Command<[], Own & Record<string, unknown>>
+
   /**
    * Returns example shell commands for nodes with these URLs. `--dev` prints them.
    *
-   * @param token proves that the client is an operator
+   * @param token an access token with the operator role
    */
   readonly examples?: (urls: readonly string[], token: string) => readonly string[]
 }
@@ -66,6 +90,7 @@ interface DevOption {
   readonly dev?: true | undefined
 }
 
+/** The parsed command-line options that every node accepts. */
 export interface Options extends DevOption {
   readonly group: string
   readonly host?: string | undefined
@@ -77,12 +102,15 @@ export interface Options extends DevOption {
   readonly insecure?: true | undefined
   readonly logFormat?: LogFormat | undefined
   readonly advertise?: string | undefined
+
   /** Host names in lower case. */
   readonly allowHost?: readonly string[] | undefined
+
   readonly tlsCert?: string | undefined
   readonly tlsKey?: string | undefined
   readonly operator?: string | undefined
   readonly configPrefix?: string | undefined
+
   /** In milliseconds. */
   readonly drainTimeout: number
 }
@@ -104,69 +132,99 @@ export function serve<M extends Machine>(
   service: Service<M>,
   program?: Partial<Omit<ServiceCli<M>, 'service' | 'addOptions'>>,
 ): Promise<void>
+
 /**
  * Runs the binary of a service that has its own options. `program.service` is first called with their
  * defaults, to list the operations for the verbs.
  */
 export function serve<M extends Machine, Own>(program: ServiceCli<M, Own>): Promise<void>
 export async function serve(
-  given: Service | ServiceCli<Machine>,
+  serviceOrProgram: Service | ServiceCli<Machine>,
   options: Partial<ServiceCli<Machine>> = {},
 ): Promise<void> {
-  const program = 'machine' in given ? addDefaults(given, options) : given
-  const { name, port, group = name, directPort = port + (port > 55_535 ? -10_000 : 10_000) } = program
+  const program = 'machine' in serviceOrProgram ? withDefaults(serviceOrProgram, options) : serviceOrProgram
+  const { name, port, group = name, directPort = deriveDirectPort(port) } = program
+
   setCliName(name)
   if (ownBuild !== undefined) ownBuild.isLoading = false
+
   const { io, catchSignals, setExitCode } = openProcessIo()
-  // A node has its own signal handlers.
-  const service: typeof program.service = (given) => addBuildId(program.service(given))
-  const cli = serveCommand({ ...program, service }).hook('preSubcommand', catchSignals)
-  let cleanUpMs = 500
+  const createService: typeof program.service = (parsed) => withBuildId(program.service(parsed))
+  const cli = serveCommand({ ...program, service: createService })
+
+  // Catch signals only for verbs, because a node installs its own handlers.
+  cli.hook('preSubcommand', catchSignals)
+
+  let graceMs = exitGraceMs.verb
   cli.hook('preAction', (root, command) => {
-    if (command === root) cleanUpMs = 5_000
+    if (command === root) graceMs = exitGraceMs.node
   })
-  addVerbs(cli, service({ ...cli.opts(), port }), { port, group, directPort }, io)
-  setExitCode(await runWithIo(cli, process.argv.slice(2), io))
-  // A pager may not have read all output yet.
-  const isWritten = (): boolean => process.stdout.writableLength + process.stderr.writableLength === 0
-  setInterval(() => isWritten() && process.exit(), cleanUpMs).unref()
+
+  addVerbs(cli, createService({ ...cli.opts(), port }), { port, group, directPort }, io)
+
+  const exitCode = await runWithIo(cli, process.argv.slice(2), io)
+  setExitCode(exitCode)
+  forceExitAfter(graceMs)
 }
 
-/** Lets `status` tell two builds apart, even if they have the same version. */
-const addBuildId = (service: Service): Service =>
-  ownBuild === undefined
-    ? service
-    : { ...service, build: service.build === undefined ? ownBuild.id : `${service.build}+${ownBuild.id}` }
+function deriveDirectPort(port: number): number {
+  return port + directPortOffset > portMax ? port - directPortOffset : port + directPortOffset
+}
 
-function addDefaults(service: Service, program: Partial<ServiceCli<Machine>>): ServiceCli<Machine> {
-  const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
+/** Exits after a grace period, but never while output is still buffered for a slow reader such as a pager. */
+function forceExitAfter(graceMs: number): void {
+  const timer = setInterval(() => {
+    const isFlushed = process.stdout.writableLength + process.stderr.writableLength === 0
+    if (isFlushed) process.exit()
+  }, graceMs)
+  timer.unref()
+}
+
+/** Appends the build's id to the version, so that `status` can tell two builds of the same version apart. */
+function withBuildId(service: Service): Service {
+  if (ownBuild === undefined) return service
+
+  const build = service.build === undefined ? ownBuild.id : `${service.build}+${ownBuild.id}`
+  return { ...service, build }
+}
+
+function withDefaults(service: Service, program: Partial<ServiceCli<Machine>>): ServiceCli<Machine> {
+  const { name = service.machine.name, port = defaultPort, description = `The service ${name}.` } = program
   return { ...program, service: () => service, name, port, description }
 }
 
-/** Creates a command that only runs a node, for a larger CLI. */
+/** Creates a command that runs a node and has no verbs, so that it can be embedded in a larger CLI. */
 export function serveCommand<M extends Machine, Own = object>(program: ServiceCli<M, Own>): Command {
   const cli = createCli(
     program.name,
     `${program.description} Runs one node on this host's Corosync, until SIGTERM. The voters follow the node list of corosync.conf.`,
   )
+
+  // Every option that is created through `cli` can also be set in the environment.
   cli.createOption = (flags, description) => readEnvironment(new Option(flags, description))
   program.addOptions?.(cli)
+
+  return addCommonOptions(cli, program).action((options) =>
+    runNodeProcess(program, options as typeof options & Own),
+  )
+}
+
+/** Declares the options that are parsed into {@link Options}. */
+function addCommonOptions<M extends Machine, Own>(cli: Command, program: ServiceCli<M, Own>) {
+  const parsePort = wholeNumber({ max: portMax })
+  const prefixDefaultHelp = program.configPrefix === undefined ? '; default: quorate.GROUP.' : ''
+
   return cli
     .option('--group <name>', 'name of the group of replicas', program.group ?? program.name)
     .option(
       '--host <address>',
       'address to listen on (default: 127.0.0.1, and all addresses after "tls enable")',
     )
-    .option(
-      '--port <n>',
-      'port to listen on; 0 stands for any free one',
-      wholeNumber({ max: 65_535 }),
-      program.port,
-    )
+    .option('--port <n>', 'port to listen on; 0 stands for any free one', parsePort, program.port)
     .option(
       '--direct-port <n>',
       "TCP port for reads and state transfers between the nodes, on the addresses of Corosync's links; 0 stands for any free one",
-      wholeNumber({ max: 65_535 }),
+      parsePort,
       program.directPort ?? 0,
     )
     .option(
@@ -205,7 +263,7 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
     )
     .option(
       '--config-prefix <prefix>',
-      `prefix of the service's keys in Corosync's map${program.configPrefix === undefined ? '; default: quorate.GROUP.' : ''}`,
+      `prefix of the service's keys in Corosync's map${prefixDefaultHelp}`,
       program.configPrefix,
     )
     .addOption(
@@ -215,7 +273,7 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
           'after SIGTERM, let running work finish for up to this long; a second signal cancels the wait',
         )
         .argParser(duration)
-        .default(60_000, '1m'),
+        .default(defaultDrainTimeoutMs, '1m'),
     )
     .addOption(
       cli
@@ -231,98 +289,119 @@ export function serveCommand<M extends Machine, Own = object>(program: ServiceCl
         'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. With --storage, they keep their data and the token, also if the code changes',
       ).conflicts(['directPort', 'advertise', 'policy', 'acceptHistory', 'operator', 'configPrefix']),
     )
-    .action((options) => run(program, options as typeof options & Own))
 }
 
-async function run<M extends Machine, Own>(
+/** Applies the process-wide settings for a node, opens the log, and runs the node. */
+async function runNodeProcess<M extends Machine, Own>(
   program: ServiceCli<M, Own>,
   options: Options & Own,
 ): Promise<void> {
   limitGarbage()
   if (options.dev) trapModules()
   phraseForCli()
-  const log = await openLog(options.logFormat ?? (options.dev && 'text'))
+
+  const defaultLogFormat = options.dev ? 'text' : undefined
+  const log = await openLog(options.logFormat ?? defaultLogFormat)
   process.removeAllListeners('warning').on('warning', ({ message }) => log.warn(message))
-  await start(program, options, log).catch((error: Error) => {
+
+  await runUntilStopped(program, options, log).catch((error: Error) => {
     if (!isJournal()) throw error
-    // Plain output has no priority, and `doctor` looks for the last error.
+
+    // `doctor` looks for the last line with error priority, and only lines from the log have a priority.
     log.error(error.message)
-    throw new CliError(error instanceof CliError ? error.exitCode : 1)
+    throw new CliError(error instanceof CliError ? error.exitCode : exitCodes.failure)
   })
 }
 
-async function start<M extends Machine, Own>(
+async function runUntilStopped<M extends Machine, Own>(
   program: ServiceCli<M, Own>,
   options: Options & Own,
   log: Logger,
 ): Promise<void> {
-  // Read the files first: errors in them must be reported before anything is opened.
-  const files = openFiles(options)
+  // Report invalid options and certificate files before anything is opened.
+  checkAdvertisedUrl(options)
+  const tls = loadCertificate(options)
   const service = program.service(options)
-  process.on('SIGHUP', () => reload(files, log))
+
+  process.on('SIGHUP', () => reloadCertificate(tls, log))
   const signal = interruption()
   const interrupted = once(signal, 'abort')
-  const open = () =>
-    startNode(service, { ...toStartOptions(options), ...files, examples: program.examples, log, signal })
-  const node = await notifyReplay(open).catch((error) => {
-    // SIGTERM or Ctrl-C during the start is a normal stop.
+
+  const startOptions = { ...toStartOptions(options), tls, examples: program.examples, log, signal }
+  const node = await notifyReplay(() => startNode(service, startOptions)).catch((error) => {
+    // SIGTERM or Ctrl-C during startup is a normal stop.
     if (error instanceof QuorateError && error.code === 'Aborted') return null
     throw error
   })
   if (node === null) return
+
   try {
-    const ended = Promise.race([interrupted, node.closed])
-    await (options.dev ? ended : supervise(node, ended, options.drainTimeout))
+    const stopping = Promise.race([interrupted, node.closed])
+    if (options.dev) {
+      await stopping
+    } else {
+      await supervise(node, stopping, options.drainTimeout)
+    }
   } finally {
     await node.close()
   }
 }
 
-/** Leaves out the service's own options, whose names may mean something else to a node. */
+/**
+ * Picks out the common options, because a service-specific option's name may mean something else to a node.
+ */
 function toStartOptions(options: Options): StartOptions {
   const { group, storage, dev, policy, acceptHistory, configPrefix } = options
   const { host, port, directPort, advertise, allowHost: allowedHosts = [] } = options
-  // The verbs of this binary reach the nodes of --dev through their ports.
+
+  // With --dev, the verbs reach the nodes through their ports rather than through an operator socket.
   const insecure = options.insecure ?? (dev && isLoopback(host ?? '127.0.0.1'))
-  const operator = options.operator ?? (insecure || dev ? null : undefined)
+  const omitsSocket = options.operator === undefined && (insecure || dev)
+  const operator = omitsSocket ? null : options.operator
+
   const access = { host, port, directPort, advertise, insecure, allowedHosts, operator }
   return { group, storage, dev, policy, acceptHistory, configPrefix, ...access }
 }
 
-/** Keeps systemd informed until `ended` resolves, and then drains the node. */
+/** Keeps systemd informed until `stopping` resolves, and then drains the node. */
 async function supervise<M extends Machine>(
   node: StartedNode<M>,
-  ended: Promise<unknown>,
-  deadlineMs: number,
+  stopping: Promise<unknown>,
+  drainTimeoutMs: number,
 ): Promise<void> {
-  const crashes = countCrashes(process.env['RUNTIME_DIRECTORY'], ownBuild !== undefined)
+  const isSingleFileBuild = ownBuild !== undefined
+  const crashes = countCrashes(process.env['RUNTIME_DIRECTORY'], isSingleFileBuild)
   node.service.addProblems(crashes.findProblems, { scope: 'node' })
   const systemd = notifySystemd(node.replica)
-  await ended
+
+  await stopping
   crashes.reset()
-  await node.drain({ deadlineMs, signal: interruption(sameSignalMs) })
+
+  // A second signal cuts the drain short, unless it is just a duplicate of the first.
+  await node.drain({ deadlineMs: drainTimeoutMs, signal: interruption(sameSignalMs) })
   systemd.stopping()
 }
 
-/** Files that are read again while the service runs. */
-interface Files {
-  readonly tls: Tls | null
-}
+function checkAdvertisedUrl({ advertise }: Options): void {
+  if (advertise === undefined) return
 
-function openFiles({ advertise, tlsCert: cert, tlsKey: key }: Options): Files {
-  if (advertise !== undefined && !(/^https?:\/\//i.test(advertise) && URL.canParse(advertise))) {
+  if (!/^https?:\/\//i.test(advertise) || !URL.canParse(advertise)) {
     throw new UsageError(`--advertise must be a URL such as https://node1.example:8090 (got '${advertise}').`)
   }
-  if ((cert === undefined) !== (key === undefined)) {
-    throw new UsageError('--tls-cert and --tls-key must be given together.')
-  }
-  return {
-    tls: cert === undefined || key === undefined ? null : new Tls({ cert, key }),
-  }
 }
 
-function reload({ tls }: Files, log: Logger): void {
+function loadCertificate({ tlsCert: cert, tlsKey: key }: Options): Tls | null {
+  if (cert === undefined && key === undefined) return null
+  if (cert === undefined || key === undefined) {
+    throw new UsageError('--tls-cert and --tls-key must be given together.')
+  }
+
+  return new Tls({ cert, key })
+}
+
+function reloadCertificate(tls: Tls | null, log: Logger): void {
   if (tls === null) return
+
   try {
     tls.reload()
     log.info('Reloaded the certificate of --tls-cert')
@@ -336,15 +415,17 @@ function reload({ tls }: Files, log: Logger): void {
  * timeout(1) and a terminal may each send the same signal, and the second must not kill a process that is
  * shutting down.
  *
- * @param afterMs signals within this time from now are ignored
+ * @param afterMs how long to ignore signals at first
  */
 export function interruption(afterMs: number = 0): AbortSignal {
   const controller = new AbortController()
-  const fromMs = performance.now() + afterMs
+  const ignoreUntilMs = performance.now() + afterMs
+
   for (const name of ['SIGTERM', 'SIGINT'] as const) {
     process.on(name, () => {
-      if (performance.now() >= fromMs) controller.abort()
+      if (performance.now() >= ignoreUntilMs) controller.abort()
     })
   }
+
   return controller.signal
 }

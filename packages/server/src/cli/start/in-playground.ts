@@ -1,4 +1,5 @@
-// The mode of `startNode` for development: three nodes in this process, and the playground.
+// The development mode of `startNode`. It runs three nodes in this process, together with the playground, a
+// web page from which the developer can crash and disconnect them.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,55 +15,75 @@ import { servePlayground } from '../playground/serve.ts'
 import { type Disks, openMemoryStage } from '../playground/stage.ts'
 import type { RunOptions } from './options.ts'
 
-/** The CLI `quorate` looks for a node at this port. */
+/** The port on which the `quorate` CLI looks for a node. */
 const defaultPort = 8090
 
+/** A temporary directory for the nodes' operator sockets. Disposing of it deletes it. */
+interface SocketDirectory extends Disposable {
+  pathOf(nodeid: number): string
+}
+
+/** Runs the nodes and the playground until `options.closing` fires. */
 export async function runInPlayground<M extends Machine>(
   service: Service<M>,
   options: RunOptions<M>,
 ): Promise<void> {
-  const { group, host = '127.0.0.1', port = defaultPort, storage, prefix, tls = null, log } = options
-  using sockets = options.operator === null ? null : createSocketFolder()
-  let first: OpenNode<M>
-  const nodes: DevOptions<M> = {
-    group,
-    host,
+  const { group, port = defaultPort, storage, log } = options
+
+  using sockets = options.operator === null ? null : createSocketDirectory()
+  const urls = sockets === null ? [] : nodeids.map(sockets.pathOf).map(socketUrl)
+  const savedData = storage === undefined ? null : new SavedData(storage, group, service.machine, log)
+
+  // The application sees node 1. This is set before `onStart`, and again whenever that node restarts.
+  let firstNode: OpenNode<M>
+
+  const devOptions: DevOptions<M> = {
+    ...toDevOptions(options),
     port,
-    tls,
-    log,
-    insecure: options.insecure ?? false,
-    // The developer's own web page has another port, such as Vite's 5173.
-    allowedHosts: [...(options.allowedHosts ?? []), 'localhost', '127.0.0.1'],
-    isQuiet: true,
-    showsBugs: true,
-    ...(prefix && { prefix }),
     async onOpen(node) {
       const { nodeid } = node.service
-      if (nodeid === 1) first = node
+      if (nodeid === 1) firstNode = node
       if (sockets !== null) await node.listenForOperator(sockets.pathOf(nodeid))
     },
   }
-  const urls = sockets === null ? [] : nodeids.map(sockets.pathOf).map(socketUrl)
-  const saved = storage === undefined ? null : new SavedData(storage, group, service.machine, log)
+
   await servePlayground({
     openStage(playgroundUrl) {
-      const open = (disks?: Disks) => openMemoryStage(service, { ...nodes, playgroundUrl }, disks)
-      return saved?.openStage(open) ?? open()
+      const open = (disks?: Disks) => openMemoryStage(service, { ...devOptions, playgroundUrl }, disks)
+      return savedData === null ? open() : savedData.openStage(open)
     },
-    savedToken: saved?.token,
+    savedToken: savedData?.token,
     port,
     log,
     signal: options.closing,
     examples: options.examples,
-    load: async () => options.onStart({ urls, node: () => first }),
+    load: async () => options.onStart({ urls, node: () => firstNode }),
   })
 }
 
-/** The data directory would not do, because the path of a socket may have only about 100 bytes. */
-function createSocketFolder(): Disposable & { pathOf(nodeid: number): string } {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-'))
+function toDevOptions<M extends Machine>(options: RunOptions<M>): DevOptions<M> {
+  const { group, host = '127.0.0.1', prefix, tls = null, log } = options
+
   return {
-    pathOf: (nodeid) => join(folder, `operator-${nodeid}`),
-    [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }),
+    group,
+    host,
+    tls,
+    log,
+    insecure: options.insecure ?? false,
+    // Admit the developer's own web page, which is served from another port, such as Vite's 5173.
+    allowedHosts: [...(options.allowedHosts ?? []), 'localhost', '127.0.0.1'],
+    isQuiet: true,
+    showsBugs: true,
+    ...(prefix && { prefix }),
+  }
+}
+
+function createSocketDirectory(): SocketDirectory {
+  // A socket path is limited to about 100 bytes, so the data directory may be too deep to hold the sockets.
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-'))
+
+  return {
+    pathOf: (nodeid) => join(directory, `operator-${nodeid}`),
+    [Symbol.dispose]: () => rmSync(directory, { recursive: true, force: true }),
   }
 }

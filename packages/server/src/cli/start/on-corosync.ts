@@ -1,4 +1,4 @@
-// The usual mode of `startNode`: one node on this host's Corosync.
+// The production mode of `startNode`, which runs one node on this host's Corosync.
 
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
@@ -6,78 +6,125 @@ import { Cmap, CorosyncError, liveConfig, quorum } from '@quorate/cmap-config'
 import type { Machine, Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
+import type { Logger } from 'pino'
 import { isLoopback, socketUrl } from '../../adapters/http/listen.ts'
 import { drainBeforeStop } from '../../admin/members/drains.ts'
 import { findDependence } from '../../admin/members/remaining-voters.ts'
 import { watchDisk } from '../../admin/status/disk.ts'
 import { watchVotequorum } from '../../admin/status/votequorum.ts'
-import { openNode } from '../../node/node.ts'
+import { type OpenNode, openNode } from '../../node/node.ts'
 import { phrase } from '../../service/cli-name.ts'
 import type { Service } from '../../service/define-service.ts'
 import { defaultSocket } from '../command-line/nodes.ts'
 import { respondDuringReplay } from '../replay-probes.ts'
-import type { RunOptions } from './options.ts'
+import type { NodeDrainOptions, RunOptions, StartOptions } from './options.ts'
 
+const defaultDrainDeadlineMs = 60_000
+
+/** Runs a node until `options.closing` fires or its replica fails, and then closes everything it opened. */
 export async function runOnCorosync<M extends Machine>(
   service: Service<M>,
   options: RunOptions<M>,
 ): Promise<void> {
-  const { group, host, port, directPort = 0, advertise, log } = options
-  using _ = claimProcess()
-  await using map = await Cmap.open().catch(suggestDev)
+  using _claim = claimProcess()
+  await using map = await Cmap.open().catch(rethrowWithDevHint)
   await using stats = await Cmap.open({ map: 'stats' })
   await using quorumSettings = await liveConfig({ map, ...quorum })
-  const { operator = defaultSocket(group) } = options
-  if (operator !== null) prepareSocket(operator)
-  const transport = cpgTransport({ directPort })
-  const path = options.storage === undefined ? undefined : resolve(options.storage)
-  const storage = path === undefined ? undefined : await openStorage({ path })
-  const open = () =>
-    openNode(service, {
-      ...options,
-      map,
-      stats,
-      transport,
-      storage,
-      meetsOtherGroups: true,
-      advertise: advertise === undefined && host !== undefined && isLoopback(host) ? null : advertise,
-    }).catch(async (error) => {
-      // The replica closes its storage, but the start can fail before there is a replica.
-      await storage?.close()
-      throw error
-    })
-  const node = await (port === undefined ? open() : respondDuringReplay({ port, host, log }, open))
+
+  const { group, host, port, log, operator: socketPath = defaultSocket(group) } = options
+  if (socketPath !== null) createSocketDirectory(socketPath)
+
+  const storagePath = options.storage === undefined ? undefined : resolve(options.storage)
+  const node = await openCorosyncNode(service, options, { map, stats, storagePath })
+
   try {
-    watchDisk(node.service, path)
+    watchDisk(node.service, storagePath)
     watchVotequorum(node.service, quorumSettings)
-    const url = port === undefined ? 'no port' : await node.listen(port, host)
-    if (operator !== null) await node.listenForOperator(operator)
-    const socket = operator === null ? '' : `; operator socket: ${operator}`
-    log.info(`Node ${node.service.nodeid} listens on ${url}${socket}`)
+
+    const address = port === undefined ? 'no port' : await node.listen(port, host)
+    if (socketPath !== null) await node.listenForOperator(socketPath)
+
+    const socketSuffix = socketPath === null ? '' : `; operator socket: ${socketPath}`
+    log.info(`Node ${node.service.nodeid} listens on ${address}${socketSuffix}`)
+
     options.onStart({
-      urls: operator === null ? [] : [socketUrl(operator)],
+      urls: socketPath === null ? [] : [socketUrl(socketPath)],
       node: () => node,
-      async drain({ deadlineMs = 60_000, signal }) {
-        const dependence = findDependence(node.service.status, node.service.nodeid)
-        if (dependence?.away.length) log.warn(`This node stops. ${dependence.message}`)
-        await drainBeforeStop(node.replica, { timeoutMs: deadlineMs, hurry: signal }, log)
-      },
+      drain: (drainOptions) => drainNode(node, drainOptions, log),
     })
-    await untilEnd(node.replica, options.closing)
+    await waitForShutdown(node.replica, options.closing)
   } finally {
     await node.close()
   }
 }
 
+interface HostResources {
+  readonly map: Cmap
+  readonly stats: Cmap
+  readonly storagePath: string | undefined
+}
+
+async function openCorosyncNode<M extends Machine>(
+  service: Service<M>,
+  options: RunOptions<M>,
+  { map, stats, storagePath }: HostResources,
+): Promise<OpenNode<M>> {
+  const { host, port, directPort = 0, log } = options
+  const transport = cpgTransport({ directPort })
+  const storage = storagePath === undefined ? undefined : await openStorage({ path: storagePath })
+
+  async function open(): Promise<OpenNode<M>> {
+    try {
+      const advertise = chooseAdvertisedUrl(options)
+      return await openNode(service, {
+        ...options,
+        map,
+        stats,
+        transport,
+        storage,
+        meetsOtherGroups: true,
+        advertise,
+      })
+    } catch (error) {
+      // The replica normally closes the storage, but startup can fail before there is a replica.
+      await storage?.close()
+      throw error
+    }
+  }
+
+  return port === undefined ? open() : respondDuringReplay({ port, host, log }, open)
+}
+
+/** By default, a node on a loopback address advertises no URL (`null`), since other hosts cannot reach it. */
+function chooseAdvertisedUrl({ advertise, host }: StartOptions): StartOptions['advertise'] {
+  if (advertise === undefined && host !== undefined && isLoopback(host)) return null
+  return advertise
+}
+
+async function drainNode<M extends Machine>(
+  node: OpenNode<M>,
+  { deadlineMs = defaultDrainDeadlineMs, signal }: NodeDrainOptions,
+  log: Logger,
+): Promise<void> {
+  const dependence = findDependence(node.service.status, node.service.nodeid)
+  if (dependence !== null && dependence.away.length > 0) log.warn(`This node stops. ${dependence.message}`)
+
+  await drainBeforeStop(node.replica, { timeoutMs: deadlineMs, hurry: signal }, log)
+}
+
 let hasNode = false
 
-/** All nodes meet in one process group, which Corosync lets a process join only once. */
+/**
+ * Reserves this process for one node until the result is disposed. The nodes of all services join one shared
+ * Corosync process group, and a process can join it only once.
+ */
 function claimProcess(): Disposable {
   if (hasNode) {
     throw new Error(
       'This process already has a node. Close it first, or use combineServices. To reuse the node after a hot reload, keep it on globalThis',
     )
   }
+
   hasNode = true
   return {
     [Symbol.dispose]() {
@@ -86,15 +133,18 @@ function claimProcess(): Disposable {
   }
 }
 
-function suggestDev(error: Error): never {
+function rethrowWithDevHint(error: Error): never {
   if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code)) {
-    error.message += ` For a trial without Corosync, add ${phrase({ cli: '--dev', code: 'the option dev: true' })}.`
+    const devOption = phrase({ cli: '--dev', code: 'the option dev: true' })
+    error.message += ` For a trial without Corosync, add ${devOption}.`
   }
   throw error
 }
 
-/** Creates the folder of the operator's socket. Without this socket, nobody could create a token. */
-function prepareSocket(path: string): void {
+/**
+ * Creates the operator socket's directory. Failure is fatal, because nobody could create a token without it.
+ */
+function createSocketDirectory(path: string): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
     accessSync(dirname(path), constants.W_OK | constants.X_OK)
@@ -110,12 +160,16 @@ function prepareSocket(path: string): void {
 /**
  * Resolves when the signal fires, or immediately if it has fired already.
  *
- * @throws {QuorateError} the replica has stopped on its own
+ * @throws {QuorateError} if the replica stops on its own
  */
-export async function untilEnd(replica: Pick<Replica, 'on' | 'status'>, closing: AbortSignal): Promise<void> {
+export async function waitForShutdown(
+  replica: Pick<Replica, 'on' | 'status'>,
+  closing: AbortSignal,
+): Promise<void> {
   // A replica that stopped before this call emits no further event.
   if (replica.status.ended !== null) throw replica.status.ended
   if (closing.aborted) return
+
   await new Promise<void>((resolve, reject) => {
     closing.addEventListener('abort', () => resolve())
     replica.on('stopped', ({ error }) => reject(error))

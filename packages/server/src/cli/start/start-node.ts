@@ -1,5 +1,5 @@
-// Starts a node with everything that it needs on its host. `serve` adds a command line, signals and systemd
-// to this.
+// Starts a node inside an application's process. `serve` builds on this, adding a command line, signal
+// handling and systemd integration.
 
 import { checkSignalOption, type Machine, type Replica } from '@quorate/core'
 import { createLog } from '../../overload/log-limits.ts'
@@ -8,7 +8,7 @@ import type { ServiceNode } from '../../service/service-node.ts'
 import { openLog } from '../log.ts'
 import { runInPlayground } from './in-playground.ts'
 import { runOnCorosync } from './on-corosync.ts'
-import type { NodeDrainOptions, Running, StartOptions } from './options.ts'
+import type { NodeDrainOptions, RunningNode, StartOptions } from './options.ts'
 
 /** The result of `startNode`. */
 export interface StartedNode<M extends Machine> extends AsyncDisposable {
@@ -17,24 +17,29 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
    * token, and act as an operator. Empty with `operator: null`.
    */
   readonly urls: readonly string[]
+
   /** With `dev`, this is the replica of node 1. A restart in the playground replaces it. */
   readonly replica: Replica<M>
+
   /** The node of the whole machine. With `dev`, it belongs to node 1. */
   readonly service: ServiceNode<M>
+
   /**
    * Resolves when the node has closed. If the replica stops on its own, for example because its disk has
    * failed, the node closes, and this promise rejects with the reason. Node.js exits unless you handle this
    * rejection. With `dev`, the playground continues instead.
    */
   readonly closed: Promise<void>
+
   /**
-   * Takes no new jobs or effects, and lets the running ones finish. Only the first call counts, so call it
-   * before `close` to change the deadline. Has no effect with `dev`.
+   * Stops accepting jobs and effects, and lets the running ones finish. Only the first call counts, so call
+   * it before `close` to change the deadline. Has no effect with `dev`.
    */
   drain(options?: NodeDrainOptions): Promise<void>
+
   /**
-   * Drains the node, responds to its open requests, and closes it. Close its clients first. You may call it
-   * again.
+   * Drains the node, responds to its open requests, and closes it. Close its clients first. It is safe to
+   * call this more than once.
    */
   close(): Promise<void>
 }
@@ -48,9 +53,9 @@ export interface StartedNode<M extends Machine> extends AsyncDisposable {
  * await using locks = new LockClient({ urls: node.urls })
  * ```
  *
- * @throws {CorosyncError} Corosync does not run, or does not admit this user
- * @throws {QuorateError} `Aborted`: the signal has cancelled the start; or another error of `openReplica`
- * @throws {Error} the data directory, the socket or a port is in use or not accessible. Nothing stays open
+ * @throws {CorosyncError} if Corosync is not running or does not admit this user
+ * @throws {QuorateError} `Aborted` if the signal cancels the startup, or any other error from `openReplica`
+ * @throws {Error} if the data directory, the socket or a port is in use or not accessible. Nothing stays open
  * after an error
  */
 export async function startNode<M extends Machine>(
@@ -58,42 +63,57 @@ export async function startNode<M extends Machine>(
   options: StartOptions = {},
 ): Promise<StartedNode<M>> {
   checkSignalOption(options)
-  const { dev = false, group = service.machine.name, configPrefix: prefix } = options
-  // The string 'false' from an environment variable would give each host its own locks.
+  const { dev = false, group = service.machine.name, configPrefix } = options
+
+  // The string 'false' from an environment variable is truthy. Every host would then run its own development
+  // group and grant its own locks.
   if (typeof dev !== 'boolean') throw new TypeError(`dev must be a boolean (got ${JSON.stringify(dev)})`)
+
   const { log = await openLog(dev ? 'text' : undefined) } = options
   const run = dev ? runInPlayground : runOnCorosync
   const closing = new AbortController()
+
+  // `run` settles only when the node has closed, so it reports a successful start through `onStart`.
   return new Promise((resolve, reject) => {
-    const ended: Promise<void> = run(service, {
+    const finished: Promise<void> = run(service, {
       ...options,
-      ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
+      ...(configPrefix !== undefined && { prefix: withTrailingDot(configPrefix) }),
       group,
       log: log ?? createLog({ enabled: false }),
       closing: closing.signal,
-      onStart: (running) => resolve(control(running, ended, closing)),
+      onStart: (running) => resolve(createStartedNode(running, finished, closing)),
     })
-    ended.catch(reject)
+
+    // This covers startup failures. Later failures reach the caller through `StartedNode.closed`.
+    finished.catch(reject)
   })
 }
 
-function control<M extends Machine>(
-  running: Running<M>,
-  ended: Promise<void>,
+function withTrailingDot(prefix: string): string {
+  return prefix.endsWith('.') ? prefix : `${prefix}.`
+}
+
+function createStartedNode<M extends Machine>(
+  running: RunningNode<M>,
+  finished: Promise<void>,
   closing: AbortController,
 ): StartedNode<M> {
+  let firstDrain: Promise<void> | undefined
   let isClosed = false
-  const closed = ended.finally(() => {
+  const closed = finished.finally(() => {
     isClosed = true
   })
-  let drained: Promise<void> | undefined
+
   async function drain(options: NodeDrainOptions = {}): Promise<void> {
     checkSignalOption(options)
-    if (!isClosed) drained ??= running.drain?.(options)
-    await drained
+
+    if (!isClosed) firstDrain ??= running.drain?.(options)
+    await firstDrain
   }
+
   async function close(): Promise<void> {
     if (isClosed) return
+
     try {
       await drain()
     } finally {
@@ -101,6 +121,7 @@ function control<M extends Machine>(
       await closed
     }
   }
+
   return {
     urls: running.urls,
     get replica() {

@@ -1,3 +1,5 @@
+// Entry point for applications that run a replica in a systemd unit with `Type=notify`.
+
 export {
   notifyReplay,
   notifySystemd,

@@ -1,5 +1,18 @@
+// Reports a replica's readiness, status and liveness to systemd, using the sd_notify(3) protocol.
+//
+// systemd kills a service that is not ready within its start timeout, or that stops sending watchdog
+// messages. A healthy replica can miss both deadlines, for example while it waits for a majority or migrates
+// its state, so this module extends them in those cases. systemd measures time in microseconds (`Usec`).
+
 import { channel } from 'node:diagnostics_channel'
-import type { ReplayProgress, Replica, ReplicaEventMap, ReplicaEventName, ReplicaStatus } from '@quorate/core'
+import type {
+  Obstacle,
+  ReplayProgress,
+  Replica,
+  ReplicaEventMap,
+  ReplicaEventName,
+  ReplicaStatus,
+} from '@quorate/core'
 import { sendUnixDatagram } from '@quorate/corosync-ffi'
 
 /** The parts of a replica that `notifySystemd` needs. */
@@ -25,13 +38,14 @@ const statusEvents: readonly ReplicaEventName[] = [
   'stopped',
 ]
 
-/** Its subscribers run before a replica blocks the event loop, unlike the listeners of `replica.on`. */
+/** Announces work that will block the event loop. Unlike `replica.on`, it does so before the work starts. */
 const busyChannel = channel('quorate:busy')
 
-/**
- * Longest time for which a migration, or the restoring of a snapshot, may block the event loop: ten minutes.
- */
+/** How long a migration or a snapshot restore may block the event loop: ten minutes. */
 const busyUsecMax = 600_000_000
+
+const usecPerMs = 1_000
+const heartbeatsPerTimeout = 2
 
 /**
  * Tells systemd about the state of a replica:
@@ -40,10 +54,10 @@ const busyUsecMax = 600_000_000
  * - `STATUS=` with each change
  * - `WATCHDOG=1` twice in each `WatchdogSec=` of the unit, if that is set
  *
- * The watchdog messages come from the event loop, so systemd ends a process whose event loop is blocked. The
- * messages also end when the replica has stopped on its own, since the service is useless without it. Until
- * the replica is ready, each message extends the start timeout. Without this, systemd would end the service
- * on the first host to boot, while it waits for a majority. A migration or the restoring of a snapshot may
+ * The watchdog messages come from the event loop, so systemd kills a process whose event loop is blocked. The
+ * messages also cease when the replica has stopped on its own, since the service is useless without it. Until
+ * the replica is ready, each message extends the start timeout. Without this, systemd would kill the service
+ * on the first host to boot, while it waits for a majority. A migration or a snapshot restore may
  * block the event loop for up to ten minutes.
  *
  * Outside of a unit with `Type=notify`, this does nothing.
@@ -56,17 +70,18 @@ const busyUsecMax = 600_000_000
  * })
  * ```
  *
- * @throws {Error} WATCHDOG_USEC is not a positive whole number
+ * @throws {Error} if WATCHDOG_USEC is not a positive whole number
  */
 export function notifySystemd(replica: WatchedReplica): SystemdNotifier {
   const socket = process.env['NOTIFY_SOCKET']
   if (socket === undefined || socket === '') return { stopping: () => {} }
-  return new Notifier(replica, senderTo(socket), watchdogUsec())
+
+  return new Notifier(replica, createSender(socket), readWatchdogUsec())
 }
 
 const replayChannel = channel('quorate:replay')
 
-/** Longest time for which a replay may make no progress. It is systemd's default of `TimeoutStartSec=`. */
+/** How long a replay may go without progress. This matches systemd's default `TimeoutStartSec=`. */
 const replayStepUsec = 90_000_000
 
 /**
@@ -80,11 +95,13 @@ const replayStepUsec = 90_000_000
 export async function notifyReplay<T>(open: () => Promise<T>): Promise<T> {
   const socket = process.env['NOTIFY_SOCKET']
   if (socket === undefined || socket === '') return open()
-  const send = senderTo(socket)
+
+  const send = createSender(socket)
   const onProgress = (progress: unknown): void => {
     const { index, commit } = progress as ReplayProgress
     send({ STATUS: `replaying the log, at entry ${index} of ${commit}`, EXTEND_TIMEOUT_USEC: replayStepUsec })
   }
+
   replayChannel.subscribe(onProgress)
   try {
     return await open()
@@ -93,32 +110,38 @@ export async function notifyReplay<T>(open: () => Promise<T>): Promise<T> {
   }
 }
 
+/** Starts reporting when it is constructed. The watchdog keeps running while the service is stopping. */
 class Notifier implements SystemdNotifier {
   readonly #replica: WatchedReplica
   readonly #send: Send
-  readonly #unsubscribe: readonly (() => void)[]
-  #watchdog: NodeJS.Timeout | undefined
+
+  /** The unit's watchdog timeout, or `null` if it has none. */
+  readonly #watchdogUsec: number | null
+
+  readonly #statusSubscriptions: readonly (() => void)[]
+  readonly #onBusy = (event: unknown): void => this.#allowBlocking(event as ReplicaEventMap['busy'])
+
+  #heartbeatTimer: NodeJS.Timeout | undefined
   #phase: 'starting' | 'running' | 'stopping' = 'starting'
   #lastStatus = ''
 
-  constructor(replica: WatchedReplica, send: Send, usec: number | null) {
+  constructor(replica: WatchedReplica, send: Send, watchdogUsec: number | null) {
     this.#replica = replica
     this.#send = send
-    if (usec !== null) this.#startWatchdog(usec)
-    this.#unsubscribe = statusEvents.map((name) => replica.on(name, () => this.#sendStatus()))
-    const onBusy = (event: unknown): void => this.#allowBlocking(event as ReplicaEventMap['busy'], usec)
-    busyChannel.subscribe(onBusy)
-    const endWatchdog = (): void => {
-      clearInterval(this.#watchdog)
-      busyChannel.unsubscribe(onBusy)
-    }
-    replica.on('stopped', endWatchdog)
+    this.#watchdogUsec = watchdogUsec
+
+    if (watchdogUsec !== null) this.#startWatchdog(watchdogUsec)
+
+    this.#statusSubscriptions = statusEvents.map((name) => replica.on(name, () => this.#sendStatus()))
+    busyChannel.subscribe(this.#onBusy)
+    replica.on('stopped', () => this.#stopWatchdog())
     this.#sendStatus()
-    // If the replica had already ended before this call, there is no event, but `ready` rejects.
+
     replica.ready().then(
       () => this.#sendReady(),
       () => {
-        endWatchdog()
+        // A replica that stopped before we subscribed emits no event, so this rejection is the only sign.
+        this.#stopWatchdog()
         this.#sendStatus()
       },
     )
@@ -126,78 +149,94 @@ class Notifier implements SystemdNotifier {
 
   stopping(): void {
     if (this.#phase === 'stopping') return
+
     this.#phase = 'stopping'
-    for (const end of this.#unsubscribe) end()
+    for (const unsubscribe of this.#statusSubscriptions) unsubscribe()
     this.#send({ STOPPING: 1, STATUS: 'leaving the group' })
   }
 
-  /** Sends two messages in each interval of `usec`. Until READY=1, each also extends the start timeout. */
-  #startWatchdog(usec: number): void {
-    const beat = (): void =>
-      this.#send({ WATCHDOG: 1, ...(this.#phase === 'starting' && { EXTEND_TIMEOUT_USEC: usec }) })
-    beat()
-    this.#watchdog = setInterval(beat, Math.max(1, Math.floor(usec / 2000))).unref()
+  #startWatchdog(timeoutUsec: number): void {
+    const intervalMs = Math.max(1, Math.floor(timeoutUsec / (usecPerMs * heartbeatsPerTimeout)))
+
+    this.#sendHeartbeat(timeoutUsec)
+    this.#heartbeatTimer = setInterval(() => this.#sendHeartbeat(timeoutUsec), intervalMs).unref()
+  }
+
+  #stopWatchdog(): void {
+    clearInterval(this.#heartbeatTimer)
+    busyChannel.unsubscribe(this.#onBusy)
+  }
+
+  #sendHeartbeat(timeoutUsec: number): void {
+    const notification: Notification = { WATCHDOG: 1 }
+    if (this.#phase === 'starting') notification.EXTEND_TIMEOUT_USEC = timeoutUsec
+    this.#send(notification)
   }
 
   /** Raises systemd's timeouts until the event loop runs again. */
-  #allowBlocking({ work }: ReplicaEventMap['busy'], usec: number | null): void {
+  #allowBlocking({ work }: ReplicaEventMap['busy']): void {
     if (this.#phase === 'stopping' || this.#replica.status.ended !== null) return
+
     this.#lastStatus = work === 'migration' ? 'migrating the state' : 'restoring a snapshot'
-    this.#send({
-      STATUS: this.#lastStatus,
-      ...(usec !== null && { WATCHDOG_USEC: Math.max(usec, busyUsecMax) }),
-      ...(this.#phase === 'starting' && { EXTEND_TIMEOUT_USEC: busyUsecMax }),
-    })
+
+    const notification: Notification = { STATUS: this.#lastStatus }
+    if (this.#watchdogUsec !== null) notification.WATCHDOG_USEC = Math.max(this.#watchdogUsec, busyUsecMax)
+    if (this.#phase === 'starting') notification.EXTEND_TIMEOUT_USEC = busyUsecMax
+    this.#send(notification)
+
     setImmediate(() => {
-      if (usec !== null) this.#send({ WATCHDOG_USEC: usec })
+      if (this.#watchdogUsec !== null) this.#send({ WATCHDOG_USEC: this.#watchdogUsec })
       this.#sendStatus()
     })
   }
 
   #sendReady(): void {
     if (this.#phase !== 'starting') return
+
     this.#phase = 'running'
-    this.#lastStatus = statusText(this.#replica.status)
+    this.#lastStatus = formatStatus(this.#replica.status)
     this.#send({ READY: 1, STATUS: this.#lastStatus })
   }
 
   #sendStatus(): void {
-    const text = statusText(this.#replica.status)
-    if (this.#phase === 'stopping' || text === this.#lastStatus) return
-    this.#lastStatus = text
-    this.#send({ STATUS: text })
+    const status = formatStatus(this.#replica.status)
+    if (this.#phase === 'stopping' || status === this.#lastStatus) return
+
+    this.#lastStatus = status
+    this.#send({ STATUS: status })
   }
 }
 
-/** Describes a replica in one line for `systemctl status`. */
-function statusText({
-  ended,
-  members,
-  primary,
-  obstacle,
-  catchingUp,
-  leader,
-  drainingUntil,
-}: ReplicaStatus): string {
+/** Describes a replica in one line for `systemctl status`. commands/install/restart.ts parses this line. */
+function formatStatus(status: ReplicaStatus): string {
+  const { ended, members, primary, obstacle, catchingUp, leader, drainingUntil } = status
   if (ended !== null) return `ended: ${ended.message}`
   if (members.length === 0) return 'the local corosync is down, or the group cannot be joined; trying again'
-  const membership = `${drainingUntil === null ? '' : 'draining, '}members: ${members.length}`
+
+  const drainPrefix = drainingUntil === null ? '' : 'draining, '
+  const membership = `${drainPrefix}members: ${members.length}`
+
   if (catchingUp !== null) return `catching up, ${membership}`
-  if (primary) return `primary, ${membership}${leader === null ? '' : `, led by node ${leader.nodeid}`}`
+  if (primary && leader !== null) return `primary, ${membership}, led by node ${leader.nodeid}`
+  if (primary) return `primary, ${membership}`
   if (obstacle === null) return `not primary, ${membership}`
-  const nodeids = 'missing' in obstacle ? obstacle.missing : 'nodeids' in obstacle ? obstacle.nodeids : []
-  const label = 'missing' in obstacle ? 'missing nodes' : 'nodes'
-  const affected = nodeids.length > 0 ? `, ${label}: ${nodeids.join(', ')}` : ''
-  return `not primary (${obstacle.reason}${affected}), ${membership}`
+  return `not primary (${formatObstacle(obstacle)}), ${membership}`
 }
 
-/**
- * Returns how many microseconds systemd waits for a watchdog message before it ends this process. Returns
- * `null` if systemd expects no messages from this process.
- */
-function watchdogUsec(): number | null {
+function formatObstacle(obstacle: Obstacle): string {
+  const withNodes = (label: string, nodeids: readonly number[]): string =>
+    nodeids.length === 0 ? obstacle.reason : `${obstacle.reason}, ${label}: ${nodeids.join(', ')}`
+
+  if ('missing' in obstacle) return withNodes('missing nodes', obstacle.missing)
+  if ('nodeids' in obstacle) return withNodes('nodes', obstacle.nodeids)
+  return obstacle.reason
+}
+
+/** Returns the watchdog timeout, or `null` if systemd expects no watchdog messages from this process. */
+function readWatchdogUsec(): number | null {
   const { WATCHDOG_USEC: text, WATCHDOG_PID: pid } = process.env
   if (text === undefined) return null
+
   if (pid !== undefined && Number(pid) !== process.pid) {
     const message =
       `systemd expects messages from process ${pid}, but this is process ${process.pid}. So systemd will kill the ` +
@@ -205,33 +244,48 @@ function watchdogUsec(): number | null {
     process.emitWarning(message, { code: 'QUORATE_SYSTEMD' })
     return null
   }
+
   const usec = Number(text)
   if (Number.isSafeInteger(usec) && usec > 0) return usec
+
   throw new Error(
     `WATCHDOG_USEC must be a whole number above 0 (got '${text}'). systemd sets it if the unit has WatchdogSec=`,
   )
 }
 
-type Send = (assignments: Readonly<Record<string, string | number>>) => void
+/** The sd_notify(3) variables that this module sends. */
+interface Notification {
+  READY?: 1
+  STOPPING?: 1
+  STATUS?: string
+  WATCHDOG?: 1
+  WATCHDOG_USEC?: number
+  EXTEND_TIMEOUT_USEC?: number
+}
+
+type Send = (notification: Notification) => void
 
 /**
- * Returns a function that sends messages as sd_notify(3) does: assignments, one per line, in a datagram. An
- * error does not end the service. The first of several errors in a row causes a warning.
+ * Returns a function that sends a notification as a datagram with one assignment per line. A failure does not
+ * stop the service, and only the first in a series of failures causes a warning.
  *
  * @param socket value of NOTIFY_SOCKET: a path, or `@name` in the abstract namespace
  */
-function senderTo(socket: string): Send {
+function createSender(socket: string): Send {
   let isFailing = false
-  return (assignments) => {
-    const lines = Object.entries(assignments).map(
+
+  return (notification) => {
+    const lines = Object.entries(notification).map(
       ([name, value]) => `${name}=${String(value).replaceAll(/\s+/g, ' ')}`,
     )
+
     try {
       sendUnixDatagram(socket, Buffer.from(lines.join('\n')))
       isFailing = false
     } catch (error) {
       if (isFailing) return
       isFailing = true
+
       const hint = 'If this process does not belong to a unit with Type=notify, unset NOTIFY_SOCKET'
       const message = `Messages to systemd fail: ${(error as Error).message}. ${hint}`
       process.emitWarning(message, { code: 'QUORATE_SYSTEMD' })
