@@ -10,8 +10,8 @@ import {
   type Io,
   UsageError,
 } from '@quorate/server/internal/command-line'
-import { readGivenFile } from '@quorate/server/internal/command-line/nodes'
-import { findNode, forShell, unlessAborted } from '@quorate/server/internal/commands'
+import { readFileArgument } from '@quorate/server/internal/command-line/nodes'
+import { findNode, toCliError, unlessAborted } from '@quorate/server/internal/commands'
 import { addConnectionOptions, quorate, withClient } from '../connection.ts'
 import { defaultPort } from '../port.ts'
 import type { OutputOptions } from '../text.ts'
@@ -102,7 +102,7 @@ function addJoinCommand(parent: Command, io: Io): void {
     .action((url, { token: tokenArgument, address: addresses = [], ca: caPath, json }) => {
       const join = async (): Promise<SetUpResult> => {
         const token = requireValidToken(tokenArgument ?? (await io.ask('Join token: ')))
-        const ca = caPath === undefined ? undefined : readGivenFile(caPath)
+        const ca = caPath === undefined ? undefined : readFileArgument(caPath)
         return joinCluster({ url, token, addresses, ca }, io)
       }
 
@@ -213,7 +213,7 @@ function addResumeCommand(parent: Command, io: Io): void {
 /** Runs one of the procedures in set-up.ts, and prints its result. */
 async function runSetUp(setUp: () => Promise<SetUpResult>, { json }: OutputOptions, io: Io): Promise<void> {
   const result = await unlessAborted(io.signal, setUp).catch((error) =>
-    Promise.reject(forShell(error, quorate)),
+    Promise.reject(toCliError(error, quorate)),
   )
   await io.out(json ? JSON.stringify(result) : formatSetUpResult(result))
 }

@@ -8,7 +8,7 @@ import type { ClusterOperations } from '@quorate/client'
 import { errorOf, Node, NoResponse } from '@quorate/client/internal'
 import { editNodeList, type NodeEntry, type NodeListChanges } from '@quorate/privileged'
 import { plain } from '@quorate/server/internal/command-line'
-import { listValues, prepareCallsOf } from '@quorate/server/internal/commands'
+import { createCallPreparer, listValues } from '@quorate/server/internal/commands'
 import { readJsonOrNull, readTextOrEmpty } from '../text.ts'
 import { findClusterId, type HostPaths } from './conf.ts'
 
@@ -43,7 +43,7 @@ export async function fetchRosters(
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<NodeListChanges[]> {
-  const prepareCall = prepareCallsOf<ClusterOperations>('cluster')
+  const prepareCall = createCallPreparer<ClusterOperations>('cluster')
   const { request, read } = prepareCall('queries', 'roster', { token })
   const failures = new Set<string>()
 

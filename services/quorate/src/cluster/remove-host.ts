@@ -6,7 +6,7 @@
 
 import { pause } from '@quorate/client/base'
 import { CliError, type Io, plain } from '@quorate/server/internal/command-line'
-import { noteInterruption } from '@quorate/server/internal/commands'
+import { warnOnInterrupt } from '@quorate/server/internal/commands'
 import { exitCodes, hasErrorCode } from '../errors.ts'
 import { ClusterClient } from './client.ts'
 import { leaveTimeoutMs } from './conf.ts'
@@ -51,7 +51,7 @@ export async function removeHost(
     servesClient: status.node === nodeid,
   }
 
-  using _interruptionNotice = noteInterruption(
+  using _interruptionNotice = warnOnInterrupt(
     io,
     `Node ${nodeid} may stay drained. Repeat this command, or keep a node that is still listed with: quorate node resume ${nodeid}`,
   )

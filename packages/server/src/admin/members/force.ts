@@ -50,10 +50,7 @@ export const forceCommand = define.command({
     })
     .meta({ title: 'ForcedGroup', description: 'A group after it was forced' }),
   async run({ split, ...order }, { address, node, context }) {
-    if (address !== 'socket') {
-      const message = `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
-      throw new RequestError(403, 'forbidden', message)
-    }
+    if (address !== 'socket') throw socketRequiredError()
 
     const skipsProbes = split || node.replica.status.primary
     const probeWarnings = skipsProbes ? [] : await checkOtherNodes(node, context.endpoint)
@@ -88,6 +85,11 @@ export async function force(replica: ForcedReplica, order: Order, deadlineMs: nu
   if (generation === initialStatus.generation) throw notForcedError(outcome, deadlineMs)
 
   return { primary, members, voters }
+}
+
+function socketRequiredError(): RequestError {
+  const message = `Only the operator's socket can force a group. Run \`${cliName()} force\` on the host of this node`
+  return new RequestError(403, 'forbidden', message)
 }
 
 function notForcedError(outcome: Outcome, deadlineMs: number): RequestError {

@@ -158,7 +158,7 @@ function readTokenOption(command: AnyCommand, { token, tokenFile }: ParsedOption
 }
 
 function readTokenFile(path: string): string {
-  const token = readGivenFile(path).trim()
+  const token = readFileArgument(path).trim()
   if (!tokenPattern.test(token)) throw new UsageError(`The access token in ${path} must be a single word.`)
 
   return token
@@ -166,7 +166,7 @@ function readTokenFile(path: string): string {
 
 function readTlsFiles({ ca, cert, key }: ParsedOptions): TlsOptions {
   return {
-    ca: ca === undefined ? undefined : readGivenFile(ca),
+    ca: ca === undefined ? undefined : readFileArgument(ca),
     ...readClientCertificate(cert, key),
   }
 }
@@ -205,7 +205,7 @@ function readClientCertificate(
     throw new UsageError('--cert and --key must be given together.')
   }
 
-  const pair = { cert: readGivenFile(cert), key: readGivenFile(key) }
+  const pair = { cert: readFileArgument(cert), key: readFileArgument(key) }
   try {
     if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair
     throw new Error('the key belongs to another certificate')
@@ -233,7 +233,7 @@ function parseUrls(text: string): readonly string[] {
  *
  * @throws {UsageError} if the file cannot be read
  */
-export function readGivenFile(path: string): string {
+export function readFileArgument(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {

@@ -17,7 +17,7 @@ import { type HostService, listServices } from '../host/services.ts'
 import { GroupClient } from './group-client.ts'
 import { findNode } from './node.ts'
 import { warnAboutBlockedServices } from './other-services.ts'
-import { forShell, type OutputOptions, type Shell, unlessAborted, withClient } from './shell.ts'
+import { type OutputOptions, type Shell, toCliError, unlessAborted, withClient } from './shell.ts'
 
 const fencedHelp = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
@@ -176,7 +176,7 @@ async function deliverReport(url: string, report: FencingReport, shell: Shell): 
     }
     return { group, hasFailed: false }
   } catch (error) {
-    const { message } = forShell(error, shell) as Error
+    const { message } = toCliError(error, shell) as Error
     shell.problem(plain(message))
     return { group, hasFailed: true }
   }

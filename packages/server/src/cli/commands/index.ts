@@ -46,15 +46,15 @@ export {
   closing,
   createShell,
   explain,
-  forShell,
   type LoadedMachine,
-  noteInterruption,
   type ServiceInfo,
+  toCliError,
   unlessAborted,
+  warnOnInterrupt,
   withClient,
   withoutRepeats,
 } from './shell.ts'
-export { prepareCallsOf } from './single-calls.ts'
+export { createCallPreparer } from './single-calls.ts'
 export { loadStorageActions } from './storage/commands.ts'
 
 /** Adds the administration commands to a CLI, in the order in which its help lists them. */

@@ -14,10 +14,10 @@ import { GroupClient } from './group-client.ts'
 import { askOtherServices, askService } from './other-services.ts'
 import {
   createProgressPrinter,
-  noteInterruption,
   type OutputOptions,
   readerPermissions,
   type Shell,
+  warnOnInterrupt,
   withClient,
 } from './shell.ts'
 
@@ -91,7 +91,7 @@ async function drainNode(
   const response = await client.admin.submit.drain({ node: await findNode(client, target) })
   const { node } = response
 
-  using _notice = noteInterruption(shell, `Node ${node} stays drained. ${formatUndoHint(node, shell)}`)
+  using _notice = warnOnInterrupt(shell, `Node ${node} stays drained. ${formatUndoHint(node, shell)}`)
   await waitUntilDrained(client, response, { json, deadlineMs }, shell)
 
   // Maintenance on a host affects every service that runs there.

@@ -152,7 +152,7 @@ export function announceWait(
 }
 
 /** Prints `notice` if a signal interrupts a `using` block. Use it to tell the user what remains in effect. */
-export function noteInterruption({ signal, problem }: Io, notice: string): Disposable {
+export function warnOnInterrupt({ signal, problem }: Io, notice: string): Disposable {
   const printNotice = (): void => problem(notice)
 
   signal.addEventListener('abort', printNotice)
@@ -216,14 +216,14 @@ export async function withClient<Client extends Closable>(
   try {
     await unlessAborted(shell.signal, () => use(client))
   } catch (error) {
-    throw forShell(error, shell)
+    throw toCliError(error, shell)
   }
 }
 
 /**
  * Converts a `ServiceError` into a `CliError` with an exit code and a hint. Returns other errors unchanged.
  */
-export function forShell(error: unknown, service: ServiceInfo): unknown {
+export function toCliError(error: unknown, service: ServiceInfo): unknown {
   if (!(error instanceof ServiceError)) return error
   return new CliError(chooseExitCode(error), explain(error, service))
 }

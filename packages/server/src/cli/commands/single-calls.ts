@@ -32,7 +32,7 @@ type PrepareCall<Types extends Pick<ServiceTypes, CallKind>> = <
 /**
  * Returns a function that prepares calls to the service at `namespace`. Inputs must be plain JSON objects.
  */
-export function prepareCallsOf<Types extends Pick<ServiceTypes, CallKind>>(
+export function createCallPreparer<Types extends Pick<ServiceTypes, CallKind>>(
   namespace: string,
 ): PrepareCall<Types> {
   return (kind, name, input) => ({
@@ -42,4 +42,4 @@ export function prepareCallsOf<Types extends Pick<ServiceTypes, CallKind>>(
   })
 }
 
-export const prepareAdminCall: PrepareCall<AdminOperations> = prepareCallsOf('admin')
+export const prepareAdminCall: PrepareCall<AdminOperations> = createCallPreparer('admin')

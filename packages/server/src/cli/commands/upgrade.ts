@@ -9,7 +9,7 @@ import { pause } from '@quorate/client/base'
 import { exitCodes } from '../command-line/exit-codes.ts'
 import { CliError, type Command, plain } from '../command-line/index.ts'
 import { GroupClient } from './group-client.ts'
-import { announceWait, noteInterruption, type Shell, withClient } from './shell.ts'
+import { announceWait, type Shell, warnOnInterrupt, withClient } from './shell.ts'
 
 const holdHelp = `
 Run this before you install a new build. Otherwise the group switches when its last voter restarts, and old builds can
@@ -61,7 +61,7 @@ export async function waitForSwitch(
   shell: Shell,
   completedStep: string,
 ): Promise<Status> {
-  using _interruptionNotice = noteInterruption(shell, `${completedStep}, so the switch continues`)
+  using _interruptionNotice = warnOnInterrupt(shell, `${completedStep}, so the switch continues`)
   using _waitNotice = announceWait(shell, () => 'the nodes to migrate their state')
 
   // Check for blocking nodes only once, because a node that is busy with a long migration also looks absent.

@@ -9,7 +9,7 @@ import { exitCodes } from '../../command-line/exit-codes.ts'
 import { CliError, plain } from '../../command-line/index.ts'
 import { readIfExists, replaceFile } from '../../host/files.ts'
 import { protectSettings } from '../../host/secrets.ts'
-import { noteInterruption, type Shell } from '../shell.ts'
+import { type Shell, warnOnInterrupt } from '../shell.ts'
 import { executableMode, formatFiles, type InstalledService, locateFiles } from './files.ts'
 import { type BuildVersions, checkBuild, checkRemainingVoters } from './group-checks.ts'
 import {
@@ -58,7 +58,7 @@ export async function installBuild(
     shell.problem(`The service uses Node.js ${process.version} from ${process.execPath}`)
   }
 
-  using _notice = noteInterruption(shell, 'The installation is not complete. Repeat this command')
+  using _notice = warnOnInterrupt(shell, 'The installation is not complete. Repeat this command')
   saveOldBuild(service, newBuild)
   await installFiles(service, { [paths.build]: newBuild, ...generatedFiles })
   if (process.execPath !== paths.spareNode) rmSync(paths.spareNode, { force: true })

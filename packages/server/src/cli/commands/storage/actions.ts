@@ -12,7 +12,7 @@ import type { AnyCommand } from '../../command-line/index.ts'
 import type { Io } from '../../command-line/io.ts'
 import { readNodeOptions } from '../../command-line/nodes.ts'
 import { findOwnEntry, type ListedNode, readNodeList } from '../../host/corosync-conf.ts'
-import { announceWait, forShell, type Shell } from '../shell.ts'
+import { announceWait, type Shell, toCliError } from '../shell.ts'
 import { formatLogLines } from './log-lines.ts'
 import {
   formatBackup,
@@ -98,7 +98,7 @@ export async function backUpGroup(
   try {
     await saveBackup(file, blocks, options, shell)
   } catch (error) {
-    throw forShell(error, shell)
+    throw toCliError(error, shell)
   }
 }
 
