@@ -60,7 +60,7 @@ class Scene {
   }
 
   takeAll(): string[] {
-    while (this.channel.take());
+    while (this.channel.readNext());
     return this.events.splice(0)
   }
 }

@@ -1,22 +1,21 @@
-// The connection of one process to its daemon. It queues what the process has not read yet, and delivers this
-// as events of the transport port. It also takes the messages that the process sends.
+// The connection between a process and its Corosync daemon. It queues the daemon's notifications until the
+// process reads them, turns them into transport events, and passes the process's messages on to the daemon.
+//
+// Quorum reports arrive on a separate connection, so they have their own queue, and can overtake the other
+// notifications or fall behind them. F2 and F10 refer to the facts about Corosync in docs/protocol.
 
 import type { Member } from '@quorate/core'
 import type { Client, Daemon, Packet, Ring } from '@quorate/core/internal/simulation'
 import { type GroupChange, type TransportEvent, ViewMerger } from '@quorate/core/ports'
 import { type Environment, hashBytes } from './environment.ts'
 
-/** An item that the process has not read yet. Quorum notifications come through their own connection. */
-type Waiting =
+type Notification =
   | Packet
   | { readonly kind: 'group'; readonly change: GroupChange }
   | { readonly kind: 'ring'; readonly ring: Ring }
   | { readonly kind: 'down' }
 
-/**
- * If both connections have something to read, the quorum notification is first with probability 1 / this
- * number.
- */
+/** How often the quorum report is read first when both queues have something to read. */
 const quorumFirstOneIn = 4
 
 const group = 'simulated'
@@ -24,21 +23,28 @@ const group = 'simulated'
 export class Channel implements Client {
   readonly self: Member
   readonly group: string = group
+
   readonly #environment: Environment
   readonly #daemon: Daemon
   readonly #deliver: (event: TransportEvent) => void
-  #waiting: Waiting[] = []
-  #quorum: Ring[] = []
+
+  #notifications: Notification[] = []
+  #quorumReports: Ring[] = []
   #views: ViewMerger
-  /** The ring that the process read about last; `null` while the membership is down. */
+
+  /** The latest ring that the process knows about; `null` while the membership is down. */
   #ring: Ring | null = null
+
   /** True from the first view of a membership until the process reads that the daemon died. */
   isUp = false
-  /** Number of deaths of the daemon that the process has not noticed yet. */
-  #deaths = 0
-  #hasEverBegun = false
+
+  /** Number of `down` notifications in the queue. */
+  #unnoticedDeaths = 0
+
+  #hasEverBeenUp = false
+
   /** True if a `send` was rejected and no `drain` has followed. */
-  #drainOwed = false
+  #isDrainOwed = false
 
   constructor(
     self: Member,
@@ -55,153 +61,189 @@ export class Channel implements Client {
 
   /** True if the daemon has died and the process has not noticed it yet. */
   get isOrphaned(): boolean {
-    return this.#deaths > 0
+    return this.#unnoticedDeaths > 0
   }
 
   get isEmpty(): boolean {
-    return this.#waiting.length === 0 && this.#quorum.length === 0 && !this.#drains
+    return this.#notifications.length === 0 && this.#quorumReports.length === 0 && !this.#isDrainDue
   }
 
+  // Calls from the daemon
+
   message(message: Packet): void {
-    this.#waiting.push(message)
+    this.#notifications.push(message)
   }
 
   groupChanged(change: GroupChange): void {
-    this.#waiting.push({ kind: 'group', change })
+    this.#notifications.push({ kind: 'group', change })
   }
 
   ringChanged(ring: Ring): void {
-    this.#waiting.push({ kind: 'ring', ring })
+    this.#notifications.push({ kind: 'ring', ring })
   }
 
   quorumReported(ring: Ring): void {
-    this.#quorum.push(ring)
+    this.#quorumReports.push(ring)
   }
 
   /**
-   * The daemon dies, and the process loses the events that it has not read (F10). Chance decides how many of
-   * the waiting events it has read just before.
+   * When its daemon dies, a process loses the notifications that it has not read (F10). We keep a random
+   * prefix of the queue, which stands for those that it read just in time.
    */
   daemonDied(): void {
     const { random, statistics } = this.#environment
-    const { length } = this.#waiting
-    const kept = random.pick([0, length, random.below(length + 1)])
-    statistics.count('events lost with the daemon', length - kept)
-    statistics.count('events read just before the daemon died', kept)
-    const lost = this.#waiting.splice(kept)
-    this.#waiting.push({ kind: 'down' })
-    this.#quorum = []
-    // If the event of an earlier death is lost, the process notices both deaths at the same time.
-    this.#deaths += 1 - lost.filter(({ kind }) => kind === 'down').length
+    const queuedCount = this.#notifications.length
+    const keptCount = random.pick([0, queuedCount, random.below(queuedCount + 1)])
+    statistics.count('events lost with the daemon', queuedCount - keptCount)
+    statistics.count('events read just before the daemon died', keptCount)
+
+    const lost = this.#notifications.splice(keptCount)
+    this.#notifications.push({ kind: 'down' })
+    this.#quorumReports = []
+
+    // If the notification of an earlier death is lost, the process sees both deaths as one.
+    const lostDeaths = lost.filter(({ kind }) => kind === 'down').length
+    this.#unnoticedDeaths += 1 - lostDeaths
   }
+
+  // Calls from the process
 
   clear(): void {
-    this.#waiting = []
-    this.#quorum = []
+    this.#notifications = []
+    this.#quorumReports = []
   }
 
-  /** Reads one event. Returns whether there was any. */
-  take(): boolean {
-    if (this.#drains) {
-      this.#drainOwed = false
+  /** Reads one item and delivers the resulting events, if any. Returns false if there was nothing to read. */
+  readNext(): boolean {
+    if (this.#isDrainDue) {
+      this.#isDrainOwed = false
       this.#deliver({ type: 'drain' })
       return true
     }
-    const hasWaiting = this.#waiting.length > 0
-    // The process cannot read the new daemon's quorum notifications before it has noticed that the old daemon
-    // died.
-    const hearsQuorum = this.#quorum.length > 0 && this.#deaths === 0
-    if (hearsQuorum && (!hasWaiting || this.#environment.random.oneIn(quorumFirstOneIn))) this.#takeQuorum()
-    else if (hasWaiting) this.#takeWaiting()
-    return hasWaiting || hearsQuorum
-  }
 
-  #takeQuorum(): void {
-    const ring = this.#quorum.shift() as Ring
-    if (this.isUp && ring !== this.#ring) this.#environment.count('quorum reported before the view')
-    const event = this.#views.quorumReported({ ring: ring.id, quorate: ring.isQuorate })
-    if (event !== undefined) this.#deliver(event)
-  }
+    const hasNotification = this.#notifications.length > 0
+    // The process cannot read a new daemon's quorum reports until it has noticed that the old daemon died.
+    const hasQuorumReport = this.#quorumReports.length > 0 && !this.isOrphaned
+    if (!hasNotification && !hasQuorumReport) return false
 
-  #takeWaiting(): void {
-    const item = this.#waiting.shift() as Waiting
-    if (item.kind === 'group') this.#deliverView(this.#views.groupChanged(item.change))
-    else if (item.kind === 'ring') {
-      this.#ring = item.ring
-      this.#deliverView(this.#views.ringChanged({ ring: item.ring.id, nodeids: [...item.ring.nodes] }))
-    } else if (item.kind === 'down') this.#down()
-    else this.#deliver({ type: 'message', from: item.from, bytes: new Uint8Array(item.bytes) })
-  }
-
-  /** Delivers a view. The first view after a `down` is preceded by `up`. */
-  #deliverView(view: TransportEvent | undefined): void {
-    if (view === undefined) return
-    if (!this.isUp && this.#hasEverBegun) this.#deliver({ type: 'up', self: this.self })
-    this.isUp = true
-    this.#hasEverBegun = true
-    this.#deliver(view)
-  }
-
-  /**
-   * Delivers `down`. If the daemon dies again before `up`, a second `down` is optional, so chance decides.
-   */
-  #down(): void {
-    const isDelivered = this.isUp || (this.#hasEverBegun && this.#environment.random.oneIn(2))
-    this.#deaths -= 1
-    this.isUp = false
-    this.#ring = null
-    this.#views = new ViewMerger(this.self)
-    const error = new Error(`The daemon of node ${this.self.nodeid} died.`)
-    if (isDelivered) this.#deliver({ type: 'down', error })
-  }
-
-  /** True if `drain` is due: a `send` was rejected, and the daemon's queue is now at most half full. */
-  get #drains(): boolean {
-    if (!this.#drainOwed || !this.isUp || this.isOrphaned) return false
-    return 2 * this.#daemon.outgoing.length <= this.#environment.traits.queueMessagesMax
-  }
-
-  /** Sends a message. Until the process notices that its daemon died, messages are accepted and lost. */
-  send(bytes: Uint8Array): boolean {
-    if (!this.isUp) return this.#reject()
-    if (this.isOrphaned) return true
-    if (this.#daemon.outgoing.length >= this.#environment.traits.queueMessagesMax) return this.#reject()
-    this.#daemon.outgoing.push(this.#packet(bytes))
+    const isQuorumFirst =
+      hasQuorumReport && (!hasNotification || this.#environment.random.oneIn(quorumFirstOneIn))
+    if (isQuorumFirst) {
+      this.#readQuorumReport()
+    } else {
+      this.#readNotification()
+    }
     return true
   }
 
-  #reject(): false {
-    this.#drainOwed = true
-    this.#environment.count('send rejected')
-    return false
-  }
+  /** Queues a message at the daemon. Returns false if the process must wait for `drain` and try again. */
+  send(bytes: Uint8Array): boolean {
+    if (!this.isUp) return this.#rejectSend()
 
-  #packet(bytes: Uint8Array): Packet {
-    const { nodeid, pid } = this.self
-    const hash = hashBytes(bytes)
-    this.#environment.lastSender = nodeid
-    this.#environment.mix(nodeid, hash)
-    this.#environment.note(() => `${nodeid}/${pid} sends ${bytes.length} bytes`)
-    return {
+    // Until the process notices that its daemon died, its messages are accepted and silently lost.
+    if (this.isOrphaned) return true
+
+    const isQueueFull = this.#daemon.outgoing.length >= this.#environment.traits.queueMessagesMax
+    if (isQueueFull) return this.#rejectSend()
+
+    this.#recordSend(bytes)
+    this.#daemon.outgoing.push({
       kind: 'message',
       group,
       from: this.self,
       bytes: new Uint8Array(bytes),
       acceptedIn: this.#daemon.ring,
-      assemblers: this.#assemblers(),
+      assemblers: this.#drawAssemblers(),
+    })
+    return true
+  }
+
+  #readQuorumReport(): void {
+    const ring = this.#quorumReports.shift() as Ring
+    if (this.isUp && ring !== this.#ring) this.#environment.count('quorum reported before the view')
+
+    const event = this.#views.quorumReported({ ring: ring.id, quorate: ring.isQuorate })
+    if (event !== undefined) this.#deliver(event)
+  }
+
+  #readNotification(): void {
+    const notification = this.#notifications.shift() as Notification
+
+    switch (notification.kind) {
+      case 'group':
+        this.#deliverView(this.#views.groupChanged(notification.change))
+        break
+      case 'ring': {
+        const { ring } = notification
+        this.#ring = ring
+        this.#deliverView(this.#views.ringChanged({ ring: ring.id, nodeids: [...ring.nodes] }))
+        break
+      }
+      case 'down':
+        this.#goDown()
+        break
+      default:
+        this.#deliver({ type: 'message', from: notification.from, bytes: new Uint8Array(notification.bytes) })
     }
   }
 
+  #deliverView(view: TransportEvent | undefined): void {
+    if (view === undefined) return
+
+    const isRejoining = !this.isUp && this.#hasEverBeenUp
+    if (isRejoining) this.#deliver({ type: 'up', self: this.self })
+
+    this.isUp = true
+    this.#hasEverBeenUp = true
+    this.#deliver(view)
+  }
+
+  #goDown(): void {
+    // If the daemon dies again before `up`, a second `down` event is optional, so we simulate both cases.
+    const shouldReport = this.isUp || (this.#hasEverBeenUp && this.#environment.random.oneIn(2))
+
+    this.#unnoticedDeaths -= 1
+    this.isUp = false
+    this.#ring = null
+    this.#views = new ViewMerger(this.self)
+
+    if (shouldReport) {
+      this.#deliver({ type: 'down', error: new Error(`The daemon of node ${this.self.nodeid} died.`) })
+    }
+  }
+
+  /** True if a `send` was rejected, and the daemon's queue is now at most half full. */
+  get #isDrainDue(): boolean {
+    if (!this.#isDrainOwed || !this.isUp || this.isOrphaned) return false
+    return 2 * this.#daemon.outgoing.length <= this.#environment.traits.queueMessagesMax
+  }
+
+  #rejectSend(): false {
+    this.#isDrainOwed = true
+    this.#environment.count('send rejected')
+    return false
+  }
+
+  #recordSend(bytes: Uint8Array): void {
+    const { nodeid, pid } = this.self
+    this.#environment.lastSender = nodeid
+    this.#environment.addToDigest(nodeid, hashBytes(bytes))
+    this.#environment.log(() => `${nodeid}/${pid} sends ${bytes.length} bytes`)
+  }
+
   /**
-   * Returns the nodes that can receive a new message, or `null` for all nodes. Corosync can pack a small
-   * message together with the previous one. A node that misses the previous one because of a merge (F2) then
-   * misses both.
+   * Decides which nodes will be able to reassemble a new message, where `null` means all nodes. Corosync may
+   * pack a small message together with its predecessor, and a node that misses the predecessor in a merge
+   * (F2) then misses both.
    */
-  #assemblers(): Packet['assemblers'] {
-    const { last } = this.#daemon.outgoing
-    if (last?.kind !== 'message' || last.assemblers === null) return null
-    if (this.#environment.random.oneIn(2)) return null
+  #drawAssemblers(): Packet['assemblers'] {
+    const predecessor = this.#daemon.outgoing.last
+    if (predecessor?.kind !== 'message' || predecessor.assemblers === null) return null
+
+    const isSentSeparately = this.#environment.random.oneIn(2)
+    if (isSentSeparately) return null
+
     this.#environment.count('several messages lost together at a merge')
-    return last.assemblers
+    return predecessor.assemblers
   }
 }

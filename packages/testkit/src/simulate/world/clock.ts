@@ -1,50 +1,57 @@
-// The clock of a node, which can drift and jump, and the timers of a process.
+// Simulated clocks and timers. The world's virtual time is the true time, and each node derives a monotonic
+// clock and a wall clock from it. Both can drift or leap ahead together, and the wall clock can also jump
+// either way.
 
 import type { CancelTimer } from '@quorate/core/ports'
 import type { Environment } from './environment.ts'
 
-const wallBeginMs = 1_700_000_000_000
+/** The Unix time at which every run starts. */
+const wallStartMs = 1_700_000_000_000
 
 export class NodeClock {
   readonly #environment: Environment
   #rate = 1
+
+  /** Virtual time of the last change of rate. */
+  #baseUs = 0
+
+  /** Monotonic time at `#baseUs`, plus all leaps since. */
   #baseMs = 0
-  #sinceUs = 0
-  #jumpedMs = 0
+
+  /** Sum of all jumps of the wall clock. */
+  #wallOffsetMs = 0
 
   constructor(environment: Environment) {
     this.#environment = environment
   }
 
   monotonicMs(): number {
-    return this.#baseMs + ((this.#environment.nowUs - this.#sinceUs) * this.#rate) / 1000
+    const elapsedUs = this.#environment.nowUs - this.#baseUs
+    return this.#baseMs + (elapsedUs * this.#rate) / 1000
   }
 
   wallMs(): number {
-    return wallBeginMs + this.#jumpedMs + Math.floor(this.monotonicMs())
+    return wallStartMs + this.#wallOffsetMs + Math.floor(this.monotonicMs())
   }
 
-  /** Returns the time that a right wall clock shows. */
-  rightWallMs(): number {
-    return wallBeginMs + Math.floor(this.#environment.nowUs / 1000)
+  /** Returns the time that an accurate wall clock would show. */
+  trueWallMs(): number {
+    return wallStartMs + Math.floor(this.#environment.nowMs)
   }
 
   correctWall(): void {
-    this.jump(this.rightWallMs() - this.wallMs())
+    this.jump(this.trueWallMs() - this.wallMs())
   }
 
-  /**
-   * Returns the virtual time in microseconds at which this clock shows `monotonicMs`, unless its rate
-   * changes.
-   */
-  usAt(monotonicMs: number): number {
-    return this.#sinceUs + Math.ceil(((monotonicMs - this.#baseMs) * 1000) / this.#rate)
+  /** Returns the virtual time at which this clock will show `monotonicMs`, at its current rate. */
+  toVirtualUs(monotonicMs: number): number {
+    return this.#baseUs + Math.ceil(((monotonicMs - this.#baseMs) * 1000) / this.#rate)
   }
 
   /** Changes the speed of the clock: at 1.01, it is 1 % too fast. */
   drift(rate: number): void {
     this.#baseMs = this.monotonicMs()
-    this.#sinceUs = this.#environment.nowUs
+    this.#baseUs = this.#environment.nowUs
     this.#rate = rate
   }
 
@@ -55,13 +62,19 @@ export class NodeClock {
 
   /** Moves only the wall clock. */
   jump(ms: number): void {
-    this.#jumpedMs += ms
+    this.#wallOffsetMs += ms
   }
 }
 
+interface Timer {
+  readonly dueMs: number
+  readonly fire: () => void
+}
+
+/** A queue of timers. Timers with the same due time fire in the order in which they were set. */
 export class Timers {
-  /** The timer that is due first is at the end, because most timers are set and taken there. */
-  readonly #timers: { readonly dueMs: number; readonly fire: () => void }[] = []
+  /** Sorted with the earliest timer last, because most insertions and removals happen at that end. */
+  readonly #timers: Timer[] = []
 
   /** Time at which the first timer is due; `Infinity` if there is none. */
   get nextMs(): number {
@@ -70,11 +83,12 @@ export class Timers {
 
   set(dueMs: number, fire: () => void): CancelTimer {
     const timer = { dueMs, fire }
-    const place = this.#timers.findLastIndex((other) => other.dueMs > dueMs) + 1
-    this.#timers.splice(place, 0, timer)
+    const insertIndex = this.#timers.findLastIndex((other) => other.dueMs > dueMs) + 1
+    this.#timers.splice(insertIndex, 0, timer)
+
     return () => {
-      const now = this.#timers.lastIndexOf(timer)
-      if (now >= 0) this.#timers.splice(now, 1)
+      const currentIndex = this.#timers.lastIndexOf(timer)
+      if (currentIndex >= 0) this.#timers.splice(currentIndex, 1)
     }
   }
 

@@ -43,7 +43,7 @@ test('after a crash, the disk has all completed writes, and sometimes also pendi
     callBack(disk.complete(1))
     disk.crash()
     found.add(disk.open()?.record.commit)
-    assert.ok(disk.idle)
+    assert.ok(disk.isIdle)
   }
   assert.equal([...found].sort(), [1, 2, 3])
 })
@@ -59,7 +59,7 @@ test('a slow disk completes no write until the delay is over', () => {
 test('after a failed write, all later ones fail, even if there is room again', () => {
   const { disk, outcomes } = diskWith(3)
   callBack(disk.complete(1))
-  disk.full = true
+  disk.isFull = true
   callBack(disk.complete(1))
   disk.repair()
   callBack(disk.complete(1))
@@ -69,7 +69,7 @@ test('after a failed write, all later ones fail, even if there is room again', (
 
 test('a lost disk is empty, and the next process can write again after a failed write', () => {
   const { disk, outcomes } = diskWith(1)
-  disk.full = true
+  disk.isFull = true
   callBack(disk.complete(1))
   disk.repair()
   disk.open()
@@ -114,7 +114,7 @@ test('a write that fails but reaches the disk counts as surviving, and not as co
   for (let seed = 0; seed < 20; seed++) {
     const diskLives: DiskLife[][] = []
     const { disk } = diskWith(2, seed, diskLives)
-    disk.full = true
+    disk.isFull = true
     disk.complete(2)
     disk.crash()
     assert.equal(diskLives[0]?.[0]?.done, [])

@@ -1,37 +1,44 @@
-// The disk of one node. Writes complete in order, some time after they were submitted. After a crash, the
-// disk has all completed writes, and perhaps the first few of the others, but never half a write. A disk can
+// A simulated disk. Writes complete in order, some time after they were submitted. After a crash, the
+// disk has all completed writes, and perhaps the first few pending writes, but never half a write. A disk can
 // be slow, full, or lost.
 
 import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/internal/simulation'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
 import type { Environment } from './environment.ts'
 
-/** A write does not fit the contents of the disk, so it breaks the contract of the storage port. */
+/** Thrown if a write is inconsistent with the disk's contents, which breaks the storage port's contract. */
 export class RejectedWrite extends Error {}
 
-type Done = (error?: Error) => void
+type WriteCallback = (error?: Error) => void
 
-/** A finished write whose callback was not called yet. */
-export interface Written {
-  readonly done: Done
+interface PendingWrite {
+  readonly write: StorageWrite
+  readonly done: WriteCallback
+}
+
+/** A write that has succeeded or failed, but whose callback has not been called yet. */
+export interface CompletedWrite {
+  readonly done: WriteCallback
   readonly error: Error | undefined
 }
 
-/** The history of a disk while one process had it open. A test can repeat it on a real disk. */
+/** The history of a disk while one process had it open. A test can replay it on a real disk. */
 export class DiskLife {
   /** All writes of the process, in order. */
   readonly writes: StorageWrite[] = []
+
   /**
-   * Total of completed writes after each completion: `[2, 3]` if two writes completed together, and then a
-   * third.
+   * Running total of completed writes. For example, it is `[2, 3]` if two writes completed together, and then
+   * a third.
    */
   readonly done: number[] = []
+
   /**
-   * Number of writes on the disk after the process had ended: all completed ones, and perhaps the first few
-   * others.
+   * Number of writes on the disk after the process stopped, which may include some that were still pending.
    */
   kept = 0
-  /** True if the disk lost everything after the process had ended. */
+
+  /** True if the disk lost everything after the process stopped. */
   isLost = false
 }
 
@@ -39,133 +46,171 @@ export class DiskLife {
 const owner = { group: 'simulated', nodeid: 0, machine: 'simulated' }
 
 export class Disk {
-  readonly #environment: Environment
-  readonly #lives: DiskLife[] | undefined
-  #life = new DiskLife()
-  #image = new DiskImage()
-  #pending: { readonly write: StorageWrite; readonly done: Done }[] = []
-  /** True once a write has failed. From then on all writes of the current process fail. */
-  #failed = false
-  full = false
+  isFull = false
+
   /** Virtual time until which no write completes. */
   slowUntilUs = 0
-  /** Draws the duration of a sync in microseconds. `null` if a write can complete in any step. */
+
+  /** On a slow node, draws the duration of each sync. If it is `null`, a write can complete in any step. */
   drawSyncUs: (() => number) | null = null
-  /** Number of pending writes that the running sync covers. Later writes wait for the next sync. */
-  #syncing = 0
+
+  readonly #environment: Environment
+  readonly #recordedLives: DiskLife[] | undefined
+  #currentLife = new DiskLife()
+  #image = new DiskImage()
+  #pending: PendingWrite[] = []
+
+  /** Once a write has failed, all further writes of the same process fail too. */
+  #hasFailed = false
+
+  /** Number of pending writes that the running sync covers, or 0 if no sync is running. */
+  #syncingCount = 0
 
   /** @param diskLives receives one array per disk, with a `DiskLife` for each process that opens the disk */
   constructor(environment: Environment, diskLives?: DiskLife[][]) {
     this.#environment = environment
-    this.#lives = diskLives && []
-    if (this.#lives !== undefined) diskLives?.push(this.#lives)
+
+    if (diskLives !== undefined) {
+      this.#recordedLives = []
+      diskLives.push(this.#recordedLives)
+    }
   }
 
-  get idle(): boolean {
+  get isIdle(): boolean {
     return this.#pending.length === 0
   }
 
-  /** Opens the disk for a new process, and returns what is stored. */
+  /**
+   * Opens the disk for a new process and returns its contents. Half of the time, a full disk has space again.
+   */
   open(): LoopStorage['stored'] {
-    this.#failed = false
-    if (this.#environment.random.oneIn(2)) this.full = false
+    this.#hasFailed = false
+    if (this.#environment.random.oneIn(2)) this.isFull = false
     this.#image.dropChunks()
-    this.#life = new DiskLife()
-    this.#lives?.push(this.#life)
-    return restorable(this.#image.load())
+
+    this.#currentLife = new DiskLife()
+    this.#recordedLives?.push(this.#currentLife)
+
+    return loadSnapshot(this.#image.load())
   }
 
-  write(write: StorageWrite, done: Done): void {
-    // The caller may change its array afterwards.
-    const own = write.append ? { ...write, append: [...write.append] } : write
-    this.#pending.push({ write: own, done })
-    this.#life.writes.push(own)
-    if (this.#syncing === 0) this.#startSync()
-  }
+  write(write: StorageWrite, done: WriteCallback): void {
+    // Copy the entries, because the caller may change its array afterwards.
+    const queuedWrite = write.append ? { ...write, append: [...write.append] } : write
+    this.#pending.push({ write: queuedWrite, done })
+    this.#currentLife.writes.push(queuedWrite)
 
-  complete(count: number): readonly Written[] {
-    if (this.#pending.length === 0 || this.slowUntilUs > this.#environment.nowUs) return []
-    const written = this.#pending
-      .splice(0, this.#syncing || count)
-      .map(({ write, done }) => ({ done, error: this.#finish(write) }))
-    const { done, kept } = this.#life
-    if (!this.#failed && done.at(-1) !== kept) done.push(kept)
-    this.#startSync()
-    return written
+    if (this.#syncingCount === 0) this.#startNextSync()
   }
 
   /**
-   * Called when the process crashes. The first few pending writes may reach the disk. The others are lost.
+   * Completes the writes of the running sync, or up to `count` writes if no sync is running. The caller is
+   * responsible for calling their callbacks.
+   */
+  complete(count: number): readonly CompletedWrite[] {
+    if (this.isIdle || this.slowUntilUs > this.#environment.nowUs) return []
+
+    const batchSize = this.#syncingCount > 0 ? this.#syncingCount : count
+    const completed: CompletedWrite[] = []
+    for (const { write, done } of this.#pending.splice(0, batchSize)) {
+      const error = this.#performWrite(write)
+      completed.push({ done, error })
+    }
+
+    const life = this.#currentLife
+    if (!this.#hasFailed && life.done.at(-1) !== life.kept) life.done.push(life.kept)
+
+    this.#startNextSync()
+    return completed
+  }
+
+  /**
+   * Called when the process dies. A random prefix of the pending writes reaches the disk, and the rest is
+   * lost.
    */
   crash(): void {
     const { random, statistics } = this.#environment
-    const kept = random.below(this.#pending.length + 1)
-    const surviving = this.#failed || this.full ? 0 : kept
-    for (const { write } of this.#pending.slice(0, surviving)) this.#apply(write)
-    statistics.count('pending write survived a crash', surviving)
-    statistics.count('pending write lost at a crash', this.#pending.length - surviving)
+    const prefixLength = random.below(this.#pending.length + 1)
+    const survivorCount = this.#isWritable ? prefixLength : 0
+
+    for (const { write } of this.#pending.slice(0, survivorCount)) this.#persist(write)
+    statistics.count('pending write survived a crash', survivorCount)
+    statistics.count('pending write lost at a crash', this.#pending.length - survivorCount)
+
     this.#pending = []
-    this.#syncing = 0
+    this.#syncingCount = 0
   }
 
   /**
-   * Makes the disk fast again, and gives it room. The writes of a process that has seen an error still fail.
+   * Frees up space and cancels any delay. If a write of the current process has failed, its writes keep
+   * failing.
    */
   repair(): void {
-    this.full = false
+    this.isFull = false
     this.slowUntilUs = 0
   }
 
   wipe(): void {
     this.#image = new DiskImage()
-    this.#life.isLost = true
+    this.#currentLife.isLost = true
   }
 
-  #startSync(): void {
-    this.#syncing = 0
-    if (this.drawSyncUs === null || this.idle) return
-    this.#syncing = this.#pending.length
+  get #isWritable(): boolean {
+    return !this.#hasFailed && !this.isFull
+  }
+
+  /** A sync covers the writes that are pending when it starts. Later writes must wait for the next sync. */
+  #startNextSync(): void {
+    this.#syncingCount = 0
+    if (this.drawSyncUs === null || this.isIdle) return
+
+    this.#syncingCount = this.#pending.length
     this.slowUntilUs = Math.max(this.slowUntilUs, this.#environment.nowUs + this.drawSyncUs())
   }
 
-  #apply(write: StorageWrite): void {
+  #performWrite(write: StorageWrite): Error | undefined {
+    if (!this.#isWritable) return this.#failWrite(write)
+
+    this.#persist(write)
+    this.#environment.count('write done')
+    return undefined
+  }
+
+  #failWrite(write: StorageWrite): Error {
+    // The first write that fails may reach the disk anyway, but later writes never do.
+    if (!this.#hasFailed && this.#environment.random.oneIn(2)) {
+      this.#persist(write)
+      this.#environment.count('failed write that reached the disk')
+    }
+
+    this.#hasFailed = true
+    this.#environment.count('write failed')
+    return new Error('No space left on the simulated disk.')
+  }
+
+  #persist(write: StorageWrite): void {
     try {
       this.#image.apply({ ...write, owner })
     } catch (cause) {
       throw new RejectedWrite((cause as Error).message, { cause })
     }
-    this.#life.kept += 1
-  }
-
-  #finish(write: StorageWrite): Error | undefined {
-    if (this.#failed || this.full) return this.#fail(write)
-    this.#apply(write)
-    this.#environment.count('write done')
-    return undefined
-  }
-
-  /** Fails a write. The first write that fails may have reached the disk. Later ones have not. */
-  #fail(write: StorageWrite): Error {
-    if (!this.#failed && this.#environment.random.oneIn(2)) {
-      this.#apply(write)
-      this.#environment.count('failed write that reached the disk')
-    }
-    this.#failed = true
-    this.#environment.count('write failed')
-    return new Error('No space left on the simulated disk.')
+    this.#currentLife.kept += 1
   }
 }
 
-/** Reads the stored snapshot into a decoder, as `LoopStorage` requires. */
-function restorable(stored: Stored | null): LoopStorage['stored'] {
+/** Returns the stored data with its snapshot read into a decoder, as `LoopStorage` requires. */
+function loadSnapshot(stored: Stored | null): LoopStorage['stored'] {
   if (stored === null) return null
+
   const { snapshot, ...rest } = stored
   if (snapshot === null) return { ...rest, snapshot }
+
   const decoder = new ChunkDecoder()
   let bytes = 0
   for (const chunk of snapshot.chunks as Iterable<Uint8Array>) {
     decoder.add(chunk)
     bytes += chunk.length
   }
+
   return { ...rest, snapshot: { index: snapshot.index, bytes, decoder } }
 }

@@ -1,5 +1,8 @@
-// Data that all parts of one world share: virtual time, random numbers, counters, the trace, and the faults
-// of the run.
+// The state that all parts of a world share: virtual time, random numbers, and the fault rates of the run.
+//
+// The environment also records the run in three ways. The statistics count each kind of event, the trace
+// keeps the most recent events as readable lines, and the digest is a running hash that tells whether two
+// runs are identical.
 
 import type { Member } from '@quorate/core'
 import { describeEvent } from '@quorate/core/internal/simulation'
@@ -9,98 +12,135 @@ import type { Traits } from './fault-plan.ts'
 import { mixSeeds, Random } from './random.ts'
 import { Statistics, type WorldEventKind, worldEventKinds } from './statistics.ts'
 
+const fnvOffsetBasis = 0x811c9dc5
+const fnvPrime = 0x01000193
+
+/** Identifies each type of event in the digest. The codes are spaced so that a node id can be added. */
+const eventCodes = { message: 0x40, view: 0x80, quorum: 0xc0, drain: 0x100, down: 0x140, up: 0x180 }
+
 export class Environment {
   /** Virtual time since the start, in whole microseconds. */
   nowUs = 0
+
   /** True while no faults occur. */
-  calm = true
+  isCalm = true
+
   /** Id of the node that sent the last message; 0 before the first. */
   lastSender = 0
+
   /** Random numbers of the current step. */
   readonly random: Random = new Random(0)
+
   readonly statistics: Statistics<WorldEventKind> = new Statistics(worldEventKinds)
   readonly direct: DirectNetwork = new DirectNetwork()
   readonly traits: Traits
-  readonly #linesMax: number
-  readonly #lines: string[] = []
-  #low = 0
-  #high = 0x5bd1e995
+
+  readonly #traceLinesMax: number
+  readonly #traceLines: string[] = []
+
+  #digestLow = 0
+  #digestHigh = 0x5bd1e995
 
   /** @param traceLinesMax number of trace lines to keep; 0 keeps none */
   constructor(traits: Traits, traceLinesMax: number) {
     this.traits = traits
-    this.#linesMax = traceLinesMax
+    this.#traceLinesMax = traceLinesMax
+  }
+
+  get nowMs(): number {
+    return this.nowUs / 1000
   }
 
   /** Counts an event. If a node is given, also adds the event to the trace. */
   count(kind: WorldEventKind, nodeid?: number): void {
     this.statistics.count(kind)
-    if (nodeid !== undefined) this.note(() => `node ${nodeid}: ${kind}`)
+    if (nodeid !== undefined) this.log(() => `node ${nodeid}: ${kind}`)
   }
 
-  /** Adds two numbers to the digest. */
-  mix(a: number, b: number): void {
-    this.#low = mixSeeds(this.#low ^ a, b)
-    this.#high = (Math.imul(this.#high, 31) + this.#low) | 0
+  addToDigest(a: number, b: number): void {
+    this.#digestLow = mixSeeds(this.#digestLow ^ a, b)
+    this.#digestHigh = (Math.imul(this.#digestHigh, 31) + this.#digestLow) | 0
   }
 
   /** Digest of everything that happened so far, as 16 hexadecimal digits. */
   get digest(): string {
-    const digits = (part: number) => (part >>> 0).toString(16).padStart(8, '0')
-    return digits(this.#high) + digits(this.#low)
+    return toHex(this.#digestHigh) + toHex(this.#digestLow)
   }
 
-  /** Adds a line to the trace, if one is kept. The digest does not depend on the trace. */
-  note(text: () => string): void {
-    if (this.#linesMax === 0) return
-    this.#lines.push(`${(this.nowUs / 1000).toFixed(3)} ms  ${text()}`)
-    if (this.#lines.length >= 2 * this.#linesMax) this.#lines.splice(0, this.#linesMax)
+  /** Adds a line to the trace. The line is built only if a trace is kept, and never affects the digest. */
+  log(buildLine: () => string): void {
+    if (this.#traceLinesMax === 0) return
+
+    this.#traceLines.push(`${this.nowMs.toFixed(3)} ms  ${buildLine()}`)
+
+    // Drop old lines in bulk instead of shifting the array on every call.
+    if (this.#traceLines.length >= 2 * this.#traceLinesMax) this.#traceLines.splice(0, this.#traceLinesMax)
   }
 
   get trace(): readonly string[] {
-    return this.#lines.slice(-this.#linesMax)
+    return this.#traceLines.slice(-this.#traceLinesMax)
   }
 }
 
-/** Returns the FNV-1a hash of the bytes, with 32 bits. */
+/** Returns the 32-bit FNV-1a hash of the bytes. */
 export function hashBytes(bytes: Uint8Array): number {
-  let hash = 0x811c9dc5
+  let hash = fnvOffsetBasis
   for (let index = 0; index < bytes.length; index++) {
-    hash = Math.imul(hash ^ (bytes[index] as number), 0x01000193)
+    hash = Math.imul(hash ^ (bytes[index] as number), fnvPrime)
   }
   return hash
 }
 
-function kindOf(event: TransportEvent): WorldEventKind {
-  if (event.type === 'message') return 'message delivered'
-  if (event.type === 'quorum') return 'quorum reported after the view'
-  if (event.type !== 'view') return `transport ${event.type}`
-  return event.cause === 'ring' ? 'view of a ring' : 'view of a membership change'
-}
+/** Adds the delivery of a transport event to the statistics, the digest and the trace. */
+export function recordTransportEvent(
+  environment: Environment,
+  receiver: Member,
+  event: TransportEvent,
+): void {
+  environment.count(classifyEvent(event))
 
-const typeNumbers = { message: 1, view: 2, quorum: 3, drain: 4, down: 5, up: 6 } as const
-
-/** Counts and traces an event that is delivered to process `to`. */
-export function recordEvent(environment: Environment, to: Member, event: TransportEvent): void {
-  environment.count(kindOf(event))
-  const hash = event.type === 'message' ? hashBytes(event.bytes) : 0
-  environment.mix(typeNumbers[event.type] * 64 + to.nodeid, hash ^ environment.nowUs)
+  const payloadHash = event.type === 'message' ? hashBytes(event.bytes) : 0
+  environment.addToDigest(eventCodes[event.type] + receiver.nodeid, payloadHash ^ environment.nowUs)
   if (event.type === 'view') {
-    environment.mix(Number(event.ring.seq), event.ring.nodeid)
-    for (const { nodeid, pid } of event.members) environment.mix(nodeid, pid)
+    environment.addToDigest(Number(event.ring.seq), event.ring.nodeid)
+    for (const { nodeid, pid } of event.members) environment.addToDigest(nodeid, pid)
   }
-  environment.note(() => `${to.nodeid}/${to.pid} ${describeEvent(event)}`)
+
+  environment.log(() => `${receiver.nodeid}/${receiver.pid} ${describeEvent(event)}`)
 }
 
-/** Like `recordEvent`, for the direct channel. */
-export function recordDirect(environment: Environment, to: Member, event: DirectEvent): void {
-  const isMessage = event.type === 'direct'
-  environment.count(isMessage ? 'direct message delivered' : 'direct connections changed')
-  environment.mix(to.nodeid, (isMessage ? hashBytes(event.bytes) : event.members.length) ^ environment.nowUs)
-  environment.note(() => {
-    const text = isMessage
-      ? `direct message of ${event.bytes.length} bytes from node ${event.from.nodeid}`
-      : `connected to nodes [${event.members.map(({ nodeid }) => nodeid)}]`
-    return `${to.nodeid}/${to.pid} ${text}`
-  })
+/** Like `recordTransportEvent`, for the direct channel. */
+export function recordDirectEvent(environment: Environment, receiver: Member, event: DirectEvent): void {
+  if (event.type === 'direct') {
+    environment.count('direct message delivered')
+    environment.addToDigest(receiver.nodeid, hashBytes(event.bytes) ^ environment.nowUs)
+  } else {
+    environment.count('direct connections changed')
+    environment.addToDigest(receiver.nodeid, event.members.length ^ environment.nowUs)
+  }
+
+  environment.log(() => `${receiver.nodeid}/${receiver.pid} ${describeDirectEvent(event)}`)
+}
+
+function classifyEvent(event: TransportEvent): WorldEventKind {
+  switch (event.type) {
+    case 'message':
+      return 'message delivered'
+    case 'quorum':
+      return 'quorum reported after the view'
+    case 'view':
+      return event.cause === 'ring' ? 'view of a ring' : 'view of a membership change'
+    default:
+      return `transport ${event.type}`
+  }
+}
+
+function describeDirectEvent(event: DirectEvent): string {
+  if (event.type === 'direct')
+    return `direct message of ${event.bytes.length} bytes from node ${event.from.nodeid}`
+  return `connected to nodes [${event.members.map(({ nodeid }) => nodeid)}]`
+}
+
+function toHex(int32: number): string {
+  return (int32 >>> 0).toString(16).padStart(8, '0')
 }

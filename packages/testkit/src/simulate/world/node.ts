@@ -1,5 +1,8 @@
-// One simulated node: a daemon, a clock, perhaps a disk, and at most one process. The node starts and ends
-// daemon and process, and decides what is lost with them.
+// A simulated node, which has a Corosync daemon, a clock, perhaps a disk, and at most one process. The node
+// starts and stops the daemon and the process, and decides what is lost when they die.
+//
+// A node's store is the data that it holds: on its disk if it has one, and otherwise in the memory of its
+// process. The fault model (`WorldOptions.mayLose`) can veto any fault that would destroy a store.
 
 import { Daemon, type ModelDriver } from '@quorate/core/internal/simulation'
 import { NodeClock } from './clock.ts'
@@ -11,92 +14,118 @@ import type { WorldOptions } from './world-options.ts'
 
 export type SlowPart = 'disk' | 'process'
 
+/** Each node counts its process ids up from its node id times this number. */
+const pidsPerNode = 1000
+
+/** Maximum number of unsent messages that are lost when a process dies. */
+const lostMessagesMax = 2
+
 export class Node {
   readonly nodeid: number
   readonly daemon: Daemon
   readonly clock: NodeClock
   readonly disk: Disk | null
   process: Process | null = null
+
   /** Virtual time until which the node sends nothing. */
   slowToSendUntilUs = 0
+
   /** Virtual time until which the node receives nothing. */
   slowToReceiveUntilUs = 0
-  /**
-   * Draws the time in microseconds for which the process pauses whenever it has done its work. `null` if it
-   * does not.
-   */
+
+  /** Draws the length of each pause of a slow process; `null` if the process runs at full speed. */
   drawPauseUs: (() => number) | null = null
+
   readonly #environment: Environment
   readonly #options: WorldOptions
   #pid: number
-  #lives = 0
+  #startCount = 0
+
   /** True after a power loss, because the next process can then get the same process id. */
-  #pidIsFree = false
+  #mayReusePid = false
 
   constructor(nodeid: number, environment: Environment, driver: ModelDriver, options: WorldOptions) {
     this.nodeid = nodeid
-    this.#pid = nodeid * 1000
+    this.#pid = nodeid * pidsPerNode
     this.#environment = environment
     this.#options = options
     this.clock = new NodeClock(environment)
+
     const hasDisk = options.hasDisk?.(nodeid) ?? true
     this.disk = hasDisk ? new Disk(environment, options.diskLives) : null
     this.daemon = new Daemon(nodeid, driver)
   }
 
-  /** Starts a new process. It joins the group as soon as a daemon runs. */
-  start(): void {
-    const { traits } = this.#environment
-    if (this.#pidIsFree && this.#environment.random.oneIn(traits.pidReuseOneIn)) {
-      this.#environment.count('process id used again')
-    } else {
-      this.#pid += 1
+  /** True if a process is running, and neither it nor the daemon nor the disk has any work left. */
+  get isIdle(): boolean {
+    const { daemon, process, disk } = this
+    if (process === null || !daemon.synced) return false
+
+    const isDaemonIdle = daemon.outgoing.length === 0 && daemon.next === daemon.ring.packets.end
+    return isDaemonIdle && process.isIdle && (disk === null || disk.isIdle)
+  }
+
+  /** Returns the virtual times at which a delay expires or a timer can fire. Some may be in the past. */
+  listWakeUpsUs(): number[] {
+    const { nodeid, process, disk } = this
+    const directSlowUntilUs = this.#environment.direct.slowUntilUs[nodeid] ?? 0
+    const timesUs = [this.slowToSendUntilUs, this.slowToReceiveUntilUs, directSlowUntilUs]
+
+    if (disk !== null) timesUs.push(disk.slowUntilUs)
+    if (process !== null) {
+      const timerUs = Math.max(process.nextTimerUs, process.hungUntilUs)
+      timesUs.push(process.daemonHungUntilUs, process.hungUntilUs, timerUs)
     }
-    this.#lives += 1
+    return timesUs
+  }
+
+  /** Starts a new process, which joins the group as soon as the daemon is running. */
+  startProcess(): void {
+    const self = { nodeid: this.nodeid, pid: this.#allocatePid() }
+    this.#startCount += 1
     this.#environment.count('process started')
-    const self = { nodeid: this.nodeid, pid: this.#pid }
-    // The random numbers depend only on the seed, the node, and how many processes the node has had.
-    const random = new Random(mixSeeds(mixSeeds(this.#options.seed, this.nodeid), this.#lives))
+
+    // A process's random numbers depend only on the seed, the node, and how many processes came before it.
+    const nodeSeed = mixSeeds(this.#options.seed, this.nodeid)
+    const random = new Random(mixSeeds(nodeSeed, this.#startCount))
+
     this.process = new Process(this, this.#environment, self, random, this.#options.start)
-    this.#environment.note(() => `${self.nodeid}/${self.pid} starts`)
+    this.#environment.log(() => `${self.nodeid}/${self.pid} starts`)
     if (this.daemon.alive) this.daemon.connect(this.process.channel)
   }
 
   /** Kills the process, if the fault model allows it. Sometimes the disk is lost, too. */
   crash(): void {
-    if (this.process === null || !this.#mayEnd()) return
+    if (this.process === null) return
+    if (!this.#mayKillProcess()) {
+      this.#environment.count('fault forbidden by the fault model')
+      return
+    }
+
     this.#environment.count('process crashed', this.nodeid)
-    this.#end()
+    this.#stopProcess(this.process)
   }
 
-  /** Ends the process, the daemon and all pending writes, if the fault model allows it. */
+  /** Kills both the daemon and the process, if the fault model allows it. */
   powerOff(): void {
     if (this.process === null && !this.daemon.alive) return
-    if (this.process !== null && !this.#mayEnd()) return
+    if (this.process !== null && !this.#mayKillProcess()) {
+      this.#environment.count('fault forbidden by the fault model')
+      return
+    }
+
     this.#environment.count('power lost', this.nodeid)
     this.killDaemon()
-    if (this.process !== null) this.#end()
-    this.#pidIsFree = true
+    if (this.process !== null) this.#stopProcess(this.process)
+    this.#mayReusePid = true
   }
 
-  /** @param drawUs draws the duration of one sync or pause */
-  slowDown(part: SlowPart, drawUs: () => number): void {
-    if (part === 'process') this.drawPauseUs = drawUs
-    else if (this.disk === null) return
-    else this.disk.drawSyncUs = drawUs
-    this.#environment.count(`${part} stays slow`, this.nodeid)
-  }
+  /** Called when a process exits voluntarily, which the fault model cannot prevent. */
+  onExit(process: Process): void {
+    if (process !== this.process) return
 
-  speedUp(): void {
-    this.drawPauseUs = null
-    if (this.disk !== null) this.disk.drawSyncUs = null
-  }
-
-  killDaemon(): void {
-    if (!this.daemon.alive) return
-    this.#environment.count('daemon died', this.nodeid)
-    this.daemon.die()
-    this.process?.channel.daemonDied()
+    this.#environment.count('process exited on its own', this.nodeid)
+    this.#stopProcess(process)
   }
 
   startDaemon(): void {
@@ -105,42 +134,96 @@ export class Node {
     if (this.process !== null) this.daemon.connect(this.process.channel)
   }
 
+  killDaemon(): void {
+    if (!this.daemon.alive) return
+
+    this.#environment.count('daemon died', this.nodeid)
+    this.daemon.die()
+    this.process?.channel.daemonDied()
+  }
+
   /**
-   * Returns whether the process may end now. A node without a disk loses its store when the process ends, so
-   * `mayLose` must allow the loss.
+   * Slows the disk or the process down until `restoreSpeed` is called.
+   *
+   * @param drawDelayUs draws the duration of one sync or pause
    */
-  #mayEnd(): boolean {
-    if (this.disk !== null || this.#options.mayLose?.(this.nodeid) !== false) return true
-    this.#environment.count('fault forbidden by the fault model')
-    return false
-  }
-
-  exited(process: Process): void {
-    if (process !== this.process) return
-    this.#environment.count('process exited on its own', this.nodeid)
-    this.#end()
-  }
-
-  #end(): void {
-    const process = this.process as Process
-    process.end()
-    this.process = null
-    this.#pidIsFree = false
-    const lost = this.#environment.random.below(3)
-    // A process that closes sends all its messages. A process that dies loses one or two messages that still
-    // wait.
-    this.daemon.disconnect(process.channel, lost === 0 ? 'left' : 'process-died', lost)
-    this.disk?.crash()
-    this.#loseStore()
-  }
-
-  #loseStore(): void {
-    const { random, traits } = this.#environment
-    if (this.disk !== null) {
-      if (!random.oneIn(traits.diskLossOneIn) || this.#options.mayLose?.(this.nodeid) === false) return
-      this.disk.wipe()
-      this.#environment.count('disk lost', this.nodeid)
+  slowDown(part: SlowPart, drawDelayUs: () => number): void {
+    if (part === 'process') {
+      this.drawPauseUs = drawDelayUs
+      this.#environment.count('process stays slow', this.nodeid)
+    } else if (this.disk !== null) {
+      this.disk.drawSyncUs = drawDelayUs
+      this.#environment.count('disk stays slow', this.nodeid)
     }
+  }
+
+  restoreSpeed(): void {
+    this.drawPauseUs = null
+    if (this.disk !== null) this.disk.drawSyncUs = null
+  }
+
+  /** Cancels all hangs, delays and clock drift, and repairs the disk. Nothing is restarted. */
+  repair(): void {
+    if (this.process !== null) {
+      this.process.hungUntilUs = 0
+      this.process.daemonHungUntilUs = 0
+    }
+
+    this.slowToSendUntilUs = 0
+    this.slowToReceiveUntilUs = 0
+    this.restoreSpeed()
+    this.clock.drift(1)
+    this.disk?.repair()
+  }
+
+  #allocatePid(): number {
+    const { random, traits } = this.#environment
+
+    if (this.#mayReusePid && random.oneIn(traits.pidReuseOneIn)) {
+      this.#environment.count('process id used again')
+    } else {
+      this.#pid += 1
+    }
+    return this.#pid
+  }
+
+  /** Without a disk, the store dies with the process. */
+  #mayKillProcess(): boolean {
+    return this.disk !== null || this.#mayLoseStore()
+  }
+
+  #mayLoseStore(): boolean {
+    return this.#options.mayLose?.(this.nodeid) ?? true
+  }
+
+  #stopProcess(process: Process): void {
+    process.stop()
+    this.process = null
+    this.#mayReusePid = false
+
+    // A process that disconnects cleanly gets all its messages out, whereas one that dies loses the last few.
+    const lostMessages = this.#environment.random.below(lostMessagesMax + 1)
+    const reason = lostMessages === 0 ? 'left' : 'process-died'
+    this.daemon.disconnect(process.channel, reason, lostMessages)
+
+    if (this.disk === null) {
+      this.#reportLostStore()
+    } else {
+      this.disk.crash()
+      this.#maybeWipe(this.disk)
+    }
+  }
+
+  #maybeWipe(disk: Disk): void {
+    const { random, traits } = this.#environment
+    if (!random.oneIn(traits.diskLossOneIn) || !this.#mayLoseStore()) return
+
+    disk.wipe()
+    this.#environment.count('disk lost', this.nodeid)
+    this.#reportLostStore()
+  }
+
+  #reportLostStore(): void {
     this.#environment.count('store lost, on disk or in memory')
     this.#options.storeLost?.(this.nodeid)
   }

@@ -1,213 +1,268 @@
-// One process on a node. It acts in turns: it takes some events, some completed writes or a timer, and then
-// settles. The code under test is a `Subject`, which sees the world through its `Place`.
+// A simulated process, which hosts the code under test (the subject).
+//
+// A process runs in turns, much like the iterations of an event loop. Each turn hands the subject work from a
+// single source: transport events, the direct channel, completed writes or a timer. The subject then settles,
+// which means that it flushes the messages and writes that it has buffered.
 
 import type { Clock, Member } from '@quorate/core'
 import type { LoopStorage } from '@quorate/core/internal/simulation'
-import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
+import type { DirectEvent, TransportEvent } from '@quorate/core/ports'
 import { Channel } from './channel.ts'
 import { Timers } from './clock.ts'
-import { DirectEnd } from './direct.ts'
-import type { Written } from './disk.ts'
-import { type Environment, recordDirect, recordEvent } from './environment.ts'
+import { DirectEndpoint } from './direct.ts'
+import type { CompletedWrite } from './disk.ts'
+import { type Environment, recordDirectEvent, recordTransportEvent } from './environment.ts'
 import type { Node } from './node.ts'
 import type { Random } from './random.ts'
 
-/** The code under test. It is never called after its process has ended. */
+/** The code under test. It is never called after its process has stopped. */
 export interface Subject {
-  /** Takes one event of the transport port. The first is a view. */
+  /** Handles an event from the transport port. The first event is always a view. */
   event(event: TransportEvent): void
-  /** Takes one event of the direct channel. Without this method, the process has no direct channel. */
+
+  /** Handles an event from the direct channel. Without this method, the process has no direct channel. */
   direct?(event: DirectEvent): void
-  /**
-   * Sends and stores what the subject has held back. Called at the end of each turn, and sometimes between
-   * turns.
-   */
+
+  /** Flushes buffered messages and writes. Called after each turn, and sometimes between turns. */
   settle(): void
 }
 
-export interface Place {
+/** The subject's only access to the simulated world. */
+export interface ProcessContext {
   readonly nodeid: number
   readonly pid: number
-  /** Random numbers of this process alone. Their use does not affect the rest of the run. */
+
+  /** A dedicated generator. Drawing from it does not affect the run's other random numbers. */
   readonly random: Random
+
   /** The clock can be too fast or too slow, and its wall time can jump. */
   readonly clock: Clock
+
   /** `null` if this node has no disk. */
   readonly storage: LoopStorage | null
+
   /** Sends a message to the group. Returns `false` if the queue is full or the process is in no view. */
   send(bytes: Uint8Array): boolean
+
   /** Sends a message on the direct channel. */
   sendTo(member: Member, bytes: Uint8Array): void
-  /** Ends this process. The node may start another one later. */
+
+  /** Stops this process. The node may start another one later. */
   exit(): void
 }
 
 /** Starts the code under test. It must not send before its first turn. */
-export type StartSubject = (place: Place) => Subject
+export type StartSubject = (context: ProcessContext) => Subject
 
-const eventsPerTurn = 8
+const eventsPerTurnMax = 8
 const ringLagStepsMax = 600
 
 export class Process {
   readonly self: Member
   readonly channel: Channel
+
+  /** Virtual time until which the process hangs, while its events queue up. */
+  hungUntilUs = 0
+
+  /** Virtual time until which the daemon delivers no events. The other sources of work are unaffected. */
+  daemonHungUntilUs = 0
+
   readonly #node: Node
   readonly #environment: Environment
   readonly #subject: Subject
-  readonly #direct: DirectEnd
+  readonly #direct: DirectEndpoint
   readonly #timers = new Timers()
-  /** Each turn takes work from one of these sources. */
-  readonly #sources = [
-    () => this.#takeEvents(),
-    () => this.#takeDirect(),
-    () => this.#takeWritten(),
-    () => this.#takeTimer(),
+  #completedWrites: CompletedWrite[] = []
+
+  /** The subject can exit from within any callback, so this may change in the middle of a turn. */
+  #isStopped = false
+
+  /** Each function handles the work from one source, and returns whether there was any. */
+  readonly #workSources = [
+    () => this.#pollTransport(),
+    () => this.#pollDirectChannel(),
+    () => this.#pollWrites(),
+    () => this.#pollTimers(),
   ]
-  #written: Written[] = []
-  #ended = false
-  /** Virtual time until which the process hangs. Its events wait. */
-  hungUntilUs = 0
-  /** Virtual time until which the daemon passes no events to the process. Everything else continues. */
-  daemonHungUntilUs = 0
 
   constructor(node: Node, environment: Environment, self: Member, random: Random, start: StartSubject) {
     this.#node = node
     this.#environment = environment
     this.self = self
     this.channel = new Channel(self, environment, node.daemon, (event) => this.#deliver(event))
-    this.#direct = new DirectEnd(self, environment)
-    this.#subject = start(this.#place(random))
+    this.#direct = new DirectEndpoint(self, environment)
+    this.#subject = start(this.#createContext(random))
   }
 
-  written(written: readonly Written[]): void {
-    for (const each of written) this.#written.push(each)
-  }
-
-  end(): void {
-    this.#ended = true
-    this.channel.clear()
-    this.#written = []
-  }
-
-  /** Virtual time in microseconds at which the next timer is due. */
-  get timerUs(): number {
+  /** Virtual time at which the next timer is due; `Infinity` if no timer is set. */
+  get nextTimerUs(): number {
     const { nextMs } = this.#timers
-    return nextMs === Number.POSITIVE_INFINITY ? nextMs : this.#node.clock.usAt(nextMs)
+    return nextMs === Number.POSITIVE_INFINITY ? nextMs : this.#node.clock.toVirtualUs(nextMs)
   }
 
   get isIdle(): boolean {
-    return this.channel.isEmpty && this.#direct.isEmpty && this.#written.length === 0
+    return this.channel.isEmpty && this.#direct.isEmpty && this.#completedWrites.length === 0
   }
 
-  /** Plays one turn. Returns whether there was anything to do. */
-  turn(): boolean {
-    const { random, nowUs } = this.#environment
-    if (this.hungUntilUs > nowUs) return false
-    const { length } = this.#sources
-    const first = random.below(length)
-    for (let each = 0; each < length; each++) {
-      if (this.#sources[(first + each) % length]?.() !== true) continue
-      this.settle()
-      const { drawPauseUs } = this.#node
-      if (drawPauseUs !== null && this.isIdle && this.timerUs > nowUs) {
-        this.hungUntilUs = nowUs + drawPauseUs()
+  get isHung(): boolean {
+    return this.hungUntilUs > this.#environment.nowUs
+  }
+
+  /** Queues the callbacks of these writes for a later turn. */
+  onWritesCompleted(writes: readonly CompletedWrite[]): void {
+    for (const write of writes) this.#completedWrites.push(write)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.channel.clear()
+    this.#completedWrites = []
+  }
+
+  /**
+   * Polls the sources, starting at a random one, until one has work. Returns false if nothing could be done.
+   */
+  runTurn(): boolean {
+    if (this.isHung) return false
+
+    const sourceCount = this.#workSources.length
+    const firstIndex = this.#environment.random.below(sourceCount)
+
+    for (let offset = 0; offset < sourceCount; offset++) {
+      const poll = this.#workSources[(firstIndex + offset) % sourceCount] as () => boolean
+      const hadWork = poll()
+      if (hadWork) {
+        this.settle()
+        this.#pauseIfSlow()
+        return true
       }
-      return true
     }
     return false
   }
 
   /** Called at the end of each turn, and after each call of `client` or `disturb` (see `WorldOptions`). */
   settle(): void {
-    if (!this.#ended) this.#subject.settle()
+    if (!this.#isStopped) this.#subject.settle()
   }
 
-  #takeEvents(): boolean {
+  /** On a slow node, the process pauses whenever it has caught up with its work. */
+  #pauseIfSlow(): void {
+    const { drawPauseUs } = this.#node
+    if (drawPauseUs === null) return
+
+    const { nowUs } = this.#environment
+    if (this.isIdle && this.nextTimerUs > nowUs) this.hungUntilUs = nowUs + drawPauseUs()
+  }
+
+  #pollTransport(): boolean {
     if (this.daemonHungUntilUs > this.#environment.nowUs) return false
-    const most = 1 + this.#environment.random.below(eventsPerTurn)
+
+    const batchSize = 1 + this.#environment.random.below(eventsPerTurnMax)
     let count = 0
-    while (count < most && !this.#ended && this.channel.take()) count += 1
+    while (count < batchSize && !this.#isStopped) {
+      const hasRead = this.channel.readNext()
+      if (!hasRead) break
+      count += 1
+    }
     return count > 0
   }
 
-  #takeDirect(): boolean {
-    const event = this.#direct.take()
+  #pollDirectChannel(): boolean {
+    const event = this.#direct.readNext()
     if (event === undefined) return false
-    recordDirect(this.#environment, this.self, event)
+
+    recordDirectEvent(this.#environment, this.self, event)
     this.#subject.direct?.(event)
     return true
   }
 
-  #takeWritten(): boolean {
-    if (this.#written.length === 0) return false
-    const most = 1 + this.#environment.random.below(this.#written.length)
-    for (let count = 0; count < most && !this.#ended; count++) {
-      const { done, error } = this.#written.shift() as Written
-      this.#environment.note(() => `${this.self.nodeid}/${this.self.pid} write done ${error ?? ''}`)
+  #pollWrites(): boolean {
+    if (this.#completedWrites.length === 0) return false
+
+    const batchSize = 1 + this.#environment.random.below(this.#completedWrites.length)
+    for (let count = 0; count < batchSize && !this.#isStopped; count++) {
+      const { done, error } = this.#completedWrites.shift() as CompletedWrite
+      this.#environment.log(() => `${this.self.nodeid}/${this.self.pid} write done ${error ?? ''}`)
       done(error)
     }
     return true
   }
 
-  #takeTimer(): boolean {
+  #pollTimers(): boolean {
     if (this.#timers.nextMs > this.#node.clock.monotonicMs()) return false
+
     this.#environment.count('timer fired')
-    this.#environment.note(() => `${this.self.nodeid}/${this.self.pid} timer`)
-    this.#timers.take()?.()
+    this.#environment.log(() => `${this.self.nodeid}/${this.self.pid} timer`)
+
+    const fire = this.#timers.take()
+    fire?.()
     return true
   }
 
   #deliver(event: TransportEvent): void {
-    if (this.#ended) return
-    recordEvent(this.#environment, this.self, event)
+    if (this.#isStopped) return
+
+    recordTransportEvent(this.#environment, this.self, event)
+
     const hasDirect = this.#environment.traits.hasDirect && this.#subject.direct !== undefined
-    if (event.type === 'view' && hasDirect) this.#direct.view(event.members)
-    if (event.type === 'down') this.#direct.view([])
+    if (event.type === 'view' && hasDirect) this.#direct.updatePeers(event.members)
+    if (event.type === 'down') this.#direct.updatePeers([])
+
     this.#subject.event(event)
   }
 
+  #sendDirect(receiver: Member, bytes: Uint8Array): void {
+    if (this.#isStopped) return
+
+    this.#direct.sendTo(receiver, bytes)
+
+    const { random, traits, isCalm } = this.#environment
+    if (!isCalm && random.oneIn(traits.ringLagOneIn)) this.#injectRingLag(receiver)
+  }
+
   /**
-   * Sometimes delays a direct message, and the ring's events for longer. The response then overtakes these
-   * events.
+   * Delays the direct message that was just sent, and delays this process's ring events for even longer, so
+   * that the response overtakes them.
    */
-  #maybeLagBehind({ nodeid }: Member): void {
-    const { random, traits, calm, nowUs, direct } = this.#environment
-    if (calm || !random.oneIn(traits.ringLagOneIn)) return
-    const lagUs = traits.stepUs * random.below(ringLagStepsMax)
-    this.daemonHungUntilUs = Math.max(this.daemonHungUntilUs, nowUs + lagUs)
-    direct.slowUntilUs[nodeid] = nowUs + random.below(1 + Math.floor(lagUs / 2))
+  #injectRingLag(receiver: Member): void {
+    const { random, traits, nowUs, direct } = this.#environment
+    const ringLagUs = traits.stepUs * random.below(ringLagStepsMax)
+    const directLagUs = random.below(1 + Math.floor(ringLagUs / 2))
+
+    this.daemonHungUntilUs = Math.max(this.daemonHungUntilUs, nowUs + ringLagUs)
+    direct.slowUntilUs[receiver.nodeid] = nowUs + directLagUs
     this.#environment.count('ring lags behind the direct channel', this.self.nodeid)
   }
 
-  #place(random: Random): Place {
+  #createContext(random: Random): ProcessContext {
     const { clock } = this.#node
+
     return {
       ...this.self,
       random,
-      storage: this.#storage(),
+      storage: this.#openStorage(),
       clock: {
         monotonicMs: () => clock.monotonicMs(),
         wallMs: () => clock.wallMs(),
         setTimer: (delayMs, fire) => this.#timers.set(clock.monotonicMs() + Math.max(0, delayMs), fire),
       },
-      send: (bytes) => !this.#ended && this.channel.send(bytes),
-      sendTo: (member, bytes) => {
-        if (this.#ended) return
-        this.#direct.sendTo(member, bytes)
-        this.#maybeLagBehind(member)
-      },
+      send: (bytes) => !this.#isStopped && this.channel.send(bytes),
+      sendTo: (member, bytes) => this.#sendDirect(member, bytes),
       exit: () => {
-        if (!this.#ended) this.#node.exited(this)
+        if (!this.#isStopped) this.#node.onExit(this)
       },
     }
   }
 
-  #storage(): LoopStorage | null {
+  #openStorage(): LoopStorage | null {
     const { disk } = this.#node
     if (disk === null) return null
-    const write = (write: StorageWrite, done: (error?: Error) => void) => {
-      if (!this.#ended) disk.write(write, done)
+
+    return {
+      stored: disk.open(),
+      write: (write, done) => {
+        if (!this.#isStopped) disk.write(write, done)
+      },
     }
-    return { stored: disk.open(), write }
   }
 }

@@ -1,9 +1,9 @@
-// The random numbers of simulated runs. A seed must give the same run on every host and every version of
-// Node. So do not use functions such as `Math.log`, whose results can differ.
+// Deterministic random numbers for simulations. A seed must produce the same run on every host and every
+// version of Node, which rules out functions such as `Math.log`, whose results depend on the implementation.
 
-const two32 = 4_294_967_296
+const uint32Range = 0x1_0000_0000
 
-/** Mixes two numbers into a 32-bit number (the finalizer of MurmurHash3). */
+/** Derives a 32-bit seed from two numbers, using the finalizer of MurmurHash3. */
 export function mixSeeds(a: number, b: number): number {
   let mixed = Math.imul(a ^ Math.imul(b, 0x9e3779b1), 0x85ebca6b)
   mixed = Math.imul(mixed ^ (mixed >>> 16) ^ b, 0x85ebca6b)
@@ -15,41 +15,43 @@ export function mixSeeds(a: number, b: number): number {
 export class Random {
   #state: number
 
-  /** @param seed only its lower 32 bits count */
+  /** @param seed only its lower 32 bits are used */
   constructor(seed: number) {
     this.#state = seed | 0
   }
 
+  /** Starts over with the sequence of `seed`. */
   restart(seed: number): void {
     this.#state = seed | 0
   }
 
-  /** Returns a whole number from 0 to 2³² - 1. */
+  /** Returns an integer from 0 to 2³² - 1. */
   bits32(): number {
     this.#state = (this.#state + 0x6d2b79f5) | 0
+
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state)
     mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed
     return (mixed ^ (mixed >>> 14)) >>> 0
   }
 
-  /** Returns a whole number from 0 to 2⁵³ - 1. */
+  /** Returns an integer from 0 to 2⁵³ - 1. */
   bits53(): number {
-    return (this.bits32() >>> 11) * two32 + this.bits32()
+    const high21 = this.bits32() >>> 11
+    const low32 = this.bits32()
+    return high21 * uint32Range + low32
   }
 
-  /** Returns a whole number from 0 to `count` - 1. */
+  /** Returns an integer from 0 to `count` - 1. */
   below(count: number): number {
-    return Math.floor((this.bits32() / two32) * count)
+    return Math.floor((this.bits32() / uint32Range) * count)
   }
 
-  /** Returns true in one of `count` calls on average, and never if `count` is 0. */
+  /** Returns true with probability 1 / `count`. A `count` of 0 means never. */
   oneIn(count: number): boolean {
     return count > 0 && this.below(count) === 0
   }
 
-  /**
-   * Returns one of `items`. If there are none, the result is `undefined`, although the type does not say so.
-   */
+  /** Returns one of `items`. Despite its type, the result is `undefined` if the array is empty. */
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)] as T
   }

@@ -3,7 +3,9 @@
 
 import { modelEvents } from '@quorate/core/internal/simulation'
 
-const ownKinds = [
+/** Events that the world counts itself. The Corosync model adds `modelEvents`. */
+const simulatorEventKinds = [
+  // Transport
   'view of a membership change',
   'view of a ring',
   'message delivered',
@@ -18,6 +20,8 @@ const ownKinds = [
   'quorum reported before the view',
   'events lost with the daemon',
   'events read just before the daemon died',
+
+  // Processes and daemons
   'process started',
   'process crashed',
   'process exited on its own',
@@ -27,6 +31,8 @@ const ownKinds = [
   'daemon started',
   'power lost',
   'most nodes lost power',
+
+  // Network
   'connectivity changed',
   'connectivity restored',
   'node moved into a separate ring',
@@ -34,6 +40,8 @@ const ownKinds = [
   'node slow to send',
   'node slow to receive',
   'daemon hung',
+
+  // Direct channel
   'direct message delivered',
   'direct message lost',
   'direct message duplicated',
@@ -43,6 +51,8 @@ const ownKinds = [
   'direct channel silent',
   'direct channel slow',
   'ring lags behind the direct channel',
+
+  // Slow nodes and storage
   'disk slow',
   'disk stays slow',
   'process stays slow',
@@ -55,22 +65,27 @@ const ownKinds = [
   'failed write that reached the disk',
   'pending write survived a crash',
   'pending write lost at a crash',
+
+  // Clocks
   'wall clock jumped',
   'clock drifts',
   'monotonic clock leapt',
   'timer fired',
+
+  // Scheduling
   'client called',
   'function `disturb` called',
   'nothing to do: time passed',
 ] as const
 
-export type WorldEventKind = (typeof ownKinds)[number] | (typeof modelEvents)[number]
+export type WorldEventKind = (typeof simulatorEventKinds)[number] | (typeof modelEvents)[number]
 
-export const worldEventKinds: readonly WorldEventKind[] = [...ownKinds, ...modelEvents]
+export const worldEventKinds: readonly WorldEventKind[] = [...simulatorEventKinds, ...modelEvents]
 
 export class Statistics<Kind extends string = WorldEventKind> {
   readonly #counts: Record<string, number> = {}
 
+  /** @param kinds the expected kinds, which are reported with a count of 0 if they never occur */
   constructor(kinds: readonly Kind[]) {
     for (const kind of kinds) this.#counts[kind] = 0
   }
@@ -79,6 +94,7 @@ export class Statistics<Kind extends string = WorldEventKind> {
     this.#counts[kind] = (this.#counts[kind] ?? 0) + times
   }
 
+  /** Returns how often this kind of event has occurred. */
   of(kind: Kind): number {
     return this.#counts[kind] ?? 0
   }
@@ -91,8 +107,10 @@ export class Statistics<Kind extends string = WorldEventKind> {
     return Object.entries(this.#counts) as [Kind, number][]
   }
 
-  /** Returns the kinds that have never occurred. */
-  holes(): Kind[] {
-    return this.entries().flatMap(([kind, times]) => (times === 0 ? [kind] : []))
+  /** Returns the expected kinds that have never occurred. */
+  listMissing(): Kind[] {
+    return this.entries()
+      .filter(([, times]) => times === 0)
+      .map(([kind]) => kind)
   }
 }
