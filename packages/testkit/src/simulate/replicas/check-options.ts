@@ -1,4 +1,5 @@
-// Checks the options of `simulate` before anything runs.
+// Validates the arguments of `simulate` before anything runs. Simulations may be written in plain JavaScript,
+// so these checks do not rely on the declared types.
 
 import { inspect } from 'node:util'
 import { QuorateError } from '@quorate/core'
@@ -10,18 +11,23 @@ import {
   MachineView,
   unknownName,
 } from '@quorate/core/internal/simulation'
-import { denseFaults } from '../world/fault-plan.ts'
+import { denseFaults, type FaultPlan } from '../world/fault-plan.ts'
 import type { AnySimulateOptions } from './simulate.ts'
 
-/** The options that are whole numbers, with their lowest values. */
-const leastOf = { seed: 0, seeds: 1, nodes: 1, learners: 0, steps: 0 } as const
+const messagePrefix = 'simulate: '
 
-const clientNames = ['client', 'invariant', 'previous']
-const names = [
-  ...Object.keys(leastOf),
-  ...clientNames,
-  'disks',
-  'upgrade',
+/** The integer options, each with its minimum. */
+const integerMinimums = { seed: 0, seeds: 1, nodes: 1, learners: 0, steps: 0 } as const
+
+const booleanOptions = ['disks', 'upgrade']
+
+/** The options that can be repeated under `previous`, for an older version of the machine. */
+const versionOptions = ['client', 'invariant', 'previous']
+
+const knownOptions = [
+  ...Object.keys(integerMinimums),
+  ...versionOptions,
+  ...booleanOptions,
   'faults',
   'plan',
   'beforeRun',
@@ -29,101 +35,164 @@ const names = [
   'neverSucceeds',
 ]
 
-/** @throws {QuorateError} `BadOption`: an option is wrong, and the message says which */
+/** @throws {QuorateError} `BadOption` with a message that names the first invalid option */
 export function checkOptions(machine: unknown, options: AnySimulateOptions): void {
-  if (!isMachine(machine)) bad('the first argument must be a machine, as `defineMachine` returns it')
-  if (!isObject(options)) bad('options are missing; give at least a client')
-  failOnProblem('simulate: ', unknownName(Object.keys(options), names, 'option '))
-  for (const [name, least] of Object.entries(leastOf)) checkWhole(name, member(options, name) ?? least, least)
-  const { model, faults, plan, upgrade, neverSucceeds = [] } = options
-  for (const name of ['disks', 'upgrade']) checkLike(name, member(options, name) ?? true, true)
+  if (!isMachine(machine))
+    throwBadOption('the first argument must be a machine, as `defineMachine` returns it')
+  if (!isObject(options)) throwBadOption('options are missing; give at least a client')
+
+  checkKeys(options, knownOptions, 'option ')
+  checkScalars(options)
+
+  const { model, faults, plan, upgrade, neverSucceeds } = options
   if (upgrade === true && machine.previous === undefined) {
-    bad('upgrade is true, but the machine has no previous')
+    throwBadOption('upgrade is true, but the machine has no previous')
   }
-  checkClients(machine, options, '', upgrade !== false)
-  if (model !== undefined && typeof member(model, 'step') !== 'function') {
-    bad(`model must be an object with initial and step${got(model)}`)
-  }
-  if (!Array.isArray(neverSucceeds) || neverSucceeds.some((name) => typeof name !== 'string')) {
-    bad(`neverSucceeds must be an array of command names${got(neverSucceeds)}`)
-  }
+
+  const mayUpgrade = upgrade !== false
+  checkVersionOptions(machine, options, '', mayUpgrade)
+
+  if (model !== undefined) checkModel(model)
+  if (neverSucceeds !== undefined) checkNeverSucceeds(neverSucceeds)
   if (plan !== undefined) checkPlan(plan)
-  if (faults === undefined) return
-  checkLike('faults', faults, denseFaults)
-  const [least, most, ...others] = faults.stepsPerFault ?? denseFaults.stepsPerFault
-  if (!(least <= most) || others.length > 0) {
-    bad(`faults.stepsPerFault must be [least, most]${got(faults.stepsPerFault)}`)
+  if (faults !== undefined) checkFaults(faults)
+}
+
+export function throwBadOption(message: string): never {
+  throw new QuorateError('BadOption', messagePrefix + message)
+}
+
+function checkScalars(options: object): void {
+  for (const [name, minimum] of Object.entries(integerMinimums)) {
+    const value = fieldOf(options, name)
+    if (value != null) checkInteger(name, value, minimum)
+  }
+
+  for (const name of booleanOptions) {
+    const value = fieldOf(options, name)
+    if (value != null) checkBoolean(name, value)
   }
 }
 
-export function bad(message: string): never {
-  throw new QuorateError('BadOption', `simulate: ${message}`)
-}
-
-/** Checks `client`, `invariant` and `previous` for one version of the machine. */
-function checkClients(machine: Machine, options: object, path: string, mayUpgrade: boolean): void {
-  const [client, invariant, previous] = clientNames.map((name) => member(options, name))
+/** Checks `client` and `invariant` for one version of the machine, and then recurses into `previous`. */
+function checkVersionOptions(machine: Machine, options: object, path: string, mayUpgrade: boolean): void {
+  const client = fieldOf(options, 'client')
   if (typeof client !== 'function') {
-    bad(
-      `${path}client must be a function that submits and reads, such as ({ submit }) => submit('add', 1)${got(client)}`,
-    )
+    const example = "({ submit }) => submit('add', 1)"
+    throwBadValue(`${path}client must be a function that submits and reads, such as ${example}`, client)
   }
+
+  const invariant = fieldOf(options, 'invariant')
   if (invariant !== undefined && typeof invariant !== 'function') {
-    bad(`${path}invariant must be a function${got(invariant)}`)
+    throwBadValue(`${path}invariant must be a function`, invariant)
   }
+
+  const previous = fieldOf(options, 'previous')
   if (previous === undefined) {
-    if (mayUpgrade && !new MachineView(machine).canShow(lowestVersion(machine))) {
-      bad(
-        `${path}previous is missing. The client of version ${machine.version} cannot use the group before migrate has ` +
-          'run. Give previous: { client } for the version before it, or upgrade: false',
-      )
-    }
+    if (mayUpgrade) checkClientSupportsOldestVersion(machine, path)
     return
   }
-  if (machine.previous === undefined) {
-    bad(`${path}previous was given, but version ${machine.version} of the machine has no previous`)
-  }
-  if (!isObject(previous)) bad(`${path}previous must be an object with a client${got(previous)}`)
-  failOnProblem('simulate: ', unknownName(Object.keys(previous), clientNames, `${path}previous.`))
-  checkClients(machine.previous, previous, `${path}previous.`, mayUpgrade)
-}
 
-function checkPlan(plan: unknown): void {
-  const steps = member(plan, 'steps')
-  if (!Array.isArray(steps)) bad(`plan must be the plan of a SimulationFailure${got(plan)}`)
-  checkWhole('plan.seed', member(plan, 'seed'), 0)
-  for (const [place, step] of steps.entries()) checkWhole(`plan.steps[${place}]`, step, 0)
+  if (machine.previous === undefined) {
+    throwBadOption(`${path}previous was given, but version ${machine.version} of the machine has no previous`)
+  }
+  if (!isObject(previous)) throwBadValue(`${path}previous must be an object with a client`, previous)
+
+  checkKeys(previous, versionOptions, `${path}previous.`)
+  checkVersionOptions(machine.previous, previous, `${path}previous.`, mayUpgrade)
 }
 
 /**
- * Checks that `value` has the form of `example`: a number, a boolean, a list of numbers, or an object of
- * these.
+ * An upgrade starts at the oldest version, so the oldest client must be able to read that version's state.
  */
-function checkLike(path: string, value: unknown, example: unknown): void {
-  if (typeof example === 'number') checkWhole(path, value, 0)
-  else if (typeof example === 'boolean') {
-    if (typeof value !== 'boolean') bad(`${path} must be true or false${got(value)}`)
-  } else if (Array.isArray(example)) {
-    if (!Array.isArray(value) || value.length === 0) bad(`${path} must be an array of numbers${got(value)}`)
-    for (const [place, each] of value.entries()) checkWhole(`${path}[${place}]`, each, 1)
+function checkClientSupportsOldestVersion(machine: Machine, path: string): void {
+  if (new MachineView(machine).canShow(lowestVersion(machine))) return
+
+  throwBadOption(
+    `${path}previous is missing. ` +
+      `The client of version ${machine.version} cannot use the group before migrate has run. ` +
+      'Give previous: { client } for the version before it, or upgrade: false',
+  )
+}
+
+function checkModel(model: unknown): void {
+  if (typeof fieldOf(model, 'step') !== 'function') {
+    throwBadValue('model must be an object with initial and step', model)
+  }
+}
+
+function checkNeverSucceeds(names: unknown): void {
+  if (!Array.isArray(names) || names.some((name) => typeof name !== 'string')) {
+    throwBadValue('neverSucceeds must be an array of command names', names)
+  }
+}
+
+function checkPlan(plan: unknown): void {
+  const steps = fieldOf(plan, 'steps')
+  if (!Array.isArray(steps)) throwBadValue('plan must be the plan of a SimulationFailure', plan)
+
+  checkInteger('plan.seed', fieldOf(plan, 'seed'), 0)
+  for (const [index, step] of steps.entries()) checkInteger(`plan.steps[${index}]`, step, 0)
+}
+
+function checkFaults(faults: Partial<FaultPlan>): void {
+  checkShape('faults', faults, denseFaults)
+
+  const range = faults.stepsPerFault ?? denseFaults.stepsPerFault
+  const [least, most] = range
+  if (range.length !== 2 || least > most) throwBadValue('faults.stepsPerFault must be [least, most]', range)
+}
+
+/** Checks that `value` has the same shape as `template`, except that an object may omit fields. */
+function checkShape(path: string, value: unknown, template: unknown): void {
+  if (typeof template === 'number') {
+    checkInteger(path, value, 0)
+  } else if (typeof template === 'boolean') {
+    checkBoolean(path, value)
+  } else if (Array.isArray(template)) {
+    checkPositiveIntegers(path, value)
   } else {
-    if (!isObject(value)) bad(`${path} must be an object${got(value)}`)
-    failOnProblem('simulate: ', unknownName(Object.keys(value), Object.keys(example as object), `${path}.`))
-    for (const [name, each] of Object.entries(value)) {
-      checkLike(`${path}.${name}`, each, member(example, name))
-    }
+    checkFields(path, value, template as object)
   }
 }
 
-function checkWhole(path: string, value: unknown, least: number): void {
-  if (!Number.isSafeInteger(value) || (value as number) < least) {
-    bad(`${path} must be an integer of at least ${least}${got(value)}`)
+function checkFields(path: string, value: unknown, template: object): void {
+  if (!isObject(value)) throwBadValue(`${path} must be an object`, value)
+
+  checkKeys(value, Object.keys(template), `${path}.`)
+  for (const [name, field] of Object.entries(value)) {
+    checkShape(`${path}.${name}`, field, fieldOf(template, name))
   }
 }
 
-const got = (value: unknown): string => ` (got ${inspect(value, { depth: 0 })})`
+function checkKeys(value: object, knownKeys: string[], keyPrefix: string): void {
+  failOnProblem(messagePrefix, unknownName(Object.keys(value), knownKeys, keyPrefix))
+}
 
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
+function checkPositiveIntegers(path: string, value: unknown): void {
+  if (!Array.isArray(value) || value.length === 0) throwBadValue(`${path} must be an array of numbers`, value)
 
-const member = (value: unknown, name: string): unknown =>
-  isObject(value) ? (value as Record<string, unknown>)[name] : undefined
+  for (const [index, item] of value.entries()) checkInteger(`${path}[${index}]`, item, 1)
+}
+
+function checkInteger(path: string, value: unknown, minimum: number): void {
+  if (!Number.isSafeInteger(value) || (value as number) < minimum) {
+    throwBadValue(`${path} must be an integer of at least ${minimum}`, value)
+  }
+}
+
+function checkBoolean(path: string, value: unknown): void {
+  if (typeof value !== 'boolean') throwBadValue(`${path} must be true or false`, value)
+}
+
+function throwBadValue(requirement: string, value: unknown): never {
+  throwBadOption(`${requirement} (got ${inspect(value, { depth: 0 })})`)
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  return isObject(value) ? (value as Record<string, unknown>)[name] : undefined
+}

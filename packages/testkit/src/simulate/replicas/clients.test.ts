@@ -11,7 +11,7 @@ import {
 } from '@quorate/core/internal/simulation'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { ObservedState } from './clients.ts'
+import { ObservedState } from './observed-state.ts'
 
 const origin = 1 as Incarnation
 const other = 2 as Incarnation

@@ -1,5 +1,6 @@
-// The cluster manager of a group with the policy `votequorum`. It fences nodes, and stops them for
-// maintenance.
+// Simulates the cluster manager that a group with the `votequorum` policy relies on. The manager stops nodes
+// for maintenance, and it fences unreachable nodes: it shuts them down and tells the survivors that they are
+// gone.
 
 import { classifyHandOver } from '@quorate/core/internal/simulation'
 import type { Random } from '../world/random.ts'
@@ -7,60 +8,77 @@ import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
 
 /**
- * A report may follow each of these: the node is switched off, or only its Corosync or its process stops
+ * A node may be reported as fenced once it is powered off, or once its Corosync or its process has died
  * (R5.22).
  */
-const fencings = ['powerLoss', 'daemonDeath', 'daemonDeath', 'crash'] as const
+const fencingFaults = ['powerLoss', 'daemonDeath', 'daemonDeath', 'crash'] as const
 const fenceOneIn = 4
+const maintenanceOneIn = 12
 
-/** The manager cuts and repairs the network often, so that a run has several outages and returns in a row. */
-const cutOneIn = 6
+/** The network is split and healed often, so that a run goes through several outages and recoveries. */
+const partitionOneIn = 6
 const healOneIn = 8
-const stopOneIn = 12
 
-/** While faults occur, a leaving process stops in one of this many steps although it has not handed over. */
+/** In the faulty phase, the chance per step that a leaving process is stopped before it has handed over. */
 const giveUpOneIn = 300
 
-/** Lets the manager on the node of this replica act. */
-export function manage(group: Group, replica: Replica, random: Random): void {
+/** Lets the manager on this replica's node take at most one action. */
+export function runClusterManager(group: Group, replica: Replica, random: Random): void {
   const { world, setting } = group
   const { nodeid, state } = replica
   if (setting.voters.policy !== 'votequorum' || state.view === null) return
-  const present = state.view.members.map((member) => member.nodeid)
-  const missing = setting.voters.nodeids.filter((each) => !present.includes(each))
-  const isWorking = state.active && state.sawCommit === state.epoch.ballot
-  if (state.active && random.oneIn(stopOneIn)) replica.loop.input({ type: 'leave' })
-  else if (missing.length === 0) {
-    if (isWorking && random.oneIn(cutOneIn)) world.cause('partition', nodeid)
-  } else if (random.oneIn(healOneIn)) world.cause('heal', nodeid)
-  else if (state.obstacle !== null && random.oneIn(fenceOneIn)) {
-    fence(group, nodeid, random.pick(missing), random)
+
+  if (state.active && random.oneIn(maintenanceOneIn)) {
+    replica.loop.input({ type: 'leave' })
+    return
+  }
+
+  const nodesInView = state.view.members.map((member) => member.nodeid)
+  const missingVoters = setting.voters.nodeids.filter((voter) => !nodesInView.includes(voter))
+
+  if (missingVoters.length === 0) {
+    const isCommitting = state.active && state.sawCommit === state.epoch.ballot
+    if (isCommitting && random.oneIn(partitionOneIn)) world.injectFault('partition', nodeid)
+  } else if (random.oneIn(healOneIn)) {
+    world.injectFault('heal', nodeid)
+  } else if (state.obstacle !== null && random.oneIn(fenceOneIn)) {
+    const victim = random.pick(missingVoters)
+    fence(group, victim, random)
+    reportFenced(group, victim, world.ringOf(nodeid))
   }
 }
 
 /**
- * Stops the processes that have handed over (R5.44). In the calm phase, none gives up. So a hand-over that
- * never ends violates I7.
+ * Stops the leaving processes that have handed over their vote (R5.44). In the calm phase, the manager waits
+ * indefinitely, so a handover that never completes shows up as a liveness violation (I7).
  */
-export function stopLeaving({ world, replicas, census }: Group): void {
-  const { calm, random } = world.environment
+export function stopLeavingProcesses({ world, replicas, census }: Group): void {
+  const { isCalm, random } = world.environment
+
   for (const { nodeid, state } of replicas.values()) {
     if (!state.isLeaving || !world.isRunning(nodeid)) continue
-    const isDone = classifyHandOver(state) === 'done'
-    if (!isDone && (calm || !random.oneIn(giveUpOneIn))) continue
-    census.count(isDone ? 'process stopped cleanly' : 'process stopped without a hand-over')
-    world.cause('crash', nodeid)
+
+    if (classifyHandOver(state) === 'done') {
+      census.count('process stopped cleanly')
+      world.injectFault('crash', nodeid)
+    } else if (!isCalm && random.oneIn(giveUpOneIn)) {
+      census.count('process stopped without a hand-over')
+      world.injectFault('crash', nodeid)
+    }
   }
 }
 
-/** Fences a node. The replicas in the ring of node `by` receive the report. */
-function fence({ world, replicas, census }: Group, by: number, nodeid: number, random: Random): void {
-  world.cause(random.pick(fencings), nodeid)
-  census.count(world.isRunning(nodeid) ? 'node fenced, whose process lives on' : 'node fenced')
-  for (const each of world.ringOf(by)) {
-    const replica = replicas.get(each)
-    if (!world.isRunning(each) || replica?.isStarted !== true) continue
-    replica.loop.input({ type: 'fenced', nodeid, agoMs: 0 })
+function fence({ world, census }: Group, victim: number, random: Random): void {
+  world.injectFault(random.pick(fencingFaults), victim)
+  census.count(world.isRunning(victim) ? 'node fenced, whose process lives on' : 'node fenced')
+}
+
+function reportFenced({ world, replicas }: Group, victim: number, recipients: readonly number[]): void {
+  for (const nodeid of recipients) {
+    const replica = replicas.get(nodeid)
+    if (!world.isRunning(nodeid) || !replica?.isStarted) continue
+
+    replica.loop.input({ type: 'fenced', nodeid: victim, agoMs: 0 })
     replica.settle()
   }
 }

@@ -1,4 +1,9 @@
-// Decides which stores a run may lose.
+// Decides which nodes may lose their store, that is, their copy of the group's data. No protocol survives the
+// loss of every copy, so the world asks the fault model before it wipes a disk or kills a process that has no
+// disk.
+//
+// A forced round starts a new generation of the group. Only stores of the latest generation count as copies,
+// because the operator has given up the data of earlier generations.
 
 import {
   type Ballot,
@@ -6,12 +11,9 @@ import {
   electorates,
   isMajority,
   noBallot,
-  type Output,
   type VoterSet,
 } from '@quorate/core/internal/simulation'
-import type { Step } from './step.ts'
-
-type Install = Extract<Extract<Output, { type: 'send' }>['message'], { type: 'install' }>
+import type { InstallMessage, Step } from './step.ts'
 
 interface Epoch {
   readonly generation: Ballot
@@ -19,107 +21,106 @@ interface Epoch {
   readonly voters: VoterSet
 }
 
-const epochOf = ({ group, ballot, voters }: Install): Epoch => ({
-  generation: group.generation,
-  ballot,
-  voters,
-})
-
-const isBefore = (a: Epoch, b: Epoch): boolean =>
-  (compareBallots(a.generation, b.generation) || compareBallots(a.ballot, b.ballot)) < 0
-
 /**
- * The losses of stores that a run permits.
+ * How many stores a run may lose.
  *
- * - `survivable`: those from which the group must recover automatically (docs/protocol/invariants.md). A
- *   majority of the voters keeps the group's data. With the policy `votequorum`, all voters keep it, because
- *   a single voter can continue the group, and then only its store has the latest entries.
+ * - `survivable`: only losses from which the group must recover automatically (docs/protocol/invariants.md).
+ *   A majority of the voters keeps the group's data. With the policy `votequorum`, all voters keep it,
+ *   because a single voter can continue the group, and then only its store has the latest entries.
  * - `all-but-one`: one voter keeps its store, however old that is. The group may then have to wait for its
  *   operator, but must not lose a committed entry on its own.
  *
- * During a change, the limit holds for the old voters and for the new ones.
+ * During a voter change, the limit applies separately to the old voters and to the new voters.
  */
 export type LossLimit = 'survivable' | 'all-but-one'
 
-/** Keeps track of the voters that have the group's data. */
 export class FaultModel {
-  /** The last epoch that has committed an entry, and all later ones. The group may continue any of them. */
-  #epochs: Epoch[]
-  /**
-   * By node: the generation of the group that its store contains. Nodes that have lost their store are left
-   * out.
-   */
-  readonly #remembered = new Map<number, Ballot>()
-  /**
-   * The latest generation. A voter with an earlier one counts as blank, because an operator has given up its
-   * data.
-   */
-  #latest = noBallot
-  #hasArchived = false
-  /** True once a loss was not `survivable`. */
+  /** True once a loss has exceeded the `survivable` limit. */
   hasLostTooMany = false
 
+  /** The epochs from which the group may continue: the last to commit an entry, and all later epochs. */
+  #liveEpochs: Epoch[]
+
+  /** The generation in each node's store. A node that has lost or archived its data has no entry. */
+  readonly #generationByNode = new Map<number, Ballot>()
+
+  #latestGeneration = noBallot
+  #hasAnyNodeArchived = false
+
   constructor(voters: VoterSet) {
-    this.#epochs = [{ generation: noBallot, ballot: noBallot, voters }]
+    this.#liveEpochs = [{ generation: noBallot, ballot: noBallot, voters }]
   }
 
   /** True from the INSTALL of a joint epoch until a later epoch that is not joint has committed an entry. */
-  get isChanging(): boolean {
-    return this.#epochs.some(({ voters }) => voters.next !== undefined)
+  get isChangingVoters(): boolean {
+    return this.#liveEpochs.some(({ voters }) => voters.next !== undefined)
   }
 
   /** Returns whether the node may lose its store now. */
   mayLose(nodeid: number, limit: LossLimit): boolean {
-    return this.#epochs.every(({ voters }) =>
-      electorates(voters).every((electorate) => this.#staysWithin(limit, electorate, voters, nodeid)),
+    return this.#liveEpochs.every(({ voters }) =>
+      electorates(voters).every((electorate) => this.#canSpare(nodeid, electorate, voters.policy, limit)),
     )
   }
 
-  /** Notes the epochs that a replica installs, and those that it sees committed. */
-  stepped({ before, state, outputs }: Step): void {
+  /** Tracks the epochs that a replica installs, and forgets older epochs once it sees a commit. */
+  onStep({ before, state, outputs }: Step): void {
     for (const output of outputs) {
       if (output.type === 'send' && output.message.type === 'install') {
-        this.#epochs.push(epochOf(output.message))
+        this.#liveEpochs.push(toEpoch(output.message))
       }
     }
-    if (before.sawCommit === state.sawCommit || state.installed === null) return
-    const committed = epochOf(state.installed.install)
-    this.#epochs = this.#epochs.filter((epoch) => !isBefore(epoch, committed))
+
+    if (before.sawCommit !== state.sawCommit && state.installed !== null) {
+      const committedEpoch = toEpoch(state.installed.install)
+      this.#liveEpochs = this.#liveEpochs.filter((epoch) => compareEpochs(epoch, committedEpoch) >= 0)
+    }
   }
 
-  archived(nodeid: number): void {
-    this.#hasArchived = true
-    this.#remembered.delete(nodeid)
+  onArchived(nodeid: number): void {
+    this.#hasAnyNodeArchived = true
+    this.#generationByNode.delete(nodeid)
   }
 
-  lost(nodeid: number): void {
+  onStoreLost(nodeid: number): void {
     if (!this.mayLose(nodeid, 'survivable')) this.hasLostTooMany = true
-    this.#remembered.delete(nodeid)
+    this.#generationByNode.delete(nodeid)
   }
 
   /** Called when a voter or standby has stored an epoch of this generation. */
-  remembers(nodeid: number, generation: Ballot): void {
-    if (compareBallots(generation, this.#latest) > 0) this.#latest = generation
-    this.#remembered.set(nodeid, generation)
+  onEpochStored(nodeid: number, generation: Ballot): void {
+    if (compareBallots(generation, this.#latestGeneration) > 0) this.#latestGeneration = generation
+    this.#generationByNode.set(nodeid, generation)
   }
 
-  #staysWithin(
-    limit: LossLimit,
-    electorate: readonly number[],
-    { policy }: VoterSet,
+  /** Returns whether one set of voters would stay within the limit without this node's store. */
+  #canSpare(
     nodeid: number,
+    electorate: readonly number[],
+    policy: VoterSet['policy'],
+    limit: LossLimit,
   ): boolean {
-    const keeping = electorate.filter((each) => !this.#isBlank(each))
-    // If all voters have archived their state, the only copy may be that of a learner.
-    if (this.#hasArchived && keeping.length === 0) return false
-    if (!keeping.includes(nodeid)) return true
-    const others = keeping.filter((each) => each !== nodeid)
-    if (limit === 'all-but-one') return others.length > 0
-    return policy === 'majority' && isMajority(electorate, others)
+    const holders = electorate.filter((voter) => this.#hasCurrentData(voter))
+
+    // If all voters have archived their state, a learner may hold the only copy.
+    if (this.#hasAnyNodeArchived && holders.length === 0) return false
+    if (!holders.includes(nodeid)) return true
+
+    const remainingHolders = holders.filter((voter) => voter !== nodeid)
+    if (limit === 'all-but-one') return remainingHolders.length > 0
+    return policy === 'majority' && isMajority(electorate, remainingHolders)
   }
 
-  #isBlank(nodeid: number): boolean {
-    const generation = this.#remembered.get(nodeid)
-    return generation === undefined || compareBallots(generation, this.#latest) < 0
+  #hasCurrentData(nodeid: number): boolean {
+    const generation = this.#generationByNode.get(nodeid)
+    return generation !== undefined && compareBallots(generation, this.#latestGeneration) >= 0
   }
+}
+
+function toEpoch({ group, ballot, voters }: InstallMessage): Epoch {
+  return { generation: group.generation, ballot, voters }
+}
+
+function compareEpochs(a: Epoch, b: Epoch): number {
+  return compareBallots(a.generation, b.generation) || compareBallots(a.ballot, b.ballot)
 }

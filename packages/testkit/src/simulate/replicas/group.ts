@@ -1,5 +1,6 @@
-// Data that all replicas of one run share: the setting, the versions of the machine, the invariants, the
-// counters, and the clients.
+// The state that all replicas of one run share. It consists of the run's setting, the build that each node
+// runs, the clients (the workload), and three observers: the invariants check the replicas, the census counts
+// what they do, and the fault model decides which data they may lose.
 
 import {
   type Incarnation,
@@ -13,113 +14,160 @@ import {
   type StoreId,
   type VoterSet,
 } from '@quorate/core/internal/simulation'
-import type { Place } from '../world/process.ts'
+import type { ProcessContext } from '../world/process.ts'
 import type { Random } from '../world/random.ts'
 import type { World } from '../world/world.ts'
+import { drawInitialBounds } from './bounds.ts'
+import { Builds } from './builds.ts'
 import { Census } from './census.ts'
 import { FaultModel } from './fault-model.ts'
 import { Invariants } from './invariants/invariants.ts'
-import { openingBounds, Programs } from './operators.ts'
 import type { Replica } from './replica.ts'
-import { eligibleCount, type Setting } from './setting.ts'
+import { eligibleCount, nodeidsUpTo, type Setting } from './setting.ts'
 
 export class Group {
-  readonly programs: Programs
+  readonly builds: Builds
   readonly setting: Setting
   readonly Loop: typeof ProductionLoop
   readonly workload: Workload
   readonly invariants: Invariants
   readonly faultModel: FaultModel
   readonly census: Census = new Census()
-  /** The latest replica of each node. Wrongly configured nodes (strangers) are not included. */
-  readonly replicas: Map<number, Replica> = new Map()
+
   /**
-   * The voters in the configuration, which a process reads at its start. An operator lists a node before
-   * adding it.
+   * The latest replica of each node, even if its process has died. Misconfigured nodes (strangers) are not
+   * included.
    */
-  configured: VoterSet
+  readonly replicas: Map<number, Replica> = new Map()
+
+  /**
+   * The voters in the configuration, which each process reads at startup. An operator lists a node here
+   * before making it a voter.
+   */
+  configuredVoters: VoterSet
+
   /** True once an operator has forced a round. From then on, replicas may have archived their state. */
   hasForced = false
-  /** True once the configuration of all strangers was corrected. */
+
+  /** True once the configuration of all strangers has been corrected. */
   areStrangersRepaired = false
-  /** Logical clock that grows with the requests and responses of clients. */
+
+  /** A logical clock that orders the requests and responses of all clients. */
   instant = 0
-  /** Set before the first step. */
+
+  /**
+   * Assigned before the first step. The group must exist first, because creating the world starts the
+   * replicas.
+   */
   world!: World
 
   constructor(
     machine: Machine,
     setting: Setting,
-    workload: (group: Group) => Workload,
+    createWorkload: (group: Group) => Workload,
     Loop: typeof ProductionLoop = ProductionLoop,
   ) {
+    const eligibleNodes = nodeidsUpTo(eligibleCount(setting))
+    const machines = setting.upgrade ? listVersions(machine) : [machine]
+
     this.setting = setting
-    const eligible = Array.from({ length: eligibleCount(setting) }, (_, place) => place + 1)
-    this.configured = setting.listsStandbys ? { ...setting.voters, nodeids: eligible } : setting.voters
+    this.configuredVoters = setting.listsStandbys
+      ? { ...setting.voters, nodeids: eligibleNodes }
+      : setting.voters
     this.Loop = Loop
-    this.programs = new Programs(setting.upgrade ? listVersions(machine) : [machine], this)
+    this.builds = new Builds(machines, this)
     this.invariants = new Invariants(this)
     this.faultModel = new FaultModel(setting.voters)
-    this.workload = workload(this)
+    this.workload = createWorkload(this)
+  }
+
+  listReplicas(): Replica[] {
+    return [...this.replicas.values()]
+  }
+
+  /** Advances the logical clock and returns the new instant. */
+  tick(): number {
+    this.instant += 1
+    return this.instant
   }
 
   /**
-   * Records that a request has completed, and returns the instant of the response. Checks that the request
-   * saw everything that was confirmed before it started (I6).
+   * Records that a request has completed, and returns the instant of the response.
+   *
+   * @throws {Violation} if the request missed something that was confirmed before it started (I6)
    */
-  confirm({ nodeid, state }: Replica, what: 'read' | 'write', index: Index, invokedAt: number): number {
-    const confirmation = { what, index, invokedAt, returnedAt: ++this.instant }
-    this.invariants.generations.of(nodeid, state)?.realTime.confirm(nodeid, confirmation)
-    this.census.count(`${what} confirmed`)
-    return this.instant
+  confirm({ nodeid, state }: Replica, kind: 'read' | 'write', index: Index, invokedAt: number): number {
+    const returnedAt = this.tick()
+
+    const generation = this.invariants.generations.resolve(nodeid, state)
+    generation?.realTimeOrder.confirm(nodeid, { kind, index, invokedAt, returnedAt })
+
+    this.census.count(`${kind} confirmed`)
+    return returnedAt
   }
 }
 
-/** Decides what the clients of a run do, and checks their responses. */
+/** Decides what the clients of a run do, and checks their responses. A failed check throws a `Violation`. */
 export interface Workload {
-  /** True if the group runs with the determinism guard. */
+  /** Whether the group runs with the determinism guard. */
   readonly guard: boolean
-  /** True if a failed trial of a migration is no violation. Default: false. */
+
+  /** Whether a trial migration may fail without failing the run. Default: false. */
   readonly migrationsMayFail?: boolean
+
   /** Creates the replicated state for the replica on this node. */
-  makeState(machine: Machine, nodeid: number): ReplicatedState
+  createState(machine: Machine, nodeid: number): ReplicatedState
+
+  /** Gives the clients of one replica a turn to make requests. */
   act(replica: Replica, random: Random): void
-  /** Returns false while no build may be replaced. Default: true. */
+
+  /** Returns whether builds may be replaced yet. Default: true. */
   mayUpgrade?(phase: 'faults' | 'calm'): boolean
+
   /**
-   * Called whenever the calm phase is at rest. Returns true if clients have acted, so that the phase must
-   * continue.
+   * Called in the calm phase whenever nothing is in flight. Returns true if clients acted, which prolongs the
+   * phase.
    */
   actAtRest?(): boolean
-  /** Called in the calm phase: submits something that must get a response. */
-  ask(replica: Replica): void
+
+  /** Makes requests that the replica must respond to before the group counts as recovered. */
+  sendFinalRequests(replica: Replica): void
+
   /** Called when a replica has applied an entry at which the machine emitted events. */
-  emitted(replica: Replica, index: Index, events: readonly unknown[]): void
-  /** Checks the replicas after each step. @throws {Violation} */
-  look?(): void
-  /** Checks the responses at the end of the run. @throws {Violation} */
-  finish?(): void
-  /** Called after each step once the group has recovered, until it returns true. @throws {Violation} */
+  onEvents(replica: Replica, index: Index, events: readonly unknown[]): void
+
+  /** Called after each step of the world. */
+  checkReplicas?(): void
+
+  /** Called once, at the end of the calm phase. */
+  checkHistory?(): void
+
+  /** Called after each step once the group has recovered, until it returns true. */
   afterRecovery?(): boolean
 }
 
-/** Returns the options for a new process whose configuration lists `voters`. */
-export function engineOptions(
-  { nodeid, pid, random }: Place,
+/** Draws the options for a new process whose configuration lists `voters`. */
+export function drawEngineOptions(
+  { nodeid, pid, random }: ProcessContext,
   { setting, workload }: Group,
   machine: Machine,
   voters: VoterSet,
 ): LoopEngineOptions {
   return {
-    self: { nodeid, pid, incarnation: (random.bits53() || 1) as Incarnation },
+    self: { nodeid, pid, incarnation: drawId(random) as Incarnation },
     mayVote: nodeid <= eligibleCount(setting) || voters.nodeids.includes(nodeid),
     voters,
     votersMax: setting.listsStandbys ? setting.voters.nodeids.length : undefined,
-    storeId: (random.bits53() || 1) as StoreId,
+    storeId: drawId(random) as StoreId,
     protocolVersions: { lowest: 1, highest: 1 },
     machineVersions: machineVersions(machine),
     guard: workload.guard,
-    ...openingBounds(setting, random),
+    ...drawInitialBounds(setting, random),
     messageBytesMax: Number.POSITIVE_INFINITY,
   }
+}
+
+/** Draws a random id, which is never 0. */
+export function drawId(random: Random): number {
+  return random.bits53() || 1
 }

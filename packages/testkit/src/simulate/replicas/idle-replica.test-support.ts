@@ -1,11 +1,11 @@
 // Starts simulated replicas outside of a world: their timers never fire, and their messages go nowhere.
 
-import type { Place } from '../world/process.ts'
+import type { ProcessContext } from '../world/process.ts'
 import { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import { Replica } from './replica.ts'
 
-export function createIdlePlace(nodeid: number): Place {
+export function createIdleContext(nodeid: number): ProcessContext {
   return {
     nodeid,
     pid: nodeid,
@@ -22,7 +22,7 @@ export function createIdlePlace(nodeid: number): Place {
 
 /** Starts a replica, and delivers a view that contains all voters. */
 export function startIdleReplica(nodeid: number, group: Group): Replica {
-  const replica = Replica.start(createIdlePlace(nodeid), group)
+  const replica = Replica.start(createIdleContext(nodeid), group)
 
   const { nodeids } = group.setting.voters
   replica.event({

@@ -4,12 +4,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Random } from '../world/random.ts'
+import { drawInitialBounds } from './bounds.ts'
 import { Group } from './group.ts'
-import { createIdlePlace, startIdleReplica } from './idle-replica.test-support.ts'
-import { openingBounds, tune } from './operators.ts'
-import { TestWorkload, testMachine } from './protocol-run.ts'
+import { createIdleContext, startIdleReplica } from './idle-replica.test-support.ts'
+import { tune } from './operators.ts'
+import { TestWorkload } from './protocol-run.ts'
 import { Replica } from './replica.ts'
 import { drawSetting, replicaCount } from './setting.ts'
+import { testMachine } from './test-machine.ts'
 
 const attempts = 100
 
@@ -70,13 +72,16 @@ test('a tuned backlog has room for the uncommitted entries of all replicas, and 
 test('a replica is not tuned before it has received its first event', () => {
   const { group } = scene(1)
   tune(group, undefined, new Random(1))
-  tune(group, Replica.start(createIdlePlace(3), group), new Random(1))
+  tune(group, Replica.start(createIdleContext(3), group), new Random(1))
   assert.is(group.census.statistics.of('replica tuned'), 0)
 })
 
 test('each process draws its own chunk sizes', () => {
   const { setting } = scene(1).group
-  const drawn = Array.from({ length: attempts }, (_, seed) => openingBounds(setting, new Random(seed)).limits)
+  const drawn = Array.from(
+    { length: attempts },
+    (_, seed) => drawInitialBounds(setting, new Random(seed)).limits,
+  )
   assert.is.not(new Set(drawn.map(({ chunkBytesMax }) => chunkBytesMax)).size, 1)
   assert.is.not(new Set(drawn.map(({ chunksInFlightMax }) => chunksInFlightMax)).size, 1)
 })

@@ -1,16 +1,24 @@
-// Plays one run: replicas in a simulated world, with clients, operators and wrongly configured nodes
-// (strangers).
+// Plays one run of a replica group. The simulated world knows nothing about replicas, so this file plugs them
+// in, together with their clients, their operators and any misconfigured nodes (strangers).
 
 import type { Loop, Machine } from '@quorate/core/internal/simulation'
 import { type Plan, type RunOptions, type RunResult, runPlan, wholePlan } from '../run.ts'
 import { RejectedWrite } from '../world/disk.ts'
 import type { FaultPlan } from '../world/fault-plan.ts'
+import type { ProcessContext, Subject } from '../world/process.ts'
+import type { Random } from '../world/random.ts'
 import type { Statistics } from '../world/statistics.ts'
-import type { ReplicaEventKind } from './census.ts'
-import { manage, stopLeaving } from './cluster-manager.ts'
+import { runClusterManager, stopLeavingProcesses } from './cluster-manager.ts'
+import type { ReplicaEventKind } from './event-kinds.ts'
 import type { LossLimit } from './fault-model.ts'
 import { Group, type Workload } from './group.ts'
-import { changeVoters, forceApart, forceInHaste, strikeDuringChange, tune } from './operators.ts'
+import {
+  maybeChangeVoters,
+  maybeDisruptChange,
+  maybeForceBothSides,
+  maybeForceInHaste,
+  tune,
+} from './operators.ts'
 import { calmStepsMax, Progress } from './progress.ts'
 import { Replica } from './replica.ts'
 import { nodeCount, type Setting } from './setting.ts'
@@ -19,12 +27,13 @@ import { type InvariantName, Violation } from './violation.ts'
 
 export interface SeedOptions {
   readonly seed: number
-  /**
-   * The replicas' event loop, for example a copy with a deliberate bug (seeded fault). Default: the original.
-   */
+
+  /** Replaces the production event loop, for example with a copy that has a deliberate bug (seeded fault). */
   readonly Loop?: typeof Loop | undefined
+
   /** By default, all steps of the faulty phase are played. */
   readonly plan?: Plan | undefined
+
   readonly traceLines?: number | undefined
   readonly diskLives?: RunOptions['diskLives']
 }
@@ -32,26 +41,30 @@ export interface SeedOptions {
 interface PlayOptions extends SeedOptions {
   /** The newest version. In a run with an upgrade, nodes start with the oldest of its `previous` versions. */
   readonly machine: Machine
+
   readonly setting: Setting
-  readonly workload: (group: Group) => Workload
+  readonly createWorkload: (group: Group) => Workload
   readonly faults?: Partial<FaultPlan> | undefined
 }
 
 export interface Played extends RunResult {
   /** The violated invariant, or `'error'` if another error was thrown. */
   readonly invariant: InvariantName | 'error' | undefined
+
   /** True if the run ended because the group was waiting for an operator. Invariant I7 allows this. */
   readonly isWaiting: boolean
+
   /** The highest version of the machine that a replica has at the end. */
   readonly version: number
+
   readonly events: Statistics<ReplicaEventKind>
 }
 
 export function play(options: PlayOptions): Played {
   const { seed, setting, plan = wholePlan(seed, setting.steps), traceLines = 0, faults = {} } = options
-  const group = new Group(options.machine, setting, options.workload, options.Loop)
-  const { replicas } = group
+  const group = new Group(options.machine, setting, options.createWorkload, options.Loop)
   const progress = new Progress(group)
+
   const result = runPlan({
     plan,
     faults,
@@ -60,68 +73,93 @@ export function play(options: PlayOptions): Played {
     nodes: nodeCount(setting),
     hasDisk: () => setting.disks,
     quorate: (nodeids) => isQuorate(setting, nodeids),
-    begin(world) {
+    start: (context) => startProcess(group, context),
+    client: (nodeid, random) => runClientTurn(group, nodeid, random),
+    disturb: (nodeid, random) => disturb(group, nodeid, random),
+    mayLose: (nodeid) => group.faultModel.mayLose(nodeid, chooseLossLimit(group)),
+    storeLost: (nodeid) => group.faultModel.onStoreLost(nodeid),
+    beforeFirstStep: (world) => {
       group.world = world
     },
-    start: (place) => {
-      if (isStranger(group, place.nodeid)) return startStranger(group, place)
-      const replica = Replica.start(place, group)
-      replicas.set(place.nodeid, replica)
-      return replica
-    },
-    client: (nodeid, random) => {
-      const replica = replicas.get(nodeid)
-      if (replica === undefined) return
-      group.workload.act(replica, random)
-      changeVoters(group, replica, random)
-      forceApart(group, replica, random)
-      manage(group, replica, random)
-    },
-    disturb: (nodeid, random) => {
-      forceInHaste(group, random)
-      tune(group, replicas.get(nodeid), random)
-      // Half of the time, only voters are upgraded. The group can then raise its version while a learner is
-      // away. When the learner returns, its build is too old.
-      if (group.workload.mayUpgrade?.('faults') ?? true) {
-        group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
-      }
-    },
-    mayLose: (nodeid) => group.faultModel.mayLose(nodeid, chooseLossLimit(group)),
-    storeLost: (nodeid) => group.faultModel.lost(nodeid),
-    step: () => {
-      strikeDuringChange(group)
-      stopLeaving(group)
-      group.census.faultsSeen(group.world.environment.statistics, group.faultModel.isChanging)
-      group.workload.look?.()
-    },
-    calm: { reached: (world) => progress.reached(world), stepsMax: calmStepsMax, what: 'an agreement' },
+    afterStep: () => afterStep(group),
+    calm: { advance: (world) => progress.advance(world), stepsMax: calmStepsMax, goal: 'an agreement' },
   })
+
+  const versions = group.listReplicas().map(({ loop }) => loop.replicated.versions.machine)
   return {
     ...result,
-    invariant: invariantOf(result),
+    invariant: classifyFailure(result),
     isWaiting: progress.isWaiting,
-    version: Math.max(0, ...[...replicas.values()].map(({ loop }) => loop.replicated.versions.machine)),
+    version: Math.max(0, ...versions),
     events: group.census.statistics,
   }
 }
 
+function startProcess(group: Group, context: ProcessContext): Subject {
+  if (isStranger(group, context.nodeid)) return startStranger(group, context)
+
+  const replica = Replica.start(context, group)
+  group.replicas.set(context.nodeid, replica)
+  return replica
+}
+
 /**
- * After a forced round, the protocol does not notice every loss of a majority (R5.20). And the restarts of
- * the calm phase stand for an operator's careful upgrade.
+ * Lets a node's clients act, followed by its operator and its cluster manager. Strangers have none of these.
  */
+function runClientTurn(group: Group, nodeid: number, random: Random): void {
+  const replica = group.replicas.get(nodeid)
+  if (replica === undefined) return
+
+  group.workload.act(replica, random)
+  maybeChangeVoters(group, replica, random)
+  maybeForceBothSides(group, replica, random)
+  runClusterManager(group, replica, random)
+}
+
+/** Performs the operator actions that the world schedules as a fault. */
+function disturb(group: Group, nodeid: number, random: Random): void {
+  const { replicas, workload, setting, builds } = group
+
+  maybeForceInHaste(group, random)
+  tune(group, replicas.get(nodeid), random)
+
+  if (workload.mayUpgrade?.('faults') === false) return
+
+  // Half of the time, only voters are upgraded. The group can then raise its version while a learner is away,
+  // so that the learner returns with a build that is too old.
+  const candidates = random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()]
+  builds.replaceAtRandom(candidates, random)
+}
+
+function afterStep(group: Group): void {
+  maybeDisruptChange(group)
+  stopLeavingProcesses(group)
+
+  group.census.onWorldStep(group.world.environment.statistics, group.faultModel.isChangingVoters)
+  group.workload.checkReplicas?.()
+}
+
 function chooseLossLimit({ setting, hasForced, world }: Group): LossLimit {
-  return setting.losesMajority && !hasForced && !world.environment.calm ? 'all-but-one' : 'survivable'
+  if (!setting.losesMajority) return 'survivable'
+
+  // After a forced round, the protocol cannot detect every loss of a majority (R5.20).
+  if (hasForced) return 'survivable'
+
+  // Restarts in the calm phase represent a careful upgrade by an operator.
+  return world.environment.isCalm ? 'survivable' : 'all-but-one'
 }
 
-function isQuorate({ voters, quorate }: Setting, nodeids: readonly number[]): boolean {
-  const present = voters.nodeids.filter((nodeid) => nodeids.includes(nodeid)).length
-  return quorate === 'any' ? present > 0 : 2 * present > voters.nodeids.length
+function isQuorate({ voters, quorate }: Setting, ringNodes: readonly number[]): boolean {
+  const presentCount = voters.nodeids.filter((nodeid) => ringNodes.includes(nodeid)).length
+  return quorate === 'any' ? presentCount > 0 : 2 * presentCount > voters.nodeids.length
 }
 
-/** A violation without an error means that the group did not recover in the calm phase, which violates I7. */
-function invariantOf({ violation, error }: RunResult): Played['invariant'] {
+function classifyFailure({ violation, error }: RunResult): Played['invariant'] {
   if (violation === undefined) return undefined
+
+  // If nothing was thrown, the calm phase ran out of steps before the group recovered.
   if (error === undefined) return 'I7'
+
   if (error instanceof RejectedWrite) return 'storage'
   return error instanceof Violation ? error.invariant : 'error'
 }

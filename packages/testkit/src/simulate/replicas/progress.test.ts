@@ -6,8 +6,9 @@ import type { World } from '../world/world.ts'
 import { Group } from './group.ts'
 import { startIdleReplica } from './idle-replica.test-support.ts'
 import { Progress } from './progress.ts'
-import { TestWorkload, testMachine } from './protocol-run.ts'
+import { TestWorkload } from './protocol-run.ts'
 import { drawSetting } from './setting.ts'
+import { testMachine } from './test-machine.ts'
 
 const seed = 1
 const stranger = 4
@@ -25,8 +26,8 @@ function createBlockedGroup(reason: string) {
   const group = new Group(testMachine, setting, (owner) => new TestWorkload(owner, seed))
 
   const restarted: number[] = []
-  const cause: World['cause'] = (_, nodeid) => void restarted.push(nodeid)
-  group.world = { isAtRest: true, environment: {}, cause } as World
+  const injectFault: World['injectFault'] = (_, nodeid) => void restarted.push(nodeid)
+  group.world = { isAtRest: true, environment: {}, injectFault } as World
 
   for (const nodeid of setting.voters.nodeids) {
     const replica = startIdleReplica(nodeid, group)
@@ -41,11 +42,11 @@ for (const reason of ['bootstrap', 'groups']) {
   test(`the repair of strangers gets a chance to remove the obstacle "${reason}"`, () => {
     const { progress, world, restarted } = createBlockedGroup(reason)
 
-    assert.is(progress.reached(world), false)
+    assert.is(progress.advance(world), false)
     assert.equal(restarted, [stranger])
 
     // The world is at rest again, and the replicas are still blocked.
-    assert.is(progress.reached(world), true)
+    assert.is(progress.advance(world), true)
     assert.is(progress.isWaiting, true)
     assert.equal(restarted, [stranger])
   })

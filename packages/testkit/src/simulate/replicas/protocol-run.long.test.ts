@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { importFaulty } from '../../../../core/seeded-faults/faulty-copy.ts'
 import { Statistics } from '../world/statistics.ts'
-import { type ReplicaEventKind, replicaEventKinds } from './census.ts'
+import { type ReplicaEventKind, replicaEventKinds } from './event-kinds.ts'
 import { playProtocol, shrinkProtocol } from './protocol-run.ts'
 
 const seeds = 500
@@ -16,6 +16,7 @@ const steps = 1500
  * configured nodes (strangers) belong to a second group, which coordinators ignore (R5.25, R5.26).
  */
 const unreachable: readonly ReplicaEventKind[] = ['command passed over', 'obstacle: groups']
+
 /** Kinds that occur in only one of hundreds or thousands of seeds. */
 const rare: readonly ReplicaEventKind[] = [
   'node left out: cannot run the agreed versions',
@@ -42,7 +43,7 @@ test(`${seeds} seeds reach every kind of event`, () => {
     events.add(played.events)
     if (played.events.of('replica tuned') > 0) tunedRuns += 1
   }
-  const untried = events.holes().filter((kind) => !unreachable.includes(kind) && !rare.includes(kind))
+  const untried = events.listMissing().filter((kind) => !unreachable.includes(kind) && !rare.includes(kind))
   assert.equal(untried, [])
   assert.ok(tunedRuns > seeds / 3, `only ${tunedRuns} runs tuned a replica's limits or timeouts`)
 })

@@ -1,5 +1,7 @@
-// One simulated replica, and the requests of its clients. The replica runs the event loop that is used in
-// production, but its clock, network and storage are simulated.
+// A simulated replica, which runs the production event loop on a simulated clock, network and disk.
+//
+// This class connects the loop to the rest of the simulation. It feeds in the world's events and the clients'
+// requests, and reports everything that the loop does to the invariants, the census and the fault model.
 
 import type { QuorateError } from '@quorate/core'
 import {
@@ -14,50 +16,58 @@ import {
   type State,
 } from '@quorate/core/internal/simulation'
 import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
-import type { Place, Subject } from '../world/process.ts'
-import { engineOptions, type Group } from './group.ts'
-import type { Step } from './step.ts'
+import type { ProcessContext, Subject } from '../world/process.ts'
+import { drawEngineOptions, type Group } from './group.ts'
+import { OpenRequests, type SubmitResult, type SubmittedCommand } from './open-requests.ts'
+import { hasAdopted, observeSteps, type Step } from './step.ts'
 import { Violation } from './violation.ts'
 
 export class Replica implements Subject, LoopListener {
   readonly nodeid: number
   readonly loop: Loop
-  readonly #place: Place
-  readonly #group: Group
-  /** True from the first event on. Before that, the replica takes no requests. */
-  isStarted = false
-  #isBeginning = false
-  #version = 0
-  /** Commands without a response, by request. */
-  readonly #commands = new Map<number, Command>()
-  /** Linearizable reads without a response. */
-  readonly #reads = new Map<number, () => void>()
-  #lastRequest = 0
 
-  constructor(place: Place, group: Group) {
-    this.nodeid = place.nodeid
-    this.#place = place
+  readonly #context: ProcessContext
+  readonly #group: Group
+  readonly #requests = new OpenRequests()
+
+  /** The first transport event starts the loop, and the phase is `starting` for the duration of that call. */
+  #phase: 'created' | 'starting' | 'running' = 'created'
+
+  /** The machine's version after the last applied entry, or 0 if this process has not applied any. */
+  #machineVersion = 0
+
+  constructor(context: ProcessContext, group: Group) {
+    this.nodeid = context.nodeid
+    this.#context = context
     this.#group = group
-    this.loop = this.#makeLoop()
-    group.invariants.started(this.nodeid, this.state)
-    group.census.started(this.nodeid, this.state)
-    watch(this.loop, this.nodeid, (step) => this.#look(step))
+    this.loop = this.#createLoop()
+
+    group.invariants.onStart(this.nodeid, this.state)
+    group.census.onStart(this.nodeid, this.state)
+    observeSteps(this.loop, this.nodeid, (step) => this.#onStep(step))
   }
 
   /**
-   * Starts a replica. If the node's build is too old for its storage, the newest build is installed first.
+   * Creates a replica. If the node's build is too old for its stored data, installs the newest build and
+   * retries.
    */
-  static start(place: Place, group: Group): Replica {
+  static start(context: ProcessContext, group: Group): Replica {
     try {
-      return new Replica(place, group)
+      return new Replica(context, group)
     } catch (error) {
-      if ((error as Partial<QuorateError>).code === 'Malformed') {
-        throw new Violation('storage', `node ${place.nodeid} cannot start: ${(error as Error).message}`)
+      if (hasCode(error, 'Malformed')) {
+        throw new Violation('storage', `node ${context.nodeid} cannot start: ${(error as Error).message}`)
       }
-      if (!isTooOld(error)) throw error
-      group.programs.installNewest(place.nodeid)
-      return new Replica(place, group)
+      if (!hasCode(error, 'VersionTooNew')) throw error
+
+      group.builds.installNewest(context.nodeid)
+      return new Replica(context, group)
     }
+  }
+
+  /** Clients must not make requests until this is true. */
+  get isStarted(): boolean {
+    return this.#phase !== 'created'
   }
 
   get state(): State {
@@ -65,22 +75,28 @@ export class Replica implements Subject, LoopListener {
   }
 
   get wallMs(): number {
-    return this.#place.clock.wallMs()
+    return this.#context.clock.wallMs()
   }
 
   /** The group's time of day, as this replica knows it. */
   get timeOfDayMs(): number {
-    const clusterMs = (this.state.clusterOffsetMs ?? 0) + this.#place.clock.monotonicMs()
+    const clusterMs = (this.state.clusterOffsetMs ?? 0) + this.#context.clock.monotonicMs()
     return clusterMs + this.loop.replicated.timeOfDayOffsetMs
   }
 
+  get openRequestCount(): number {
+    return this.#requests.size
+  }
+
+  // Calls from the world (`Subject`)
+
   event(event: TransportEvent): void {
-    if (!this.isStarted) {
-      this.isStarted = true
-      this.#isBeginning = true
-      this.loop.start({ nodeid: this.nodeid, pid: this.#place.pid })
-      this.#isBeginning = false
+    if (this.#phase === 'created') {
+      this.#phase = 'starting'
+      this.loop.start({ nodeid: this.nodeid, pid: this.#context.pid })
+      this.#phase = 'running'
     }
+
     this.loop.event(event)
   }
 
@@ -92,60 +108,49 @@ export class Replica implements Subject, LoopListener {
     if (this.isStarted) this.loop.flush()
   }
 
-  /** Number of commands and reads of the clients that have no response yet. */
-  get waiting(): number {
-    return this.#commands.size + this.#reads.size
-  }
+  // Calls from clients
 
   submit(
     name: string,
     variants: readonly InputVariant[],
     respond: (outcome: SubmitResult) => void,
-  ): Submitted {
-    const request = ++this.#lastRequest
-    const command: Command = { respond, number: undefined }
-    this.#commands.set(request, command)
-    this.loop.input({ type: 'submit', request, command: encodeVariants(name, variants) })
-    return command
+  ): SubmittedCommand {
+    const submitted = this.#requests.addCommand(respond)
+    this.loop.input({ type: 'submit', request: submitted.id, command: encodeVariants(name, variants) })
+    return submitted
   }
 
+  /** Calls `respond` as soon as reading the local state is linearizable. */
   read(respond: () => void): void {
-    const read = ++this.#lastRequest
-    this.#reads.set(read, respond)
-    this.loop.input({ type: 'read', read })
+    const id = this.#requests.addRead(respond)
+    this.loop.input({ type: 'read', read: id })
   }
 
-  /** Withdraws the oldest command that was not sent yet. Returns whether there was one. */
+  /** Withdraws the oldest command that has not been sent yet. Returns whether there was one. */
   withdraw(): boolean {
-    const waiting = [...this.#commands].find(([, { number }]) => number === undefined)
-    if (waiting === undefined) return false
-    const [request] = waiting
-    this.#commands.delete(request)
-    this.loop.input({ type: 'withdraw', request })
+    const command = this.#requests.removeOldestUnsent()
+    if (command === undefined) return false
+
+    this.loop.input({ type: 'withdraw', request: command.id })
     return true
   }
 
+  // Calls from the event loop (`LoopListener`)
+
   numbered(first: number, requests: readonly number[]): void {
-    for (const [place, request] of requests.entries()) {
-      const command = this.#commands.get(request)
-      if (command !== undefined) command.number = first + place
-    }
+    this.#requests.assignNumbers(first, requests)
   }
 
   outcomes(outcomes: readonly CommandOutcome[]): void {
-    for (const outcome of outcomes) this.#respond(outcome.number, outcome)
+    for (const outcome of outcomes) this.#requests.completeCommand(outcome.number, outcome)
   }
 
   expired(numbers: readonly number[]): void {
-    for (const number of numbers) this.#respond(number, { type: 'unknown' })
+    for (const number of numbers) this.#requests.completeCommand(number, { type: 'unknown' })
   }
 
   readable(reads: readonly number[]): void {
-    for (const read of reads) {
-      const respond = this.#reads.get(read)
-      this.#reads.delete(read)
-      respond?.()
-    }
+    for (const id of reads) this.#requests.completeRead(id)
   }
 
   replayed(): void {}
@@ -153,148 +158,104 @@ export class Replica implements Subject, LoopListener {
   busy(): void {}
 
   emitted(index: Index, events: readonly unknown[]): void {
-    this.#group.workload.emitted(this, index, events)
+    this.#group.workload.onEvents(this, index, events)
   }
 
   machineFailed(index: Index, { phase, name, error }: MachineFailure): void {
     if (error instanceof Violation) throw error
+
     if (phase !== 'migration') {
       throw new Violation('machine', `'${name}' failed at entry ${index}: ${error}`, { cause: error })
     }
     if (!this.#group.workload.migrationsMayFail) {
-      throw new Violation('upgrade', `'${name}' failed with the state of entry ${index}: ${error}`, {
-        cause: error,
-      })
+      const message = `'${name}' failed with the state of entry ${index}: ${error}`
+      throw new Violation('upgrade', message, { cause: error })
     }
+
     this.#group.census.count('trial of a migration failed')
   }
 
   applied(index: Index): void {
-    const { machine } = this.loop.replicated.versions
-    if (this.#version !== 0 && machine > this.#version) this.#group.census.count('version raised by an entry')
-    this.#version = machine
-    this.#group.invariants.applied(this.nodeid, this.state, index, () => this.loop.replicated.digest())
+    const version = this.loop.replicated.versions.machine
+    const isUpgraded = this.#machineVersion !== 0 && version > this.#machineVersion
+    if (isUpgraded) this.#group.census.count('version raised by an entry')
+    this.#machineVersion = version
+
+    this.#group.invariants.onApplied(this.nodeid, this.state, index, () => this.loop.replicated.digest())
   }
 
   notice(notice: Notice): void {
-    this.#group.census.noticed(this.nodeid, notice)
-    this.#group.invariants.noticed(this.nodeid, notice, this.state)
-    if (notice.notice === 'archived') this.#archived()
+    this.#group.census.onNotice(this.nodeid, notice)
+    this.#group.invariants.onNotice(this.nodeid, notice, this.state)
+    if (notice.notice === 'archived') this.#onArchived()
   }
 
-  /** A replica may stop only if its disk fails, or if its build is too old when it starts. */
+  /** A replica may stop only if its disk fails, or if it finds at startup that its build is too old. */
   stopped(reason: string, cause: Error): void {
     if (cause instanceof Violation) throw cause
-    if (this.#isBeginning && isTooOld(cause)) {
-      this.#group.programs.installNewest(this.nodeid)
-      this.#place.exit()
-      return
-    }
-    if (reason !== 'storage') {
+
+    if (this.#phase === 'starting' && hasCode(cause, 'VersionTooNew')) {
+      this.#group.builds.installNewest(this.nodeid)
+    } else if (reason !== 'storage') {
       throw new Violation('stopped', `node ${this.nodeid} has stopped (${reason}): ${cause.message}`)
     }
-    this.#place.exit()
+
+    this.#context.exit()
   }
 
-  /** Responses can be repeated. Only the first one counts. */
-  #respond(number: number, outcome: SubmitResult): void {
-    for (const [request, command] of this.#commands) {
-      if (command.number !== number) continue
-      this.#commands.delete(request)
-      command.respond(outcome)
-    }
+  // Internals
+
+  #createLoop(): Loop {
+    const { nodeid, storage, clock, send, sendTo } = this.#context
+    const { configuredVoters, builds, workload } = this.#group
+
+    const machine = builds.installedOn(nodeid)
+    const options = drawEngineOptions(this.#context, this.#group, machine, configuredVoters)
+    const observedStorage =
+      storage === null ? null : { stored: storage.stored, write: this.#write.bind(this) }
+    const ports = { clock, send, sendTo, wake: () => {}, storage: observedStorage }
+
+    return new this.#group.Loop(() => workload.createState(machine, nodeid), options, ports, this)
   }
 
-  #look(step: Step): void {
-    this.#group.invariants.stepped(step)
-    this.#group.census.stepped(step)
-    this.#group.faultModel.stepped(step)
-    if (step.before.adoptions !== step.state.adoptions) this.#adopted()
+  #onStep(step: Step): void {
+    this.#group.invariants.onStep(step)
+    this.#group.census.onStep(step)
+    this.#group.faultModel.onStep(step)
+    if (hasAdopted(step)) this.#onAdopted()
   }
 
-  #archived(): void {
-    this.#group.faultModel.archived(this.nodeid)
-    // The fault model now counts the replica as blank. If the replica has adopted an epoch in the same step,
-    // report that epoch again.
-    if (!this.state.blank) this.#adopted()
+  #onArchived(): void {
+    this.#group.faultModel.onArchived(this.nodeid)
+
+    // The fault model now assumes that the replica has no data. If the replica adopted an epoch in the same
+    // step, we must report that epoch again.
+    if (!this.state.blank) this.#onAdopted()
   }
 
-  /** Without storage, a replica remembers an epoch as soon as it has adopted it. */
-  #adopted(): void {
-    if (this.#place.storage === null) this.#remembers(this.state.group)
+  /** Without a disk, an epoch counts as stored as soon as it is adopted. */
+  #onAdopted(): void {
+    if (this.#context.storage === null) this.#reportStoredEpoch(this.state.group)
   }
 
-  #makeLoop(): Loop {
-    const { nodeid, storage, clock } = this.#place
-    const { configured, programs, workload } = this.#group
-    const machine = programs.of(nodeid)
-    const options = engineOptions(this.#place, this.#group, machine, configured)
-    const ports = {
-      clock,
-      send: (bytes: Uint8Array) => this.#place.send(bytes),
-      sendTo: this.#place.sendTo,
-      wake: () => {},
-      storage: storage && {
-        stored: storage.stored,
-        write: (write: StorageWrite, done: (error?: Error) => void) => this.#write(write, done),
-      },
-    }
-    return new this.#group.Loop(() => workload.makeState(machine, nodeid), options, ports, this)
-  }
-
+  /** With a disk, an epoch counts as stored once its record has been written. */
   #write(write: StorageWrite, done: (error?: Error) => void): void {
     const { record } = write
-    this.#place.storage?.write(write, (error) => {
-      if (error === undefined && record?.blank === false && !this.state.blank) this.#remembers(record.group)
+
+    this.#context.storage?.write(write, (error) => {
+      if (error === undefined && record?.blank === false && !this.state.blank)
+        this.#reportStoredEpoch(record.group)
       done(error)
     })
   }
 
-  #remembers(group: State['group']): void {
-    if (group !== null && this.state.mayVote) this.#group.faultModel.remembers(this.nodeid, group.generation)
+  #reportStoredEpoch(groupId: State['group']): void {
+    if (groupId === null || !this.state.mayVote) return
+    this.#group.faultModel.onEpochStored(this.nodeid, groupId.generation)
   }
 }
 
-/** Returns whether `cause` says that the build is too old for the state in its storage. */
-function isTooOld(cause: unknown): boolean {
-  // Compares the code, because a copy of core with a seeded fault can have its own class `QuorateError`.
-  return (cause as Partial<QuorateError>).code === 'VersionTooNew'
-}
-
-/** `unknown` means that the session of the command has ended. */
-export type SubmitResult = CommandOutcome | { readonly type: 'unknown' }
-
-export interface Submitted {
-  /** Number of the command in its session; `undefined` until the command is sent. */
-  readonly number: number | undefined
-}
-
-interface Command extends Submitted {
-  readonly respond: (outcome: SubmitResult) => void
-  number: number | undefined
-}
-
-/** Calls `look` after each step of the loop's engine. */
-export function watch({ engine }: Loop, nodeid: number, look: (step: Step) => void): void {
-  const { state } = engine
-  const step = engine.step.bind(engine)
-  engine.step = (input, nowMs) => {
-    const before = {
-      active: state.active,
-      adoptions: state.adoptions,
-      blank: state.blank,
-      group: state.group,
-      voters: state.voters,
-      sawCommit: state.sawCommit,
-      promised: state.promised,
-      epoch: state.epoch.ballot,
-      certain: state.certain,
-      possible: state.possible,
-      last: state.log.last,
-      hasOpenReads: state.reads.length > 0,
-    }
-    const outputs = step(input, nowMs)
-    look({ nodeid, before, input, state, outputs })
-    return outputs
-  }
+/** Avoids `instanceof`, because a copy of core with a seeded fault may have its own `QuorateError` class. */
+function hasCode(error: unknown, code: QuorateError['code']): boolean {
+  return (error as Partial<QuorateError>).code === code
 }

@@ -1,18 +1,23 @@
+// `simulate`, the public entry point for testing a machine under faults. It plays one run per seed and adds
+// up their counts. When a run fails, it shrinks the run and replays it with a transcript to produce a
+// readable report.
+
 import { inspect } from 'node:util'
 import { QuorateError } from '@quorate/core'
 import { type Machine, trapModules } from '@quorate/core/internal/simulation'
 import { formatReport, RunFailure } from '../../report/report.ts'
 import { Transcript } from '../../report/transcript.ts'
-import { addCounts, type CommandCounts, findFutileCommands } from '../command-counts.ts'
+import { addCounts, type CommandCounts, describeNeverSucceeded } from '../command-counts.ts'
 import { describeNeverRan, listFunctions } from '../coverage.ts'
 import { type Plan, shrink } from '../run.ts'
 import { isWorker } from '../workers.ts'
 import type { FaultPlan } from '../world/fault-plan.ts'
 import { checkOptions } from './check-options.ts'
-import { type AnyClientOptions, type ClientOptions, ClientsWorkload } from './clients.ts'
+import type { AnyClientOptions, ClientOptions } from './clients.ts'
+import { ClientsWorkload } from './clients-workload.ts'
 import type { Group } from './group.ts'
 import { type Played, play } from './play.ts'
-import { drawSetting } from './setting.ts'
+import { drawSetting, type Setting } from './setting.ts'
 import { Violation } from './violation.ts'
 
 export interface SimulateOptions<State, Commands, Previous = undefined>
@@ -24,25 +29,34 @@ export type AnySimulateOptions = AnyClientOptions & RunsOptions
 interface RunsOptions {
   /** The first seed. 1 by default. */
   readonly seed?: number
+
   /** Number of seeds to play. 1 by default. */
   readonly seeds?: number
+
   /** Number of voters. By default each seed draws 3, 5 or 7. */
   readonly nodes?: number
+
   /** Number of replicas that do not vote. By default each seed draws 0 to 2. */
   readonly learners?: number
+
   /** Whether nodes have disks. By default each seed decides. */
   readonly disks?: boolean
+
   /**
    * Whether the group starts with the oldest of the machine's `previous` versions, and is upgraded node by
    * node. By default, the runs with odd seeds do that, if the machine has `previous`.
    */
   readonly upgrade?: boolean
+
   /** Missing fields are taken from `denseFaults`. */
   readonly faults?: Partial<FaultPlan>
+
   /** Number of steps in the faulty phase of a run. 2,500 by default. */
   readonly steps?: number
+
   /** Plan of a {@link SimulationFailure}. Only this run is played, and `seed` and `seeds` are ignored. */
   readonly plan?: Plan
+
   /**
    * Commands that need not succeed in any run. Any other command that was submitted must succeed at least
    * once. Write `previous.NAME` for a command of `previous.client`.
@@ -53,16 +67,33 @@ interface RunsOptions {
 export interface SimulationResult {
   readonly seeds: number
   readonly steps: number
+
   /** How often each kind of event occurred. */
   readonly events: Readonly<Record<string, number>>
+
   /** How often each command was submitted, and how often its client received a result. */
   readonly commands: CommandCounts
-  /** The option with this name. */
+
+  /** The value of the `neverSucceeds` option. */
   readonly neverSucceeds: readonly string[]
+
   /**
    * The machine's functions that no seed ran, such as `timer expire`. `simulateService` also lists faults.
    */
   readonly neverRan?: readonly string[] | undefined
+}
+
+/** Everything needed to play a run, or to replay it. */
+interface RunSpec {
+  readonly machine: Machine
+  readonly options: AnySimulateOptions
+  readonly seed: number
+  readonly plan: Plan | undefined
+}
+
+interface RunOutcome extends Played {
+  readonly counts: CommandCounts
+  readonly neverRan: readonly string[]
 }
 
 const shrinkRunsMax = 300
@@ -100,13 +131,13 @@ const shrinkRunsMax = 300
  * A run performs no effects, and does not wait for long timers or leases. The functions that never ran are
  * printed, and returned as `neverRan`. Test them with `MachineStage`, `VirtualCluster` or `simulateService`.
  *
- * Equal options give equal runs, on every version of Node. The determinism guard is on, as in development: a
- * reducer that uses a clock or random numbers fails with an error that names them.
+ * The same options produce the same runs, on every version of Node. The determinism guard is on, as in
+ * development: a reducer that uses a clock or random numbers fails with an error that names them.
  *
- * @throws {QuorateError} `BadOption`: an option is wrong, and the message says which
- * @throws {SimulationFailure} a run has violated an invariant. The error has the seed and a shrunk plan. Its
+ * @throws {QuorateError} `BadOption` if an option is invalid
+ * @throws {SimulationFailure} if a run violates an invariant. The error has the seed and a shrunk plan. Its
  *   message shows the last commands of that plan, and what they changed
- * @throws {Error} a command was submitted, has not succeeded in any run, and is not listed in `neverSucceeds`
+ * @throws {Error} if a submitted command does not succeed in any run, and is not listed in `neverSucceeds`
  */
 export function simulate<State, Commands, Previous = undefined>(
   machine: Machine<State, Commands> & { readonly previous: Previous },
@@ -115,150 +146,212 @@ export function simulate<State, Commands, Previous = undefined>(
   const options = given as unknown as AnySimulateOptions
   checkOptions(machine, options)
   if (isWorker()) trapModules()
-  const { plan, neverSucceeds = [] } = options
-  const { seed = 1, seeds = 1 } = plan === undefined ? options : { seed: plan.seed }
-  const events: Record<string, number> = {}
-  let steps = 0
-  let counts: CommandCounts = {}
-  let neverRan = listFunctions(machine as Machine)
-  let lastUpgrade: Played | undefined
-  let hasSwitched = false
-  for (let each = seed; each < seed + seeds; each++) {
-    const run: Replay = (shorter = plan, transcribe) =>
-      playOnce(machine as Machine, options, each, shorter, transcribe)
-    const played = run()
-    if (played.violation !== undefined) throw failure(each, played, run)
-    if (isUpgrade(machine, options, each)) {
-      lastUpgrade = played
-      hasSwitched ||= played.version === machine.version
-    }
-    // A run that stopped before the switch tested only a previous version.
-    if (played.version === machine.version) {
-      neverRan = neverRan.filter((label) => played.neverRan.includes(label))
-    }
-    steps += played.steps
-    counts = addCounts(counts, played.counts)
-    for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()]) {
-      events[kind] = (events[kind] ?? 0) + times
-    }
-  }
-  if (lastUpgrade !== undefined && !hasSwitched) throw untestedUpgrade(machine, lastUpgrade)
 
-  // A plan is only a part of a run. A worker plays one seed at a time, and its parent judges the sum.
-  if (plan === undefined && !isWorker()) {
-    const futile = findFutileCommands(counts, neverSucceeds)
-    if (futile) throw new Error(futile)
-    for (const line of describeNeverRan(neverRan)) console.log(line)
+  const result = playAllSeeds(machine as Machine, options)
+
+  // A plan is only part of a run, and a worker sees one seed at a time and leaves these checks to its parent.
+  const isWholeSimulation = options.plan === undefined && !isWorker()
+  if (isWholeSimulation) {
+    const problem = describeNeverSucceeded(result.commands, result.neverSucceeds)
+    if (problem !== undefined) throw new Error(problem)
+
+    for (const line of describeNeverRan(result.neverRan)) console.log(line)
   }
-  return { seeds, steps, events, commands: counts, neverSucceeds, neverRan }
+
+  return result
 }
 
-const isUpgrade = ({ previous }: Machine, { upgrade }: RunsOptions, seed: number): boolean =>
-  upgrade ?? (previous !== undefined && seed % 2 === 1)
+function playAllSeeds(machine: Machine, options: AnySimulateOptions): SimulationResult {
+  const { plan, neverSucceeds = [] } = options
+  const { seed: firstSeed = 1, seeds = 1 } = plan === undefined ? options : { seed: plan.seed, seeds: 1 }
 
-const neverSwitched = ({ version }: Machine, played: Played): string =>
-  `upgrade: the group never switched to version ${version}, and still runs version ${played.version}`
+  const totals = new Totals(machine)
+  let lastUpgradeRun: Played | undefined
+  let hasCompletedUpgrade = false
 
-/** Returns the transcript that receives the entries of a run. */
-type Transcribe = (group: Group) => Transcript
+  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+    const spec = { machine, options, seed, plan }
+    const outcome = playRun(spec)
+    if (outcome.violation !== undefined) throw shrinkFailure(spec, outcome)
 
-type Replay = (plan?: Plan, transcribe?: Transcribe) => ReturnType<typeof playOnce>
+    totals.add(outcome)
+    if (isUpgradeRun(spec)) {
+      lastUpgradeRun = outcome
+      hasCompletedUpgrade ||= outcome.version === machine.version
+    }
+  }
 
-function playOnce(
-  machine: Machine,
-  options: AnySimulateOptions,
-  seed: number,
-  plan: Plan | undefined,
-  transcribe?: Transcribe,
-): Played & { readonly counts: CommandCounts; readonly neverRan: readonly string[] } {
-  const { nodes, learners, steps, faults } = options
-  const upgrade = isUpgrade(machine, options, seed)
-  // Without disks, one or two voters would lose the state when one of them restarts with the new build.
-  const { disks = upgrade && nodes !== undefined && nodes < 3 ? true : undefined } = options
-  // No operator forces a round, so confirmed commands are never lost.
-  const fixed = {
-    policy: 'majority',
-    operator: 'never',
-    upgrade,
-    strangers: 0,
-    standbys: 0,
-    changes: false,
-  } as const
-  let clients: ClientsWorkload | undefined
+  if (lastUpgradeRun !== undefined && !hasCompletedUpgrade)
+    throw untestedUpgradeError(machine, lastUpgradeRun)
+
+  const { steps, events, commands, neverRan } = totals
+  return { seeds, steps, events, commands, neverSucceeds, neverRan }
+}
+
+/** Adds up the runs that have passed. */
+class Totals {
+  steps = 0
+  commands: CommandCounts = {}
+  neverRan: string[]
+  readonly events: Record<string, number> = {}
+  readonly #newestVersion: number
+
+  constructor(machine: Machine) {
+    this.neverRan = listFunctions(machine)
+    this.#newestVersion = machine.version
+  }
+
+  add(outcome: RunOutcome): void {
+    this.steps += outcome.steps
+    this.commands = addCounts(this.commands, outcome.counts)
+
+    for (const [kind, count] of [...outcome.statistics.entries(), ...outcome.events.entries()]) {
+      this.events[kind] = (this.events[kind] ?? 0) + count
+    }
+
+    // A run that stopped before the switch tested only the functions of a previous version.
+    if (outcome.version === this.#newestVersion) {
+      this.neverRan = this.neverRan.filter((label) => outcome.neverRan.includes(label))
+    }
+  }
+}
+
+function playRun(spec: RunSpec, createTranscript?: (group: Group) => Transcript): RunOutcome {
+  const { machine, options, seed, plan } = spec
+
+  let workload: ClientsWorkload | undefined
   const played = play({
     machine,
     seed,
-    setting: drawSetting(seed, { nodes, learners, disks, steps, losesMajority: false, ...fixed }),
     plan,
-    workload: (group) => {
-      clients = new ClientsWorkload(group, options, transcribe?.(group))
-      return clients
+    setting: drawRunSetting(spec),
+    faults: options.faults,
+    createWorkload: (group) => {
+      workload = new ClientsWorkload(group, options, createTranscript?.(group))
+      return workload
     },
-    faults,
   })
-  // A wrong option is not a failure of this seed.
+
+  // An invalid option is the caller's mistake, and not a failure of this seed.
   if (played.error instanceof QuorateError && played.error.code === 'BadOption') throw played.error
+
+  const explained = isUpgradeRun(spec) ? explainMissingSwitch(machine, played) : played
   return {
-    ...(upgrade ? explainMissingSwitch(machine, played) : played),
-    counts: clients?.counts ?? {},
-    neverRan: clients?.coverage.listNeverRan() ?? listFunctions(machine),
+    ...explained,
+    counts: workload?.counts ?? {},
+    neverRan: workload?.coverage.listNeverRan() ?? listFunctions(machine),
   }
 }
 
-function untestedUpgrade(machine: Machine, played: Played): SimulationFailure {
-  const { plan } = played
-  const violation = `${neverSwitched(machine, played)}. Each upgrade has ended early, to wait for an operator. Play more seeds`
-  return new SimulationFailure({ seed: plan.seed, plan, violation, report: violation })
+function drawRunSetting(spec: RunSpec): Setting {
+  const { nodes, learners, steps } = spec.options
+  const upgrade = isUpgradeRun(spec)
+
+  // Without disks, one or two voters would lose the state when one of them restarts with the new build.
+  const needsDisks = upgrade && nodes !== undefined && nodes < 3
+  let { disks } = spec.options
+  if (disks === undefined && needsDisks) disks = true
+
+  return drawSetting(spec.seed, {
+    nodes,
+    learners,
+    disks,
+    steps,
+    upgrade,
+    policy: 'majority',
+    strangers: 0,
+    standbys: 0,
+    changes: false,
+    losesMajority: false,
+    // Without forced rounds, confirmed commands are never lost.
+    operator: 'never',
+  })
 }
 
-/** Explains a calm phase that did not end because the switch is missing. */
+function isUpgradeRun({ machine, options, seed }: RunSpec): boolean {
+  return options.upgrade ?? (machine.previous !== undefined && seed % 2 === 1)
+}
+
+/**
+ * Gives a more helpful message to a liveness violation (I7) in which the group is stuck on an old version.
+ */
 function explainMissingSwitch(machine: Machine, played: Played): Played {
   if (played.invariant !== 'I7' || played.version === machine.version) return played
-  const violation =
-    `${neverSwitched(machine, played)}. All voters must restart with the new build. Without disks, that takes a ` +
-    `group of at least three. ${played.violation}`
+
+  const hint =
+    'All voters must restart with the new build. Without disks, that takes a group of at least three.'
+  const violation = `${describeMissingSwitch(machine, played)}. ${hint} ${played.violation}`
   return { ...played, invariant: 'upgrade', violation }
 }
 
-/** Looks for a shorter run that fails in the same way, and describes it. */
-function failure(seed: number, played: Played, run: Replay): SimulationFailure {
-  const { plan } = shrink(played.plan, (each) => run(each).invariant === played.invariant, shrinkRunsMax)
+function untestedUpgradeError(machine: Machine, played: Played): SimulationFailure {
+  const { plan } = played
+  const hint = 'Each upgrade has ended early, to wait for an operator. Play more seeds'
+  const violation = `${describeMissingSwitch(machine, played)}. ${hint}`
+
+  return new SimulationFailure({ seed: plan.seed, plan, violation, report: violation })
+}
+
+function describeMissingSwitch({ version }: Machine, played: Played): string {
+  return `upgrade: the group never switched to version ${version}, and still runs version ${played.version}`
+}
+
+/** Looks for a shorter run that violates the same invariant, and returns an error that describes that run. */
+function shrinkFailure(spec: RunSpec, original: Played): SimulationFailure {
+  const stillFails = (candidate: Plan): boolean =>
+    playRun({ ...spec, plan: candidate }).invariant === original.invariant
+  const { plan } = shrink(original.plan, stillFails, shrinkRunsMax)
+
+  // Play the shortest plan once more, this time recording its entries and the first divergence between
+  // replicas.
   let transcript: Transcript | undefined
   let divergence: RunFailure | undefined
-  const { violation = String(played.violation), error } = run(plan, (group) => {
+  const replay = playRun({ ...spec, plan }, (group) => {
     transcript = new Transcript({
-      nowMs: () => group.world.environment.nowUs / 1000,
+      nowMs: () => group.world.environment.nowMs,
       diverged(differences, index) {
         divergence ??= RunFailure.diverged(differences, index)
       },
     })
     return transcript
   })
-  // A `Violation` is thrown by the simulator, so only the stack of its cause leads to the user's code.
-  const cause = error instanceof Violation ? error.cause : error
-  const details = divergence?.details ?? (cause === undefined ? '' : inspect(cause))
+
+  const violation = replay.violation ?? String(original.violation)
+  const details = divergence?.details ?? describeCause(replay.error)
   const report = formatReport({
     error: new RunFailure(violation, details, divergence?.index),
     summary: `been shrunk to ${plan.steps.length} steps`,
     steps: transcript?.steps ?? [],
   })
-  return new SimulationFailure({ seed, plan, violation, report })
+
+  return new SimulationFailure({ seed: spec.seed, plan, violation, report })
+}
+
+function describeCause(error: unknown): string {
+  // A `Violation` is thrown by the simulator, so only the stack of its cause leads to the user's code.
+  const cause = error instanceof Violation ? error.cause : error
+  return cause === undefined ? '' : inspect(cause)
 }
 
 export interface FailureDetails {
   readonly seed: number
+
   /** The shortest failing plan that was found. */
   readonly plan: Plan
+
   readonly violation: string
-  /** Starts the message. It has the violation, and the last entries of the run of `plan`. */
+
+  /** The first part of the error message, which shows the violation and the last entries of the run. */
   readonly report: string
 }
 
 /** Thrown if a simulated run has violated an invariant of the protocol or of the caller. */
 export class SimulationFailure extends Error {
   declare readonly seed: number
+
   /** Pass this to `simulate` as `plan` to get the same failure in fewer steps. */
   declare readonly plan: Plan
+
   declare readonly violation: string
 
   constructor({ report, ...details }: FailureDetails) {
@@ -267,6 +360,7 @@ export class SimulationFailure extends Error {
       `${report}\n\nPlay it again: simulate(machine, { …, seed: ${seed}, seeds: 1 })\n` +
         `In fewer steps: simulate(machine, { …, plan: { seed: ${seed}, steps: [${plan.steps.join(', ')}] } })`,
     )
+
     Object.assign(this, details, { name: 'SimulationFailure' })
   }
 }

@@ -6,6 +6,7 @@ import { type SlowNodeOptions, SlowNodeRun } from './slow-node.test-support.ts'
 
 const isThorough = process.env['QUORATE_TEST_ALL'] === '1'
 const tenMinutesMs = 600_000
+
 /** A slow disk causes its stalls at the start, so the shorter run of `npm test` is no easier. */
 const diskRunMs = isThorough ? tenMinutesMs : 90_000
 const delaysMs: SlowNodeOptions['delayMs'][] = [[1000, 5000]]
@@ -35,7 +36,7 @@ for (const options of [{ slow: 1 }, { slow: 3 }, { slow: 4, standbys: 1 }, { slo
     run.changeView()
     run.pass(30_000)
     ok(run.replica(options.slow).state.active)
-    run.group.world.cause('crash', options.slow)
+    run.group.world.injectFault('crash', options.slow)
     assertFewStalls(run)
     ok(run.replica(options.slow).state.active)
   })
@@ -48,7 +49,7 @@ for (const slow of [1, 3]) {
       run.pass(30_000)
       // While a healthy node restarts, the group needs the slow one.
       run.stalledMs = 0
-      run.group.programs.finishOne([nodeid])
+      run.group.builds.upgradeNext([nodeid])
     }
     assertFewStalls(run)
     for (const { loop } of run.group.replicas.values()) is(loop.replicated.versions.machine, 2)

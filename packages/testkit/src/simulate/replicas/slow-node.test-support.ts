@@ -7,7 +7,7 @@ import { defaultReplicaLimits, defaultReplicaTimeouts } from '@quorate/core/inte
 import { defineMachine, type Loop, type State } from '@quorate/core/internal/simulation'
 import { denseFaults } from '../world/fault-plan.ts'
 import type { SlowPart } from '../world/node.ts'
-import type { Place } from '../world/process.ts'
+import type { ProcessContext } from '../world/process.ts'
 import { mixSeeds } from '../world/random.ts'
 import { World } from '../world/world.ts'
 import { Group } from './group.ts'
@@ -18,11 +18,15 @@ import { drawSetting, nodeCount, type SettingChoice } from './setting.ts'
 export interface SlowNodeOptions
   extends Pick<SettingChoice, 'nodes' | 'policy' | 'standbys' | 'learners' | 'upgrade'> {
   readonly seed: number
+
   /** Id of the slow node. */
   readonly slow: number
+
   readonly part: SlowPart
+
   /** Range of the duration of one sync or pause. */
   readonly delayMs: readonly [number, number]
+
   readonly limits?: Partial<ReplicaLimits>
   readonly Loop?: typeof Loop | undefined
 }
@@ -31,6 +35,7 @@ export interface SlowNodeOptions
 const healthy = 2
 const healthySyncMs = [1, 4] as const
 const writeIntervalMs = 500
+
 /** A write that takes longer is stalled. */
 const writeMsMax = 25
 
@@ -44,11 +49,15 @@ const machine = defineMachine({
 
 export class SlowNodeRun {
   readonly group: Group
+
   /** Time for which the client's node was between two epochs, or waited too long for a write. */
   stalledMs = 0
+
   readonly #options: SlowNodeOptions
+
   /** Start of each write that has no response yet, oldest first. */
   #openMs: number[] = []
+
   #steps = 0
 
   /** Starts a healthy group, and then slows the node down. */
@@ -82,7 +91,7 @@ export class SlowNodeRun {
 
   /** Cuts the slow node off for a moment. */
   changeView(): void {
-    this.group.world.cause('ringAlone', this.#options.slow)
+    this.group.world.injectFault('ringAlone', this.#options.slow)
   }
 
   changeVoters(to: readonly number[]): void {
@@ -107,7 +116,7 @@ export class SlowNodeRun {
     return this.group.world.environment.nowUs / 1000
   }
 
-  #start(place: Place): Replica {
+  #start(place: ProcessContext): Replica {
     const replica = Replica.start(place, this.group)
     this.group.replicas.set(place.nodeid, replica)
     if (place.nodeid !== healthy) return replica

@@ -1,19 +1,25 @@
-// Strangers: nodes that use the group's name although they do not belong to it, because their configuration
-// is wrong (docs/protocol, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator
-// then corrects their configuration.
+// A stranger is a misconfigured node that uses the group's name without belonging to it (R5.25 to R5.28). It
+// runs the same code as the group's replicas, but has no clients. Strangers can keep the group from starting
+// an epoch, in which case an operator corrects their configuration.
 
 import {
+  type Ballot,
+  type Chain,
+  type Index,
+  type Loop,
   type LoopListener,
+  type LoopStorage,
+  type Notice,
   noBallot,
   ReplicatedState,
   type StoreId,
   type VoterSet,
 } from '@quorate/core/internal/simulation'
-import type { StorageRecord } from '@quorate/core/ports'
-import type { Place, Subject } from '../world/process.ts'
-import { engineOptions, type Group } from './group.ts'
-import { watch } from './replica.ts'
+import type { StorageRecord, TransportEvent } from '@quorate/core/ports'
+import type { ProcessContext, Subject } from '../world/process.ts'
+import { drawEngineOptions, drawId, type Group } from './group.ts'
 import { nodeCount, replicaCount } from './setting.ts'
+import { observeSteps } from './step.ts'
 import { Violation } from './violation.ts'
 
 /**
@@ -25,79 +31,25 @@ import { Violation } from './violation.ts'
  */
 const mistakes = ['other-voters', 'own-group', 'other-group'] as const
 
-/** Returns whether the node is a stranger. Strangers have the highest node ids. */
-export const isStranger = ({ setting }: Group, nodeid: number): boolean => nodeid > replicaCount(setting)
+type Mistake = (typeof mistakes)[number] | 'none'
 
-/**
- * Starts the process of a stranger. It runs the same code as a replica of the group, and has no clients.
- *
- * A stranger can become a member once an operator has corrected its configuration. With `other-voters`, it
- * also joins a group that has started (R5.28). With `other-group`, it can archive the other group's state on
- * its own, and then join (R5.27). As a member, it can be the first to commit an entry, and pass it on as a
- * donor. So the invariants watch it, too.
- */
-export function startStranger(group: Group, place: Place): Subject {
-  const { nodeid, pid, clock } = place
-  const mistake = group.areStrangersRepaired ? null : place.random.pick(mistakes)
-  group.census.count(`stranger started, configuration mistake: ${mistake ?? 'none'}`)
-  /** The group that the process can join, if any. */
-  const joins = mistake === 'own-group' ? undefined : group
-  const voters = votersOf(mistake, nodeid, group.configured)
-  const machine = group.programs.newest
-  const options = engineOptions(place, group, machine, voters)
-  const record = mistake === 'other-group' ? recordOfOtherGroup(place, voters) : null
-  const stored = record && { record, snapshot: null, start: { index: 0, chain: 0 as never }, entries: [] }
-  const ports = {
-    clock,
-    send: (bytes: Uint8Array) => place.send(bytes),
-    wake() {},
-    storage: { stored, write: (_: unknown, done: () => void) => done() },
-  }
-  const listener: LoopListener = {
-    numbered() {},
-    outcomes() {},
-    expired() {},
-    readable() {},
-    replayed() {},
-    emitted() {},
-    machineFailed() {},
-    busy() {},
-    applied: (index) =>
-      joins?.invariants.applied(nodeid, loop.engine.state, index, () => loop.replicated.digest()),
-    notice(notice) {
-      if (notice.notice === 'adopted') joins?.census.count('stranger takes part')
-      joins?.invariants.noticed(nodeid, notice, loop.engine.state)
-    },
-    stopped(reason, cause) {
-      if (cause instanceof Violation) throw cause
-      // A stranger may stop only because it finds that it belongs to another group.
-      if (reason !== 'other-group') {
-        throw new Violation('stopped', `stranger ${nodeid} has stopped (${reason}): ${cause.message}`)
-      }
-      place.exit()
-    },
-  }
-  const loop = new group.Loop(() => new ReplicatedState(machine, { guard: false }), options, ports, listener)
-  joins?.invariants.started(nodeid, loop.engine.state)
-  watch(loop, nodeid, (step) => {
-    joins?.invariants.stepped(step)
-    joins?.faultModel.stepped(step)
-  })
-  let isStarted = false
-  return {
-    event(event) {
-      if (!isStarted) loop.start({ nodeid, pid })
-      isStarted = true
-      loop.event(event)
-    },
-    settle() {
-      if (isStarted) loop.flush()
-    },
-  }
+const foreignBallotNumberMax = 50
+
+/** Strangers have the highest node ids. */
+export function isStranger({ setting }: Group, nodeid: number): boolean {
+  return nodeid > replicaCount(setting)
 }
 
-export const hasUnrepairedStrangers = ({ setting, areStrangersRepaired }: Group): boolean =>
-  setting.strangers > 0 && !areStrangersRepaired
+export function startStranger(group: Group, context: ProcessContext): Subject {
+  const mistake = group.areStrangersRepaired ? 'none' : context.random.pick(mistakes)
+  group.census.count(`stranger started, configuration mistake: ${mistake}`)
+
+  return new Stranger(group, context, mistake)
+}
+
+export function hasUnrepairedStrangers({ setting, areStrangersRepaired }: Group): boolean {
+  return setting.strangers > 0 && !areStrangersRepaired
+}
 
 /** Corrects the configuration of all strangers, which restart as learners. */
 export function repairStrangers(group: Group): void {
@@ -105,29 +57,123 @@ export function repairStrangers(group: Group): void {
 
   group.areStrangersRepaired = true
   for (let nodeid = replicaCount(setting) + 1; nodeid <= nodeCount(setting); nodeid++) {
-    world.cause('crash', nodeid)
+    world.injectFault('crash', nodeid)
   }
 }
 
-function votersOf(mistake: (typeof mistakes)[number] | null, nodeid: number, voters: VoterSet): VoterSet {
+/**
+ * A stranger can become a member in three ways. An operator may correct its configuration. With
+ * `other-voters`, it joins a group that has already started (R5.28), and with `other-group`, it may archive
+ * the other group's state and then join (R5.27). As a member, it can be the first to commit an entry and can
+ * pass that entry on, so the invariants must watch it too.
+ */
+class Stranger implements Subject, LoopListener {
+  readonly #context: ProcessContext
+  readonly #loop: Loop
+
+  /** `null` if the stranger forms its own group, to which the run's invariants do not apply. */
+  readonly #joinableGroup: Group | null
+
+  #isStarted = false
+
+  constructor(group: Group, context: ProcessContext, mistake: Mistake) {
+    this.#context = context
+    this.#joinableGroup = mistake === 'own-group' ? null : group
+    this.#loop = this.#createLoop(group, mistake)
+
+    this.#joinableGroup?.invariants.onStart(context.nodeid, this.#loop.engine.state)
+    observeSteps(this.#loop, context.nodeid, (step) => {
+      this.#joinableGroup?.invariants.onStep(step)
+      this.#joinableGroup?.faultModel.onStep(step)
+    })
+  }
+
+  event(event: TransportEvent): void {
+    if (!this.#isStarted) {
+      const { nodeid, pid } = this.#context
+      this.#loop.start({ nodeid, pid })
+      this.#isStarted = true
+    }
+
+    this.#loop.event(event)
+  }
+
+  settle(): void {
+    if (this.#isStarted) this.#loop.flush()
+  }
+
+  applied(index: Index): void {
+    const computeDigest = (): number => this.#loop.replicated.digest()
+    this.#joinableGroup?.invariants.onApplied(
+      this.#context.nodeid,
+      this.#loop.engine.state,
+      index,
+      computeDigest,
+    )
+  }
+
+  notice(notice: Notice): void {
+    if (notice.notice === 'adopted') this.#joinableGroup?.census.count('stranger takes part')
+    this.#joinableGroup?.invariants.onNotice(this.#context.nodeid, notice, this.#loop.engine.state)
+  }
+
+  /** A stranger may stop only because it finds that it belongs to another group. */
+  stopped(reason: string, cause: Error): void {
+    if (cause instanceof Violation) throw cause
+    if (reason !== 'other-group') {
+      throw new Violation(
+        'stopped',
+        `stranger ${this.#context.nodeid} has stopped (${reason}): ${cause.message}`,
+      )
+    }
+
+    this.#context.exit()
+  }
+
+  // A stranger ignores the loop's other callbacks.
+  numbered(): void {}
+  outcomes(): void {}
+  expired(): void {}
+  readable(): void {}
+  replayed(): void {}
+  emitted(): void {}
+  machineFailed(): void {}
+  busy(): void {}
+
+  #createLoop(group: Group, mistake: Mistake): Loop {
+    const { nodeid, clock, send } = this.#context
+    const machine = group.builds.newest
+    const voters = misconfigureVoters(group.configuredVoters, mistake, nodeid)
+    const options = drawEngineOptions(this.#context, group, machine, voters)
+
+    // Writes are discarded, so nothing carries over to the node's next process.
+    const storage: LoopStorage = {
+      stored: mistake === 'other-group' ? drawForeignData(this.#context, voters) : null,
+      write: (_write, done) => done(),
+    }
+    const ports = { clock, send, wake: () => {}, storage }
+
+    return new group.Loop(() => new ReplicatedState(machine, { guard: false }), options, ports, this)
+  }
+}
+
+function misconfigureVoters(voters: VoterSet, mistake: Mistake, nodeid: number): VoterSet {
   if (mistake === 'other-voters') return { ...voters, nodeids: [...voters.nodeids, nodeid] }
   if (mistake === 'own-group') return { nodeids: [nodeid], policy: 'majority' }
   return voters
 }
 
-/** Returns the record of a node that has adopted an epoch of another group, and has an empty log. */
-function recordOfOtherGroup({ nodeid, random }: Place, voters: VoterSet): StorageRecord {
-  const ballot = {
-    number: 1 + random.below(50),
-    nodeid,
-    incarnation: random.bits53() || 1,
-  } as typeof noBallot
-  const storeId = (random.bits53() || 1) as StoreId
-  return {
+/** Makes up the stored data of a node that has adopted an epoch of another group, and has an empty log. */
+function drawForeignData({ nodeid, random }: ProcessContext, voters: VoterSet): LoopStorage['stored'] {
+  const ballotNumber = 1 + random.below(foreignBallotNumberMax)
+  const ballot = { number: ballotNumber, nodeid, incarnation: drawId(random) } as Ballot
+  const storeId = drawId(random) as StoreId
+
+  const record: StorageRecord = {
     storeId,
     source: storeId,
     digest: null,
-    group: { random: random.bits53() || 1, generation: noBallot, replaced: [] },
+    group: { random: drawId(random), generation: noBallot, replaced: [] },
     voters,
     promised: ballot,
     epoch: { ballot, participants: [] },
@@ -136,4 +182,5 @@ function recordOfOtherGroup({ nodeid, random }: Place, voters: VoterSet): Storag
     commit: 0,
     wallAheadMs: null,
   }
+  return { record, snapshot: null, start: { index: 0, chain: 0 as Chain }, entries: [] }
 }

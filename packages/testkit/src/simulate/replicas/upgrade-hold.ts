@@ -1,5 +1,5 @@
-// An operator who holds and releases the upgrades of a group, and the check that no entry defies a hold
-// (R5.49).
+// Tests upgrade holds (R5.49). While an operator holds upgrades, the group must stay on its current version,
+// even if every node already has a newer build.
 
 import { ReplicatedState, upgradeHoldKey } from '@quorate/core/internal/simulation'
 import type { Entry } from '@quorate/core/ports'
@@ -10,6 +10,7 @@ import { Violation } from './violation.ts'
 
 const toggleOneIn = 4
 
+/** An operator who sets and releases the hold at random. */
 export class HoldingOperator {
   readonly #group: Group
   readonly #random: Random
@@ -20,37 +21,46 @@ export class HoldingOperator {
   }
 
   act(replica: Replica): void {
-    if (replica.waiting < this.#group.setting.waitingMax && this.#random.oneIn(toggleOneIn)) toggle(replica)
+    const hasCapacity = replica.openRequestCount < this.#group.setting.waitingMax
+    if (hasCapacity && this.#random.oneIn(toggleOneIn)) toggleHold(replica)
   }
 
-  /** Releases the hold once every node has the newest build. Returns whether it has done so. */
-  actAtRest(): boolean {
-    const { replicas, programs, census } = this.#group
-    const held = [...replicas.values()].find(
-      ({ state, waiting }) => state.active && state.isUpgradeHeld && waiting === 0,
-    )
-    if (held?.state.installed?.install.upgrade == null || !programs.areNewest(replicas.keys())) return false
+  /** Releases the hold if it is the only thing that blocks an upgrade. Returns whether it did so. */
+  releaseIfReady(): boolean {
+    const { replicas, builds, census } = this.#group
+    const replica = this.#group.listReplicas().find(canReleaseHold)
+    if (replica === undefined) return false
+
+    const isUpgradePending = replica.state.installed?.install.upgrade != null
+    if (!isUpgradePending || !builds.areNewest(replicas.keys())) return false
+
     census.count('upgrade held although every node has the newest build')
-    toggle(held)
-    held.settle()
+    toggleHold(replica)
+    replica.settle()
     return true
   }
 }
 
-function toggle(replica: Replica): void {
+function canReleaseHold({ state, openRequestCount }: Replica): boolean {
+  return state.active && state.isUpgradeHeld && openRequestCount === 0
+}
+
+/** The hold is a key in the group's metadata, which is changed by compare-and-set. */
+function toggleHold(replica: Replica): void {
   const change = replica.state.isUpgradeHeld
     ? { before: 'true', after: null }
     : { before: null, after: 'true' }
   replica.submit('$metadata', [{ input: { key: upgradeHoldKey, ...change } }], () => {})
 }
 
-/** A state that fails the run if an entry migrates it during a hold. */
+/** A replicated state that fails the run if an entry migrates it during a hold. */
 export class HoldCheckingState extends ReplicatedState {
   override isMigratedBy(body: Entry['body']): body is Extract<Entry['body'], { type: 'view' }> {
     const isMigrated = super.isMigratedBy(body)
     if (isMigrated && this.isUpgradeHeld) {
       throw new Violation('upgrade', `entry ${this.index + 1} raises the version, although upgrades are held`)
     }
+
     return isMigrated
   }
 }

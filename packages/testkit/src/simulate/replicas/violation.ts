@@ -1,4 +1,5 @@
-// The error that is thrown if an invariant does not hold.
+// The error that fails a simulated run. It names the violated rule, so that shrinking can tell whether a
+// shorter run still fails for the same reason.
 
 /**
  * The violated rule:
@@ -7,7 +8,7 @@
  * - `R5.12`: a participant has missed a message of its epoch.
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.
  * - `stopped`: a replica has stopped, or has reported an obstacle that cannot occur in this run.
- * - `storage`: a write does not fit the disk's contents, or a replica cannot load what it has stored.
+ * - `storage`: a write is inconsistent with the disk's contents, or a replica cannot load what it has stored.
  * - `machine`: a reducer has failed.
  * - `upgrade`: the group could not switch to the newest version of the machine, or has switched despite a
  *   hold.
@@ -26,8 +27,8 @@ export type InvariantName =
 export class Violation extends Error {
   readonly invariant: InvariantName
 
-  constructor(invariant: InvariantName, text: string, options?: ErrorOptions) {
-    super(`${invariant}: ${text}`, options)
+  constructor(invariant: InvariantName, message: string, options?: ErrorOptions) {
+    super(`${invariant}: ${message}`, options)
     this.invariant = invariant
   }
 }

@@ -1,26 +1,30 @@
-// The generations of a group. There is only one until an operator forces a round. The forced INSTALL then
-// starts another one, which shares its first entries with the earlier one. The invariants I1 to I6 hold in
-// each generation (docs/protocol/invariants.md and R5.31).
+// Tracks the generations of a group (docs/protocol/invariants.md and R5.31).
+//
+// A group has a single generation until an operator forces a round. The forced INSTALL starts a new
+// generation, which branches off an earlier one: it shares a prefix of the log, but may give up later entries
+// even if they were committed. I1 to I6 therefore hold only within a generation, and each generation has its
+// own checkers.
 
 import { type Index, type Log, noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Census } from '../census.ts'
 import { Violation } from '../violation.ts'
 import { CommittedEntries, EpochLogs, StateDigests } from './log.ts'
-import { keyOf } from './promises.ts'
-import { AppliedCommands, RealTime } from './responses.ts'
+import { ballotKey } from './promises.ts'
+import { AppliedCommands, RealTimeOrder } from './responses.ts'
 import { VoterSets } from './voters.ts'
 
-/** Finds the generation that a replica is in. */
 export class Generations {
   /** The generation with which the group started. */
   readonly first: Generation = new Generation()
-  readonly #byBallot = new Map<string, Generation>([[keyOf(noBallot), this.first]])
-  /**
-   * By node: the last known generation of its process. It is used while the process's state has no group id.
-   */
-  readonly #last = new Map<number, Generation>()
-  /** Random part of the group id; 0 before the first epoch. */
-  #group = 0
+
+  readonly #byBallot = new Map<string, Generation>([[ballotKey(noBallot), this.first]])
+
+  /** The last known generation of each node's process, for use while its state has no group id. */
+  readonly #lastKnownByNode = new Map<number, Generation>()
+
+  /** The random part of the group id; `null` before the first epoch. */
+  #groupRandom: number | null = null
+
   readonly #census: Census
 
   constructor(census: Census) {
@@ -32,79 +36,89 @@ export class Generations {
     return [...this.#byBallot.values()].some(({ entries }) => entries.last > 0)
   }
 
-  /** Returns a process's generation, or `undefined` if it is not known yet. */
-  of(nodeid: number, { installed, group }: State): Generation | undefined {
+  /**
+   * Looks up a process's generation and remembers it. Returns `undefined` if the generation is not known yet.
+   */
+  resolve(nodeid: number, { installed, group }: State): Generation | undefined {
     if (this.#byBallot.size === 1) return this.first
-    const id = installed?.install.group ?? group
-    if (id === null) return this.#last.get(nodeid)
-    const found = this.#byBallot.get(keyOf(id.generation))
-    if (found !== undefined) this.#last.set(nodeid, found)
-    return found
+
+    const groupId = installed?.install.group ?? group
+    if (groupId === null) return this.#lastKnownByNode.get(nodeid)
+
+    const generation = this.#byBallot.get(ballotKey(groupId.generation))
+    if (generation !== undefined) this.#lastKnownByNode.set(nodeid, generation)
+    return generation
   }
 
-  started(nodeid: number, state: State): void {
-    this.#last.delete(nodeid)
-    const found = state.group === null ? undefined : this.of(nodeid, state)
-    if (found !== undefined) this.#last.set(nodeid, found)
+  onStart(nodeid: number, state: State): void {
+    this.#lastKnownByNode.delete(nodeid)
+    if (state.group === null) return
+
+    const generation = this.resolve(nodeid, state)
+    if (generation !== undefined) this.#lastKnownByNode.set(nodeid, generation)
   }
 
-  /**
-   * Returns the generation of the epoch that a node has just adopted. The first node that adopts the epoch of
-   * a forced INSTALL starts a new generation.
-   */
-  adopted(nodeid: number, { group, log }: State, base: Index): Generation {
-    const { random, generation } = group as NonNullable<State['group']>
-    this.#onlyGroup(nodeid, random)
-    const key = keyOf(generation)
-    const known = this.#byBallot.get(key)
-    const found = known ?? this.#branch(log, base)
-    this.#byBallot.set(key, found)
-    this.#last.set(nodeid, found)
-    return found
-  }
-
-  archived(nodeid: number): void {
-    this.#last.delete(nodeid)
+  onArchived(nodeid: number): void {
+    this.#lastKnownByNode.delete(nodeid)
   }
 
   /**
-   * A second group may start only if nothing was committed in the first one. A forced round keeps the group.
+   * Moves a node into the generation of the epoch that it has just adopted, and returns that generation. The
+   * first node to adopt a forced epoch creates it.
+   *
+   * @param base index of the last entry of the log with which the epoch started
    */
-  #onlyGroup(nodeid: number, random: number): void {
-    if (this.#group === random) return
-    if (this.#group !== 0 && this.hasCommits) {
+  enter(nodeid: number, { group, log }: State, base: Index): Generation {
+    const groupId = group as NonNullable<State['group']>
+    if (groupId.random !== this.#groupRandom) this.#onNewGroup(nodeid, groupId.random)
+
+    const key = ballotKey(groupId.generation)
+    const generation = this.#byBallot.get(key) ?? this.#createBranch(log, base)
+    this.#byBallot.set(key, generation)
+    this.#lastKnownByNode.set(nodeid, generation)
+    return generation
+  }
+
+  /**
+   * A second group may start only if the first never committed anything. A forced round keeps the same group.
+   */
+  #onNewGroup(nodeid: number, groupRandom: number): void {
+    if (this.#groupRandom !== null && this.hasCommits) {
       throw new Violation(
         'I1',
-        `node ${nodeid} has joined group ${random}, although group ${this.#group} has committed entries`,
+        `node ${nodeid} has joined group ${groupRandom}, although group ${this.#groupRandom} has committed entries`,
       )
     }
-    this.#group = random
-    // If the voters have lost their disks, the new group can have lower ballots than the one that never
-    // started.
+    this.#groupRandom = groupRandom
+
+    // Forget the old group's epochs, because the new group can have lower ballots if the voters lost their
+    // disks.
     this.first.epochLogs = new EpochLogs(this.first.entries)
   }
 
-  /** Starts a new generation from the one that has most in common with this log. */
-  #branch(log: Log, base: Index): Generation {
-    let best = this.first
-    let shared = 0
-    for (const each of this.#byBallot.values()) {
-      const index = sharedWith(each, log, base)
-      if (index >= shared) {
-        best = each
-        shared = index
+  /** Branches off the generation that shares the longest prefix with this log. In a tie, the newest wins. */
+  #createBranch(log: Log, base: Index): Generation {
+    let parent = this.first
+    let branchIndex = 0
+
+    for (const candidate of this.#byBallot.values()) {
+      const sharedIndex = findLastSharedIndex(candidate, log, base)
+      if (sharedIndex >= branchIndex) {
+        parent = candidate
+        branchIndex = sharedIndex
       }
     }
-    if (shared < best.entries.last) this.#census.count('committed entries given up by force')
-    return new Generation(best, shared)
+
+    if (branchIndex < parent.entries.last) this.#census.count('committed entries given up by force')
+    return new Generation(parent, branchIndex)
   }
 }
 
 /**
- * Returns the last index up to which the log and the generation are equal. The chain at an index is a hash
- * over all entries up to there, so the function compares only chains.
+ * Returns the index up to which the log matches the generation's committed entries. One matching chain is
+ * enough, because the chain at an index is a hash of all entries up to that index.
  */
-function sharedWith({ entries }: Generation, log: Log, base: Index): Index {
+function findLastSharedIndex({ entries }: Generation, log: Log, base: Index): Index {
   for (let index = Math.min(entries.last, base); index > 0; index--) {
     const chain = log.chainAt(index)
     if (chain === undefined) return 0
@@ -119,19 +133,18 @@ export class Generation {
   epochLogs: EpochLogs
   readonly digests: StateDigests
   readonly commands: AppliedCommands
-  readonly realTime: RealTime
+  readonly realTimeOrder: RealTimeOrder
   readonly voterSets: VoterSets = new VoterSets()
 
   /**
    * @param parent the earlier generation, if an operator has forced a round
-   * @param index the last index that both generations share. Each check continues with what `parent` has up
-   * to there
+   * @param branchIndex the last index that both share, up to which each checker inherits the parent's records
    */
-  constructor(parent?: Generation, index: Index = 0) {
-    this.entries = new CommittedEntries(parent?.entries, index)
+  constructor(parent?: Generation, branchIndex: Index = 0) {
+    this.entries = new CommittedEntries(parent?.entries, branchIndex)
     this.epochLogs = new EpochLogs(this.entries)
-    this.digests = new StateDigests(parent?.digests, index)
-    this.commands = new AppliedCommands(parent?.commands, index)
-    this.realTime = new RealTime(parent?.realTime, index)
+    this.digests = new StateDigests(parent?.digests, branchIndex)
+    this.commands = new AppliedCommands(parent?.commands, branchIndex)
+    this.realTimeOrder = new RealTimeOrder(parent?.realTimeOrder, branchIndex)
   }
 }

@@ -1,35 +1,41 @@
-// I10: a lease expires neither early nor late. All times are those of the world, which no replica can read.
+// Checks that leases expire neither early nor late (I10). All times are in the world's true time, which no
+// replica can read.
 
 import { Violation } from '../violation.ts'
 
 /** The times between which a lease must expire. */
-interface Expiry {
+interface ExpiryWindow {
   readonly earliestMs: number
   readonly latestMs: number
 }
 
 export class Leases {
-  readonly #held = new Map<string, Expiry>()
+  readonly #windowByKey = new Map<string, ExpiryWindow>()
 
   isHeld(key: string): boolean {
-    return this.#held.has(key)
+    return this.#windowByKey.has(key)
   }
 
-  expect(key: string, expiry: Expiry): void {
-    this.#held.set(key, expiry)
+  /** Starts to watch a lease. Leases without an expectation may expire at any time. */
+  expectExpiry(key: string, window: ExpiryWindow): void {
+    this.#windowByKey.set(key, window)
   }
 
   /** Called for each replica that applies the expiry. Only the first call counts. */
-  expired(key: string, nowMs: number): void {
-    const earlyMs = (this.#held.get(key)?.earliestMs ?? nowMs) - nowMs
-    this.#held.delete(key)
+  onExpired(key: string, nowMs: number): void {
+    const window = this.#windowByKey.get(key)
+    if (window === undefined) return
+
+    this.#windowByKey.delete(key)
+
+    const earlyMs = window.earliestMs - nowMs
     if (earlyMs > 0) {
       throw new Violation('I10', `the lease '${key}' has expired ${Math.ceil(earlyMs)} ms early`)
     }
   }
 
   checkOverdue(nowMs: number): void {
-    for (const [key, { latestMs }] of this.#held) {
+    for (const [key, { latestMs }] of this.#windowByKey) {
       if (nowMs > latestMs) throw new Violation('I10', `the lease '${key}' has not expired in time`)
     }
   }

@@ -1,4 +1,9 @@
-// Committed entries stay, and give the same state everywhere: I1, I2 and I3.
+// Checks that committed entries never change (I1), are never lost (I2), and produce the same state everywhere
+// (I3).
+//
+// Logs are compared by their chain at an index, which is a hash of all entries up to that index. Each checker
+// covers one generation of the group, and may inherit a parent generation's records up to `branchIndex`
+// (generations.ts).
 
 import {
   type Ballot,
@@ -10,40 +15,52 @@ import {
 } from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
-interface Committed {
+/**
+ * Digests are expensive, so only every fourth index is sampled, in addition to the final state of the run.
+ */
+const digestInterval = 4
+
+interface Commit {
   readonly chain: Chain
+
   /**
-   * Epoch of the replica that reported the commit first. The entry was committed in this epoch or a lower
-   * one.
+   * Epoch of the first replica to report the commit. The entry was committed in this epoch or an earlier one.
    */
   readonly epoch: Ballot
 }
 
-/** I1: each index has one committed entry, over all replicas and restarts. */
+/** I1: each index has only one committed entry, across all replicas and restarts. */
 export class CommittedEntries {
-  readonly #committed: Committed[] = []
+  /** Log indexes start at 1, so the commit of an index is at `index - 1`. */
+  readonly #commits: Commit[]
 
-  constructor(parent?: CommittedEntries, index: Index = 0) {
-    if (parent !== undefined) this.#committed.push(...parent.#committed.slice(0, index))
+  constructor(parent?: CommittedEntries, branchIndex: Index = 0) {
+    this.#commits = parent === undefined ? [] : parent.#commits.slice(0, branchIndex)
   }
 
   get last(): Index {
-    return this.#committed.length
+    return this.#commits.length
   }
 
-  /** @param index at most `last` */
-  at(index: Index): Committed {
-    return this.#committed[index - 1] as Committed
+  /** @param index between 1 and `last` */
+  at(index: Index): Commit {
+    return this.#commits[index - 1] as Commit
   }
 
-  /** Records a commit. Returns true if no replica had committed this index before. */
-  commit(nodeid: number, index: Index, chain: Chain, epoch: Ballot): boolean {
-    const known = this.#committed[index - 1]
+  /**
+   * Records a commit, and returns true if no replica had committed this index before.
+   *
+   * @throws {Violation} if the commit contradicts an earlier one or leaves a gap
+   */
+  recordCommit(nodeid: number, index: Index, chain: Chain, epoch: Ballot): boolean {
+    const known = this.#commits[index - 1]
     if (known?.chain === chain) return false
+
     if (known !== undefined) {
       throw new Violation(
         'I1',
-        `node ${nodeid} commits index ${index} in epoch ${describeBallot(epoch)}, but epoch ${describeBallot(known.epoch)} has committed other content there`,
+        `node ${nodeid} commits index ${index} in epoch ${describeBallot(epoch)}, ` +
+          `but epoch ${describeBallot(known.epoch)} has committed other content there`,
       )
     }
     if (index !== this.last + 1) {
@@ -52,108 +69,138 @@ export class CommittedEntries {
         `node ${nodeid} commits index ${index}, but the highest committed index was ${this.last}`,
       )
     }
-    this.#committed.push({ chain, epoch })
+
+    this.#commits.push({ chain, epoch })
     return true
   }
 }
 
-interface Base {
+/** The log with which an epoch started. */
+interface InitialLog {
   readonly ballot: Ballot
-  readonly index: Index
-  /** Log index that `chains[0]` belongs to. Earlier entries were compared when the epoch was adopted. */
-  readonly first: Index
-  /** Chains of the adopted log. */
+
+  /** Index of its last entry. */
+  readonly base: Index
+
+  /** Index to which `chains[0]` belongs. Earlier entries were checked when the epoch was adopted. */
+  readonly firstIndex: Index
+
   readonly chains: readonly (Chain | undefined)[]
 }
 
 /**
- * I2: what was committed is in the log of every later epoch. This is checked when an epoch is adopted, and
- * when a replica later reports a commit of an earlier epoch.
+ * I2: a committed entry is in the log of every later epoch. A replica may report a commit after a later epoch
+ * has already started, so we check both new epochs against known commits and new commits against known
+ * epochs.
  */
 export class EpochLogs {
   readonly #entries: CommittedEntries
-  readonly #bases: Base[] = []
+  readonly #initialLogs: InitialLog[] = []
 
   constructor(entries: CommittedEntries) {
     this.#entries = entries
   }
 
-  /** Called when an index is committed for the first time. */
-  committed(nodeid: number, index: Index, chain: Chain, epoch: Ballot): void {
-    for (const base of this.#bases) {
-      if (compareBallots(base.ballot, epoch) <= 0 || holds(base, index, chain)) continue
+  onFirstCommit(nodeid: number, index: Index, chain: Chain, epoch: Ballot): void {
+    for (const initialLog of this.#initialLogs) {
+      const isLaterEpoch = compareBallots(initialLog.ballot, epoch) > 0
+      if (isLaterEpoch && !containsEntry(initialLog, index, chain)) {
+        throw new Violation(
+          'I2',
+          `node ${nodeid} has committed index ${index} in epoch ${describeBallot(epoch)}, ` +
+            `but the log of the higher epoch ${describeBallot(initialLog.ballot)} does not contain it`,
+        )
+      }
+    }
+  }
+
+  /** @param base index of the last entry of the log with which the epoch started */
+  onAdopted(nodeid: number, ballot: Ballot, base: Index, log: Log): void {
+    // There is nothing to compare if the log lacks the base, for example after joining with a newer snapshot.
+    if (log.chainAt(base) === undefined) return
+
+    this.#checkEarlierCommits(nodeid, ballot, base, log)
+    this.#recordInitialLog(ballot, base, log)
+  }
+
+  /** Checking the last earlier commit is enough, because its chain covers all entries before it. */
+  #checkEarlierCommits(nodeid: number, ballot: Ballot, base: Index, log: Log): void {
+    const index = this.#findLastCommitBefore(ballot)
+    if (index === 0) return
+
+    const { chain, epoch } = this.#entries.at(index)
+    const mismatch = describeMismatch(log, base, index, chain)
+    if (mismatch !== undefined) {
       throw new Violation(
         'I2',
-        `node ${nodeid} has committed index ${index} in epoch ${describeBallot(epoch)}, but the log of the higher epoch ${describeBallot(base.ballot)} does not contain it`,
+        `index ${index} was committed in epoch ${describeBallot(epoch)}, ` +
+          `but node ${nodeid} adopts epoch ${describeBallot(ballot)} with a log that ${mismatch}`,
       )
     }
   }
 
-  /**
-   * Called when a node adopts an epoch. Checks nothing if `log` does not know the chain at `base`, for
-   * example because the node has joined with a newer snapshot.
-   *
-   * @param base index of the last entry of the log that the epoch started with
-   */
-  adopted(nodeid: number, ballot: Ballot, base: Index, log: Log): void {
-    if (log.chainAt(base) === undefined) return
-    this.#compare(nodeid, ballot, base, log)
-    this.#remember(ballot, base, log)
+  /** Returns the highest index that was committed in an epoch before `ballot`, or 0 if there is none. */
+  #findLastCommitBefore(ballot: Ballot): Index {
+    for (let index = this.#entries.last; index > 0; index--) {
+      if (compareBallots(this.#entries.at(index).epoch, ballot) < 0) return index
+    }
+    return 0
   }
 
-  #compare(nodeid: number, ballot: Ballot, base: Index, log: Log): void {
-    const last = this.#lastBelow(ballot)
-    if (last === 0) return
-    const { chain, epoch } = this.#entries.at(last)
-    if (base >= last && (log.chainAt(last) ?? chain) === chain) return
-    const what = base < last ? `ends at ${base}` : 'has other content there'
-    throw new Violation(
-      'I2',
-      `index ${last} was committed in epoch ${describeBallot(epoch)}, but node ${nodeid} adopts epoch ${describeBallot(ballot)} with a log that ${what}`,
-    )
-  }
+  #recordInitialLog(ballot: Ballot, base: Index, log: Log): void {
+    const isRecorded = this.#initialLogs.some((initialLog) => compareBallots(initialLog.ballot, ballot) === 0)
+    if (isRecorded) return
 
-  /** Returns the highest index that was committed in an epoch below `ballot`, or 0. */
-  #lastBelow(ballot: Ballot): Index {
-    let index = this.#entries.last
-    while (index > 0 && compareBallots(this.#entries.at(index).epoch, ballot) >= 0) index -= 1
-    return index
-  }
-
-  #remember(ballot: Ballot, index: Index, log: Log): void {
-    if (this.#bases.some((base) => compareBallots(base.ballot, ballot) === 0)) return
-    const first = Math.max(this.#entries.last, log.start) + 1
+    const firstIndex = Math.max(this.#entries.last, log.start) + 1
     const chains: (Chain | undefined)[] = []
-    for (let each = first; each <= index; each++) chains.push(log.chainAt(each))
-    this.#bases.push({ ballot, index, first, chains })
+    for (let index = firstIndex; index <= base; index++) chains.push(log.chainAt(index))
+
+    this.#initialLogs.push({ ballot, base, firstIndex, chains })
   }
 }
 
-function holds({ index: end, first, chains }: Base, index: Index, chain: Chain): boolean {
-  if (end < index) return false
-  return index < first || chains[index - first] === chain
+function containsEntry({ base, firstIndex, chains }: InitialLog, index: Index, chain: Chain): boolean {
+  if (index > base) return false
+  return index < firstIndex || chains[index - firstIndex] === chain
 }
 
-/** Digests take time to compute. So only every fourth index and the last index of the run are compared. */
-const every = 4
+/**
+ * Says how an adopted log contradicts a commit, if it does. An entry that was compacted away counts as a
+ * match.
+ */
+function describeMismatch(log: Log, base: Index, index: Index, committedChain: Chain): string | undefined {
+  if (base < index) return `ends at ${base}`
 
-/** I3: the applied state depends only on the committed entries. Equal indexes have equal digests. */
+  const chain = log.chainAt(index)
+  if (chain !== undefined && chain !== committedChain) return 'has other content there'
+  return undefined
+}
+
+/**
+ * I3: the state depends only on the committed entries, so all replicas have the same digest at each index.
+ */
 export class StateDigests {
   readonly #digests = new Map<Index, number>()
 
-  constructor(parent?: StateDigests, index: Index = 0) {
+  constructor(parent?: StateDigests, branchIndex: Index = 0) {
     if (parent === undefined) return
-    for (const [each, digest] of parent.#digests) if (each <= index) this.#digests.set(each, digest)
+
+    for (const [index, digest] of parent.#digests) {
+      if (index <= branchIndex) this.#digests.set(index, digest)
+    }
   }
 
-  applied(nodeid: number, index: Index, digest: () => number): void {
-    if (index % every === 0) this.compare(nodeid, index, digest())
+  onApplied(nodeid: number, index: Index, computeDigest: () => number): void {
+    if (index % digestInterval === 0) this.check(nodeid, index, computeDigest())
   }
 
-  compare(nodeid: number, index: Index, digest: number): void {
-    const known = this.#digests.get(index)
-    if (known === undefined) this.#digests.set(index, digest)
-    else if (known !== digest) {
+  /** Records the first digest that is reported for an index, and compares all later reports with it. */
+  check(nodeid: number, index: Index, digest: number): void {
+    const knownDigest = this.#digests.get(index)
+
+    if (knownDigest === undefined) {
+      this.#digests.set(index, digest)
+    } else if (knownDigest !== digest) {
       throw new Violation(
         'I3',
         `the state of node ${nodeid} at index ${index} differs from that of another replica`,

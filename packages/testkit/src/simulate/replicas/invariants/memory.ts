@@ -1,65 +1,83 @@
-// I8: the memory of a replica is bounded. Checks its retained entries, uncommitted entries and queued
-// proposals.
+// Checks that a replica's memory use is bounded (I8). Three things could grow without limit: the uncommitted
+// tail of its log, the old entries that it retains, and the proposals that it queues while catching up as a
+// joiner.
 
 import type { ReplicaLimits } from '@quorate/core'
-import type { Input, State } from '@quorate/core/internal/simulation'
+import type { State } from '@quorate/core/internal/simulation'
 import { nodeCount, type Setting } from '../setting.ts'
+import type { Step } from '../step.ts'
 import { Violation } from '../violation.ts'
 
 type Joiner = NonNullable<State['joiner']>
 
-export class Memory {
+/** Maximum number of TICK and VIEW entries that one process appends without a commit during a run. */
+const protocolEntriesMax = 64
+
+export class MemoryBounds {
   readonly #setting: Setting
-  /** By node: bytes of the queued proposals after the node's last step as a joiner. */
-  readonly #queued = new Map<number, number>()
+
+  /** The size of each node's proposal queue after its last step as a joiner. */
+  readonly #queuedBytesByNode = new Map<number, number>()
 
   constructor(setting: Setting) {
     this.#setting = setting
   }
 
-  stepped(nodeid: number, input: Input, state: State): void {
+  onStep({ nodeid, input, state }: Step): void {
     const { joiner, donor, limits } = state
-    this.#checkTail(nodeid, state)
+    this.#checkUncommitted(nodeid, state)
+
     // A replica deletes old entries only when it has applied later ones.
     if (input.type === 'applied') this.#checkRetained(nodeid, state)
+
     if (joiner !== null) this.#checkQueue(nodeid, joiner, limits)
-    if (donor !== null) check(nodeid, 'the index of a sent snapshot', donor.at.index, state.commit)
+    if (donor !== null) checkAtMost(nodeid, 'the index of a sent snapshot', donor.at.index, state.commit)
   }
 
-  /** Proposals that were queued before the limit was lowered may stay. */
-  #checkQueue(nodeid: number, joiner: Joiner, { queuedBytesMax }: ReplicaLimits): void {
-    const { overflowed, queue, queuedBytes } = joiner
-    if (overflowed) check(nodeid, 'queued proposals after an overflow', queue.length, 0)
-    else if (queuedBytes > (this.#queued.get(nodeid) ?? 0)) {
-      check(nodeid, 'queued proposals', queuedBytes, queuedBytesMax)
-    }
-    this.#queued.set(nodeid, queuedBytes)
-  }
+  #checkUncommitted(nodeid: number, { log, commit }: State): void {
+    checkAtMost(nodeid, 'commit', commit, log.last)
 
-  #checkTail(nodeid: number, { log, commit }: State): void {
+    // Each process contributes its commands, plus the TICK and VIEW entries of epochs that committed nothing.
     const { uncommittedEntriesMax, proposalsInFlightMax } = this.#setting.limits
-    check(nodeid, 'commit', commit, log.last)
-    // Uncommitted entries of one process: its commands, and TICK and VIEW entries of epochs that committed
-    // nothing.
-    const ofOne = uncommittedEntriesMax + proposalsInFlightMax + otherEntriesMax
-    check(nodeid, 'uncommitted entries', log.last - commit, nodeCount(this.#setting) * ofOne)
+    const entriesPerProcess = uncommittedEntriesMax + proposalsInFlightMax + protocolEntriesMax
+    checkAtMost(
+      nodeid,
+      'uncommitted entries',
+      log.last - commit,
+      nodeCount(this.#setting) * entriesPerProcess,
+    )
   }
 
   #checkRetained(nodeid: number, state: State): void {
     const { log, applied, written, writes, adoptions, donor, snapshotWanted, limits } = state
     if (snapshotWanted) return
-    // A replica's next ack contains the chain at the acked index. So the log must not start after that index.
-    // Writes from before the latest adoption of an epoch cause no ack.
-    const nextAck = writes.find(({ covers }) => covers?.adoption === adoptions)?.covers?.last
-    const deletable = Math.min(applied, written, donor?.at.index ?? applied, nextAck ?? applied)
-    check(nodeid, 'retained entries', deletable - log.start, limits.retainedEntriesMax)
+
+    // The replica's next ack carries the chain at the acked index, so the log must still include that index.
+    // Only writes made since it adopted the current epoch lead to an ack.
+    const nextAckedWrite = writes.find(({ covers }) => covers?.adoption === adoptions)
+    const neededForAck = nextAckedWrite?.covers?.last ?? applied
+    const neededAsDonor = donor?.at.index ?? applied
+
+    const lastDeletable = Math.min(applied, written, neededAsDonor, neededForAck)
+    checkAtMost(nodeid, 'retained entries', lastDeletable - log.start, limits.retainedEntriesMax)
+  }
+
+  #checkQueue(nodeid: number, joiner: Joiner, { queuedBytesMax }: ReplicaLimits): void {
+    const { overflowed, queue, queuedBytes } = joiner
+    const previousBytes = this.#queuedBytesByNode.get(nodeid) ?? 0
+
+    if (overflowed) {
+      checkAtMost(nodeid, 'queued proposals after an overflow', queue.length, 0)
+    } else if (queuedBytes > previousBytes) {
+      // Only growth is checked, because proposals that were queued before the limit was lowered may stay.
+      checkAtMost(nodeid, 'queued proposals', queuedBytes, queuedBytesMax)
+    }
+
+    this.#queuedBytesByNode.set(nodeid, queuedBytes)
   }
 }
 
-/** Maximum number of TICK and VIEW entries that one process appends without a commit during a run. */
-const otherEntriesMax = 64
-
-function check(nodeid: number, what: string, value: number, most: number): void {
-  if (value <= most) return
-  throw new Violation('I8', `node ${nodeid}: ${what} must be at most ${most} (got ${value})`)
+function checkAtMost(nodeid: number, label: string, value: number, limit: number): void {
+  if (value <= limit) return
+  throw new Violation('I8', `node ${nodeid}: ${label} must be at most ${limit} (got ${value})`)
 }

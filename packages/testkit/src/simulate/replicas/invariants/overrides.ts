@@ -1,52 +1,79 @@
-// I12: a replica gives up its generation only if an operator's order has covered it. The check follows the
-// orders themselves, and does not trust what the generations record (R5.50).
+// Checks that a replica gives up its generation only on an operator's order (I12).
+//
+// Each order to force a round starts a new generation. That generation covers the generations that took part
+// in the round, and everything that they covered in turn. A replica may move only to a generation that covers
+// its own. We derive this relation from the orders themselves, instead of trusting what the generations
+// record (R5.50).
 
 import { noBallot, type State } from '@quorate/core/internal/simulation'
 import type { Step } from '../step.ts'
 import { Violation } from '../violation.ts'
-import { keyOf } from './promises.ts'
+import { ballotKey } from './promises.ts'
 
-const first = keyOf(noBallot)
+type Round = NonNullable<State['round']>
+
+const firstGeneration = ballotKey(noBallot)
 
 export class Overrides {
-  /** By generation: itself, and all generations that operators have given up for it. */
-  readonly #covered = new Map<string, ReadonlySet<string>>()
+  /** The generations that each forced generation covers, including itself. */
+  readonly #coverage = new Map<string, ReadonlySet<string>>()
 
-  stepped({ nodeid, before, state, outputs }: Step): void {
-    for (const output of outputs) {
-      if (output.type === 'send' && output.message.type === 'install' && output.message.forced) {
-        this.#noteOrder(nodeid, state)
-      }
+  onStep(step: Step): void {
+    for (const output of step.outputs) {
+      const isForcedInstall =
+        output.type === 'send' && output.message.type === 'install' && output.message.forced
+      if (isForcedInstall) this.#onForcedInstall(step)
     }
-    if (before.group === state.group || before.group === null || state.group === null) return
-    const from = keyOf(before.group.generation)
-    const to = keyOf(state.group.generation)
-    if (!this.#coveredBy(to).has(from)) {
-      throw new Violation('I12', `node ${nodeid} has given up generation ${from} for ${to} without an order`)
-    }
+
+    this.#checkGenerationChange(step)
   }
 
-  #coveredBy(generation: string): ReadonlySet<string> {
-    return this.#covered.get(generation) ?? new Set([first, generation])
-  }
+  #onForcedInstall({ nodeid, state }: Step): void {
+    const round = state.round as Round
+    const participants = [firstGeneration, ...listGenerationsInRound(state, round)]
+    const coverages = participants.map((generation) => this.#coverageOf(generation))
+    const union = new Set(coverages.flatMap((coverage) => [...coverage]))
 
-  /**
-   * An order covers the generations in its round. If it names no log, one of them must already cover the
-   * others.
-   */
-  #noteOrder(nodeid: number, state: State): void {
-    const { ballot, force, promises, install } = state.round as NonNullable<State['round']>
-    const present = [state, ...[...promises.values()].map(({ promise }) => promise)].flatMap(({ group }) =>
-      group !== null && group.random === install?.group.random ? keyOf(group.generation) : [],
-    )
-    const histories = [first, ...present].map((generation) => this.#coveredBy(generation))
-    const covered = new Set(histories.flatMap((history) => [...history]))
-    if (force?.logOf === null && histories.every(({ size }) => size < covered.size)) {
+    // If no generation covers all the others, some are siblings, and only the operator may choose between
+    // them.
+    const hasSiblings = coverages.every(({ size }) => size < union.size)
+    if (hasSiblings && round.force?.logOf === null) {
       throw new Violation(
         'I12',
         `node ${nodeid} has chosen between siblings, although the order names no log`,
       )
     }
-    this.#covered.set(keyOf(ballot), covered.add(keyOf(ballot)))
+
+    const newGeneration = ballotKey(round.ballot)
+    union.add(newGeneration)
+    this.#coverage.set(newGeneration, union)
   }
+
+  #checkGenerationChange({ nodeid, before, state }: Step): void {
+    if (before.group === state.group || before.group === null || state.group === null) return
+
+    const from = ballotKey(before.group.generation)
+    const to = ballotKey(state.group.generation)
+    if (!this.#coverageOf(to).has(from)) {
+      throw new Violation('I12', `node ${nodeid} has given up generation ${from} for ${to} without an order`)
+    }
+  }
+
+  #coverageOf(generation: string): ReadonlySet<string> {
+    return this.#coverage.get(generation) ?? new Set([firstGeneration, generation])
+  }
+}
+
+/**
+ * Returns the generations of the coordinator and of all replicas that sent a PROMISE, ignoring other groups.
+ */
+function listGenerationsInRound(coordinator: State, { promises, install }: Round): string[] {
+  const promisedGroups = [...promises.values()].map(({ promise }) => promise.group)
+
+  const generations: string[] = []
+  for (const group of [coordinator.group, ...promisedGroups]) {
+    if (group !== null && group.random === install?.group.random)
+      generations.push(ballotKey(group.generation))
+  }
+  return generations
 }

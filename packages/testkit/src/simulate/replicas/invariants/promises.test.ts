@@ -10,9 +10,9 @@ const [a, b] = [1 as Chain, 2 as Chain]
 test('all replicas that adopt an epoch have the same log up to its base', () => {
   const ballots = new Ballots()
   // The chain is `undefined` if a replica's log begins after the base.
-  for (const chain of [undefined, a, undefined, a]) ballots.adopted(1, ballot, 7, chain)
-  throws(() => ballots.adopted(2, ballot, 7, b), /two logs/)
-  throws(() => ballots.adopted(2, ballot, 8, a), /two bases: 7, and 8 at node 2/)
+  for (const chain of [undefined, a, undefined, a]) ballots.onAdopted(1, ballot, 7, chain)
+  throws(() => ballots.onAdopted(2, ballot, 7, b), /two logs/)
+  throws(() => ballots.onAdopted(2, ballot, 8, a), /two bases: 7, and 8 at node 2/)
 })
 
 test.run()

@@ -1,4 +1,7 @@
-// Checks that replicas stay true to their PROMISEs and ACKs: I4 and R7.5.
+// Checks that replicas honor the PROMISE and ACK messages that they have sent (I4 and R7.5).
+//
+// Each epoch is identified by a ballot, and starts with the log up to an index called its base. Logs are
+// compared by their chain at an index, which is a hash of all entries up to that index.
 
 import {
   type Ballot,
@@ -7,17 +10,23 @@ import {
   describeBallot,
   type Index,
   noBallot,
-  type Output,
   type State,
   type StoreId,
 } from '@quorate/core/internal/simulation'
-import type { Before } from '../step.ts'
+import { hasAdopted, type Step } from '../step.ts'
 import { Violation } from '../violation.ts'
 
 /** The ballots in the last PROMISE and the last ACK of a replica. */
-interface Announced {
+interface AnnouncedBallots {
   readonly promised: Ballot
   readonly epoch: Ballot
+}
+
+interface EpochBase {
+  readonly index: Index
+
+  /** `undefined` until the epoch is adopted by a replica whose log still contains the base. */
+  readonly chain: Chain | undefined
 }
 
 /**
@@ -26,135 +35,169 @@ interface Announced {
  * is one exception: `epoch` starts over when the replica archives its state.
  */
 export class Ballots {
-  /**
-   * The base of each epoch. `chain` is `undefined` until a replica whose log contains the base adopts the
-   * epoch.
-   */
-  readonly #bases = new Map<string, { readonly index: Index; readonly chain: Chain | undefined }>()
-  readonly #announced = new Map<StoreId, Announced>()
+  readonly #baseByEpoch = new Map<string, EpochBase>()
+  readonly #announcedByStore = new Map<StoreId, AnnouncedBallots>()
 
-  /**
-   * @param chain chain of the adopted log at the base `index`; `undefined` if the log starts after the base
-   */
-  adopted(nodeid: number, ballot: Ballot, index: Index, chain: Chain | undefined): void {
-    const key = keyOf(ballot)
-    const known = this.#bases.get(key)
-    if (known !== undefined && known.index !== index) {
+  /** @param chain the adopted log's chain at `base`, or `undefined` if the log starts after the base */
+  onAdopted(nodeid: number, ballot: Ballot, base: Index, chain: Chain | undefined): void {
+    const key = ballotKey(ballot)
+    const known = this.#baseByEpoch.get(key)
+
+    if (known !== undefined && known.index !== base) {
       throw new Violation(
         'I4',
-        `epoch ${describeBallot(ballot)} has two bases: ${known.index}, and ${index} at node ${nodeid}`,
+        `epoch ${describeBallot(ballot)} has two bases: ${known.index}, and ${base} at node ${nodeid}`,
       )
     }
     if (known?.chain !== undefined && chain !== undefined && known.chain !== chain) {
       throw new Violation(
         'I4',
-        `epoch ${describeBallot(ballot)} has two logs up to its base ${index}, one of them at node ${nodeid}`,
+        `epoch ${describeBallot(ballot)} has two logs up to its base ${base}, one of them at node ${nodeid}`,
       )
     }
-    this.#bases.set(key, { index, chain: known?.chain ?? chain })
+
+    this.#baseByEpoch.set(key, { index: base, chain: known?.chain ?? chain })
   }
 
-  started(nodeid: number, state: State): void {
-    const announced = this.#announced.get(state.storeId)
+  onStart(nodeid: number, state: State): void {
+    const announced = this.#announcedByStore.get(state.storeId)
     if (announced === undefined) return
-    notBelow(nodeid, 'promised', announced.promised, state.promised)
-    notBelow(nodeid, 'epoch', announced.epoch, state.epoch.ballot)
+
+    checkNotDecreased(nodeid, 'promised', announced.promised, state.promised)
+    checkNotDecreased(nodeid, 'epoch', announced.epoch, state.epoch.ballot)
   }
 
-  stepped(nodeid: number, before: Announced, state: State, outputs: readonly Output[]): void {
-    if (before.promised !== state.promised) notBelow(nodeid, 'promised', before.promised, state.promised)
+  onStep({ nodeid, before, state, outputs }: Step): void {
+    if (before.promised !== state.promised)
+      checkNotDecreased(nodeid, 'promised', before.promised, state.promised)
+
     if (before.epoch !== state.epoch.ballot) {
-      if (outputs.some(({ type }) => type === 'archive')) this.#announce(state.storeId, { epoch: noBallot })
-      else notBelow(nodeid, 'epoch', before.epoch, state.epoch.ballot)
+      const hasArchived = outputs.some(({ type }) => type === 'archive')
+      if (hasArchived) {
+        this.#updateAnnounced(state.storeId, { epoch: noBallot })
+      } else {
+        checkNotDecreased(nodeid, 'epoch', before.epoch, state.epoch.ballot)
+      }
     }
+
     for (const output of outputs) {
       if (output.type !== 'send') continue
-      const { type } = output.message
-      if (type === 'promise') this.#announce(state.storeId, { promised: output.message.ballot })
-      else if (type === 'ack') this.#announce(state.storeId, { epoch: output.message.ballot })
+
+      const { message } = output
+      if (message.type === 'promise') this.#updateAnnounced(state.storeId, { promised: message.ballot })
+      if (message.type === 'ack') this.#updateAnnounced(state.storeId, { epoch: message.ballot })
     }
   }
 
-  #announce(storeId: StoreId, changed: Partial<Announced>): void {
-    const known = this.#announced.get(storeId) ?? { promised: noBallot, epoch: noBallot }
-    this.#announced.set(storeId, { ...known, ...changed })
+  #updateAnnounced(storeId: StoreId, update: Partial<AnnouncedBallots>): void {
+    const current = this.#announcedByStore.get(storeId) ?? { promised: noBallot, epoch: noBallot }
+    this.#announcedByStore.set(storeId, { ...current, ...update })
   }
 }
 
-function notBelow(nodeid: number, what: keyof Announced, before: Ballot, now: Ballot): void {
-  if (compareBallots(now, before) >= 0) return
-  throw new Violation(
-    'I4',
-    `${what} of node ${nodeid} decreases from ${describeBallot(before)} to ${describeBallot(now)}`,
-  )
+function checkNotDecreased(
+  nodeid: number,
+  field: keyof AnnouncedBallots,
+  before: Ballot,
+  after: Ballot,
+): void {
+  if (compareBallots(after, before) < 0) {
+    throw new Violation(
+      'I4',
+      `${field} of node ${nodeid} decreases from ${describeBallot(before)} to ${describeBallot(after)}`,
+    )
+  }
 }
 
 /**
- * R7.5: when a voter leaves an epoch, its PROMISE contains a limit, `possible`. No replica may count a higher
- * ack of this voter in that epoch. The next round chooses its log by this limit. A wrong limit does not
- * always lose entries, so the check of I2 can miss it.
+ * R7.5: when a voter leaves an epoch, its PROMISE states a limit, `possible`, and no replica may count a
+ * higher ack from that voter in that epoch. The next round relies on this limit to choose its log. We check
+ * it directly because a wrong limit does not always lose entries, so the check of I2 can miss it.
+ *
+ * An ack can be counted before or after the PROMISE is sent, so each is recorded and compared with the other.
  */
 export class AckBounds {
   /** By epoch and voter: the highest ack that any replica has counted. */
-  readonly #counted = new Map<string, Index>()
+  readonly #countedAcks = new Map<string, Index>()
+
   /** By epoch and voter: the `possible` in the voter's PROMISE. */
-  readonly #possible = new Map<string, Index>()
+  readonly #promisedLimits = new Map<string, Index>()
+
   /**
-   * Stores of voters that have cut the end of their log, because committed entries contradict it (R8.3). The
-   * cut also lowers `possible`, although others may have counted acks of the cut entries. So the PROMISEs of
-   * these voters are not checked.
+   * Stores whose log was truncated because committed entries contradicted its tail (R8.3). Truncating lowers
+   * `possible` even though acks of the removed entries may have been counted, so the PROMISEs of these voters
+   * are exempt until they adopt another epoch.
    */
-  readonly #withCutAcks = new Set<StoreId>()
+  readonly #truncatedStores = new Set<StoreId>()
 
-  stepped(nodeid: number, before: Before, state: State, outputs: readonly Output[]): void {
-    if (before.adoptions !== state.adoptions) this.#withCutAcks.delete(state.storeId)
-    else if (!before.active && state.possible < before.possible) this.#withCutAcks.add(state.storeId)
-    this.#notePromises(nodeid, state, outputs)
-  }
+  onStep(step: Step): void {
+    const { nodeid, before, state, outputs } = step
 
-  /** Called after the delivery of a message from `voter` that can contain an ack. */
-  counted(nodeid: number, { active, installed }: State, voter: number): void {
-    const ack = active ? installed?.acks.get(voter) : undefined
-    if (ack !== undefined && installed !== null) {
-      this.#count(nodeid, voter, installed.install.ballot, ack.index)
+    if (hasAdopted(step)) {
+      this.#truncatedStores.delete(state.storeId)
+    } else if (!before.active && state.possible < before.possible) {
+      this.#truncatedStores.add(state.storeId)
+    }
+
+    const isExempt = state.role !== 'voter' || state.blank || this.#truncatedStores.has(state.storeId)
+    if (isExempt) return
+
+    for (const output of outputs) {
+      if (output.type === 'send' && output.message.type === 'promise' && !output.message.blank) {
+        this.#checkPromise(nodeid, output.message.epoch.ballot, output.message.possible)
+      }
     }
   }
 
-  /** Called when an epoch is adopted. Acks that arrived earlier count from now on. */
-  adopted(nodeid: number, state: State): void {
-    for (const voter of state.installed?.acks.keys() ?? []) this.counted(nodeid, state, voter)
+  /** Acks that arrived before a replica adopted their epoch start to count when it does. */
+  onAdopted(nodeid: number, state: State): void {
+    if (state.installed === null) return
+
+    for (const voter of state.installed.acks.keys()) this.checkCountedAck(nodeid, state, voter)
   }
 
-  #count(nodeid: number, voter: number, epoch: Ballot, index: Index): void {
-    const key = `${keyOf(epoch)}/${voter}`
-    if (index <= (this.#counted.get(key) ?? 0)) return
-    this.#counted.set(key, index)
-    const possible = this.#possible.get(key)
-    if (possible !== undefined && possible < index) {
+  /** Records and checks the ack that a replica currently counts for `voter`, if any. */
+  checkCountedAck(nodeid: number, { active, installed }: State, voter: number): void {
+    if (!active || installed === null) return
+
+    const ack = installed.acks.get(voter)
+    if (ack === undefined) return
+
+    const epoch = installed.install.ballot
+    const key = epochVoterKey(epoch, voter)
+    if (ack.index <= (this.#countedAcks.get(key) ?? 0)) return
+    this.#countedAcks.set(key, ack.index)
+
+    const limit = this.#promisedLimits.get(key)
+    if (limit !== undefined && ack.index > limit) {
       throw new Violation(
         'R7.5',
-        `node ${nodeid} counts ack ${index} of node ${voter} in epoch ${describeBallot(epoch)}, but the voter's PROMISE said that at most ${possible} can be counted`,
+        `node ${nodeid} counts ack ${ack.index} of node ${voter} in epoch ${describeBallot(epoch)}, ` +
+          `but the voter's PROMISE said that at most ${limit} can be counted`,
       )
     }
   }
 
-  #notePromises(nodeid: number, state: State, outputs: readonly Output[]): void {
-    if (state.role !== 'voter' || state.blank || this.#withCutAcks.has(state.storeId)) return
-    for (const output of outputs) {
-      if (output.type !== 'send' || output.message.type !== 'promise' || output.message.blank) continue
-      const { epoch, possible } = output.message
-      const key = `${keyOf(epoch.ballot)}/${nodeid}`
-      this.#possible.set(key, possible)
-      const counted = this.#counted.get(key) ?? 0
-      if (counted > possible) {
-        throw new Violation(
-          'R7.5',
-          `node ${nodeid} promises that its acks in epoch ${describeBallot(epoch.ballot)} were counted ` +
-            `at most up to ${possible}, but they were counted up to ${counted}`,
-        )
-      }
+  #checkPromise(voter: number, epoch: Ballot, limit: Index): void {
+    const key = epochVoterKey(epoch, voter)
+    this.#promisedLimits.set(key, limit)
+
+    const counted = this.#countedAcks.get(key) ?? 0
+    if (counted > limit) {
+      throw new Violation(
+        'R7.5',
+        `node ${voter} promises that its acks in epoch ${describeBallot(epoch)} were counted ` +
+          `at most up to ${limit}, but they were counted up to ${counted}`,
+      )
     }
   }
 }
 
-export const keyOf = ({ number, nodeid, incarnation }: Ballot): string => `${number}.${nodeid}.${incarnation}`
+/** Returns a string that identifies a ballot in maps and sets. */
+export function ballotKey({ number, nodeid, incarnation }: Ballot): string {
+  return `${number}.${nodeid}.${incarnation}`
+}
+
+function epochVoterKey(epoch: Ballot, voter: number): string {
+  return `${ballotKey(epoch)}/${voter}`
+}

@@ -1,114 +1,154 @@
-// Invariants of what clients see: I5 and I6.
+// Checks the invariants that clients can observe: commands are applied at most once (I5), and histories are
+// linearizable (I6).
+//
+// Each checker covers one generation of the group. When a forced round starts a new generation, its checkers
+// inherit their parents' records up to `branchIndex`, the last log index that both generations share.
 
 import type { Incarnation, Index } from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
-/** Names a command by its origin and its position among the commands of that origin. */
-export interface CommandName {
+export interface CommandId {
+  /** The process that submitted the command. */
   readonly origin: Incarnation
+
+  /** The command's sequence number among the commands of its origin. */
   readonly place: number
+}
+
+interface AppliedCommand {
+  readonly id: CommandId
+  readonly index: Index
 }
 
 /** I5: a command is applied at most once, in the order of its session, and its origin gets one outcome. */
 export class AppliedCommands {
-  readonly #commands = new Map<string, { readonly name: CommandName; readonly index: Index }>()
-  readonly #lastPlace = new Map<Incarnation, number>()
-  /** For each confirmed command: the index at which it was applied, according to the response. */
-  readonly #responses = new Map<string, Index>()
+  readonly #commands = new Map<string, AppliedCommand>()
+  readonly #lastSequenceByOrigin = new Map<Incarnation, number>()
 
-  constructor(parent?: AppliedCommands, index: Index = 0) {
+  /** The index at which each confirmed command was applied, according to its response. */
+  readonly #confirmedIndexes = new Map<string, Index>()
+
+  constructor(parent?: AppliedCommands, branchIndex: Index = 0) {
     if (parent === undefined) return
-    for (const each of parent.#commands.values()) if (each.index <= index) this.#record(each.name, each.index)
-    for (const [key, at] of parent.#responses) if (at <= index) this.#responses.set(key, at)
-  }
 
-  /** Called when a replica applies a command. Every replica must apply it at the same index. */
-  applied(nodeid: number, name: CommandName, index: Index): void {
-    const key = keyOf(name)
-    const known = this.#commands.get(key)?.index
-    if (known === undefined) this.#record(name, index)
-    else if (known !== index) {
-      throw new Violation(
-        'I5',
-        `command ${key} was applied at index ${known}, but node ${nodeid} applies it at index ${index}`,
-      )
+    for (const { id, index } of parent.#commands.values()) {
+      if (index <= branchIndex) this.#appendInOrder(id, index)
+    }
+    for (const [key, index] of parent.#confirmedIndexes) {
+      if (index <= branchIndex) this.#confirmedIndexes.set(key, index)
     }
   }
 
   /** Returns the index at which the command was applied, or `undefined` if no replica has applied it yet. */
-  indexOf(name: CommandName): Index | undefined {
-    return this.#commands.get(keyOf(name))?.index
+  indexOf(id: CommandId): Index | undefined {
+    return this.#commands.get(commandKey(id))?.index
+  }
+
+  /** Called when a replica applies a command. Every replica must apply it at the same index. */
+  onApplied(nodeid: number, id: CommandId, index: Index): void {
+    const knownIndex = this.indexOf(id)
+
+    if (knownIndex === undefined) {
+      this.#appendInOrder(id, index)
+    } else if (knownIndex !== index) {
+      throw new Violation(
+        'I5',
+        `command ${commandKey(id)} was applied at index ${knownIndex}, ` +
+          `but node ${nodeid} applies it at index ${index}`,
+      )
+    }
   }
 
   /** Called when an origin learns that its command was applied at `index`. */
-  onResponse(name: CommandName, index: Index): void {
-    const key = keyOf(name)
-    const known = this.#responses.get(key) ?? this.#commands.get(key)?.index
-    if (known !== undefined && known !== index) {
+  onResponse(id: CommandId, index: Index): void {
+    const key = commandKey(id)
+    const knownIndex = this.#confirmedIndexes.get(key) ?? this.#commands.get(key)?.index
+    if (knownIndex !== undefined && knownIndex !== index) {
       throw new Violation(
         'I5',
-        `command ${key} was applied at index ${known}, but its origin received the index ${index}`,
+        `command ${key} was applied at index ${knownIndex}, but its origin received the index ${index}`,
       )
     }
-    this.#responses.set(key, index)
+
+    this.#confirmedIndexes.set(key, index)
   }
 
-  #record(name: CommandName, index: Index): void {
-    const { origin, place } = name
-    const key = keyOf(name)
-    const last = this.#lastPlace.get(origin) ?? 0
-    if (place < last) {
+  /** @throws {Violation} if a later command of the same origin has already been applied */
+  #appendInOrder(id: CommandId, index: Index): void {
+    const { origin, place: sequence } = id
+    const key = commandKey(id)
+
+    const lastSequence = this.#lastSequenceByOrigin.get(origin) ?? 0
+    if (sequence < lastSequence) {
       throw new Violation(
         'I5',
-        `command ${key} is applied at index ${index}, after the later command ${origin}.${last}`,
+        `command ${key} is applied at index ${index}, after the later command ${origin}.${lastSequence}`,
       )
     }
-    this.#commands.set(key, { name, index })
-    this.#lastPlace.set(origin, place)
+
+    this.#commands.set(key, { id, index })
+    this.#lastSequenceByOrigin.set(origin, sequence)
   }
 }
 
-const keyOf = ({ origin, place }: CommandName): string => `${origin}.${place}`
+function commandKey({ origin, place }: CommandId): string {
+  return `${origin}.${place}`
+}
 
-/** An operation that has a response. Instants are numbers that grow during the run. */
+/** A completed operation. Its times are instants of the run's logical clock. */
 interface Confirmation {
-  readonly what: 'read' | 'write'
+  readonly kind: 'read' | 'write'
+
   /** Index at which a write was applied, or index of the state that a read returned. */
   readonly index: Index
+
   readonly invokedAt: number
   readonly returnedAt: number
 }
 
-/**
- * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before
- * it started. A read may have the same index.
- */
-export class RealTime {
-  /** Instants at which the highest confirmed index has grown, each with the new index. */
-  readonly #rises: { readonly instant: number; readonly index: Index }[] = []
+/** The highest index that had been confirmed to any client at some instant. */
+interface Watermark {
+  readonly instant: number
+  readonly index: Index
+}
 
-  constructor(parent?: RealTime, index: Index = 0) {
+/**
+ * I6: the log order must respect real time. A write must have a higher index than everything that was
+ * confirmed before it started, whereas a read may also have the same index.
+ */
+export class RealTimeOrder {
+  /** Ascending in both instant and index. */
+  readonly #watermarks: Watermark[] = []
+
+  constructor(parent?: RealTimeOrder, branchIndex: Index = 0) {
     if (parent === undefined) return
-    for (const rise of parent.#rises) this.#rise(rise.instant, Math.min(rise.index, index))
+
+    for (const { instant, index } of parent.#watermarks) {
+      this.#raiseWatermark(instant, Math.min(index, branchIndex))
+    }
   }
 
-  confirm(nodeid: number, { what, index, invokedAt, returnedAt }: Confirmation): void {
-    const after = this.#at(invokedAt)
-    if (what === 'write' ? index <= after : index < after) {
+  /** @throws {Violation} if the operation is ordered before one that completed before it started */
+  confirm(nodeid: number, { kind, index, invokedAt, returnedAt }: Confirmation): void {
+    const confirmedIndex = this.#findConfirmedIndex(invokedAt)
+    const lowestAllowed = kind === 'write' ? confirmedIndex + 1 : confirmedIndex
+    if (index < lowestAllowed) {
       throw new Violation(
         'I6',
-        `a ${what} at node ${nodeid} was ordered at index ${index}, although index ${after} was confirmed before it started`,
+        `a ${kind} at node ${nodeid} was ordered at index ${index}, ` +
+          `although index ${confirmedIndex} was confirmed before it started`,
       )
     }
-    this.#rise(returnedAt, index)
+
+    this.#raiseWatermark(returnedAt, index)
   }
 
-  /** Returns the highest index that was confirmed to any client up to this instant. */
-  #at(instant: number): Index {
-    return this.#rises.findLast((rise) => rise.instant <= instant)?.index ?? 0
+  #findConfirmedIndex(instant: number): Index {
+    return this.#watermarks.findLast((watermark) => watermark.instant <= instant)?.index ?? 0
   }
 
-  #rise(instant: number, index: Index): void {
-    if (index > (this.#rises.at(-1)?.index ?? 0)) this.#rises.push({ instant, index })
+  #raiseWatermark(instant: number, index: Index): void {
+    const highestIndex = this.#watermarks.at(-1)?.index ?? 0
+    if (index > highestIndex) this.#watermarks.push({ instant, index })
   }
 }

@@ -1,4 +1,6 @@
-// I9: in the committed log, the voters change only through a joint epoch.
+// Checks that the voters in the committed log change only through a joint epoch (I9). Each epoch records its
+// voters in a VIEW entry, and a joint epoch has two sets: the old voters in `nodeids`, and the new voters in
+// `next`.
 
 import {
   compareBallots,
@@ -9,26 +11,34 @@ import {
 } from '@quorate/core/internal/simulation'
 import { Violation } from '../violation.ts'
 
-type View = Extract<EntryBody, { type: 'view' }>
+type ViewEntry = Extract<EntryBody, { type: 'view' }>
 
 /** Checks the VIEW entries of one generation. */
 export class VoterSets {
-  #last: View | undefined
+  #latestView: ViewEntry | undefined
 
-  /** Called when an entry is committed for the first time. */
-  committed(index: number, body: EntryBody): void {
+  onFirstCommit(index: number, body: EntryBody): void {
     if (body.type !== 'view') return
-    const last = this.#last
-    this.#last = body
-    // A forced round may install any voters.
-    if (last === undefined || compareBallots(last.group.generation, body.group.generation) !== 0) return
-    if (mayFollow(last.voters, body.voters)) return
-    const [before, after] = [last, body].map(({ voters }) => JSON.stringify(voters))
+
+    const previous = this.#latestView
+    this.#latestView = body
+    if (previous === undefined) return
+
+    // A forced round, which starts a new generation, may install any voters.
+    const isForced = compareBallots(previous.group.generation, body.group.generation) !== 0
+    if (isForced || isValidTransition(previous.voters, body.voters)) return
+
+    const before = JSON.stringify(previous.voters)
+    const after = JSON.stringify(body.voters)
     throw new Violation('I9', `the voters change from ${before} to ${after} at index ${index}`)
   }
 }
 
-function mayFollow(before: VoterSet, after: VoterSet): boolean {
+function isValidTransition(before: VoterSet, after: VoterSet): boolean {
+  // After an ordinary epoch, the voters must stay, although a change may start.
   if (before.next === undefined) return sameNodes(before.nodeids, after.nodeids)
-  return after.next === undefined ? sameNodes(before.next, after.nodeids) : sameVoters(before, after)
+
+  // After a joint epoch, the change either completes or continues unaltered.
+  if (after.next === undefined) return sameNodes(before.next, after.nodeids)
+  return sameVoters(before, after)
 }
