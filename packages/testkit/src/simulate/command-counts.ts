@@ -1,25 +1,38 @@
-// A simulation in which a command always fails tests nothing of that command, but would pass.
+// Counts the calls and successes of each command. If a command is rejected every time, a simulation tests
+// almost nothing about it and violates no invariant, so we use these counts to fail such a simulation.
 
-/** How often each command was submitted, and how often it has succeeded. */
+/** How often each command was submitted, and how often it succeeded. */
 export type CommandCounts = Readonly<
   Record<string, { readonly submitted: number; readonly succeeded: number }>
 >
 
+/** Returns the sum of both counts, sorted by command name. */
 export function addCounts(a: CommandCounts, b: CommandCounts): CommandCounts {
-  const sum = (name: string, field: 'submitted' | 'succeeded'): number =>
-    (a[name]?.[field] ?? 0) + (b[name]?.[field] ?? 0)
   const names = Object.keys({ ...a, ...b }).sort()
-  return Object.fromEntries(
-    names.map((name) => [name, { submitted: sum(name, 'submitted'), succeeded: sum(name, 'succeeded') }]),
-  )
+
+  const totals = names.map((name) => {
+    const submitted = (a[name]?.submitted ?? 0) + (b[name]?.submitted ?? 0)
+    const succeeded = (a[name]?.succeeded ?? 0) + (b[name]?.succeeded ?? 0)
+    return [name, { submitted, succeeded }] as const
+  })
+  return Object.fromEntries(totals)
 }
 
-/** Returns a message if a command has never succeeded, and is not among the `expected`. */
-export function findFutileCommands(counts: CommandCounts, expected: readonly string[]): string | undefined {
-  const futile = Object.entries(counts).filter(
-    ([name, { succeeded }]) => succeeded === 0 && !expected.includes(name),
+/**
+ * Returns an error message that lists the commands without a single success, or `undefined` if there are
+ * none.
+ */
+export function describeNeverSucceeded(
+  counts: CommandCounts,
+  exemptNames: readonly string[],
+): string | undefined {
+  const commands = Object.entries(counts)
+    .filter(([name, { succeeded }]) => succeeded === 0 && !exemptNames.includes(name))
+    .map(([name, { submitted }]) => `'${name}' (${submitted} calls)`)
+  if (commands.length === 0) return undefined
+
+  return (
+    `These commands have never succeeded: ${commands.join(', ')}. ` +
+    'Check their callers and inputs, or list them in the option neverSucceeds'
   )
-  if (futile.length === 0) return undefined
-  const list = futile.map(([name, { submitted }]) => `'${name}' (${submitted} calls)`).join(', ')
-  return `These commands have never succeeded: ${list}. Check their callers and inputs, or list them in the option neverSucceeds`
 }

@@ -5,8 +5,10 @@
 import type { HistoryRecord, Machine } from '@quorate/core'
 import { fullName } from '../report/transcript.ts'
 
-/** Returns whether a command is `$settings`, which runs `onSettings`, of the machine or of a part. */
-export const isSettingsCommand = (name: string): boolean => name.endsWith('$settings')
+/** Returns whether a command changes the settings of the machine or of a part, which runs `onSettings`. */
+export function isSettingsCommand(name: string): boolean {
+  return name.endsWith('$settings')
+}
 
 /** Tracks which functions of a machine one run calls. */
 export class Coverage {
@@ -17,7 +19,7 @@ export class Coverage {
     this.#machine = machine
   }
 
-  /** Call this once for each record, in the order of the log. */
+  /** Call this once for each record, in log order. */
   record(record: HistoryRecord): void {
     const { kind, name, outcome } = record
     // An invalid change of settings is rejected before it reaches `onSettings`.
@@ -38,16 +40,19 @@ export class Coverage {
 /** Returns the sorted labels of a machine's functions, without those that Quorate adds for its own use. */
 export function listFunctions({ functions, previous }: Machine): string[] {
   const { reducers, timers, effects, onMembership, migrate } = functions
-  const labels = Object.entries({ command: reducers, timer: timers, effect: effects }).flatMap(
-    ([kind, byName]) => [...byName.keys()].map((name) => `${kind} ${name}`),
-  )
+
+  const labels = [
+    ...Array.from(reducers.keys(), (name) => `command ${name}`),
+    ...Array.from(timers.keys(), (name) => `timer ${name}`),
+    ...Array.from(effects.keys(), (name) => `effect ${name}`),
+  ]
   if (onMembership.length > 0) labels.push('onMembership')
   if (previous !== undefined && migrate !== undefined) labels.push('migrate')
 
   return labels.filter((label) => !label.includes('$') || isSettingsCommand(label)).sort()
 }
 
-/** Returns the lines that tell the user what is untested; none if the seeds ran everything. */
+/** Returns the lines that tell the user what is untested, if anything. */
 export function describeNeverRan(neverRan: readonly string[] = []): string[] {
   if (neverRan.length === 0) return []
 

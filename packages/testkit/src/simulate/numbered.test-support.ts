@@ -4,7 +4,7 @@
 import { type MemberLog, messageKey } from '@quorate/core/contracts'
 import type { DirectEvent, StorageRecord, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import { type RunOptions, type RunResult, runPlan, wholePlan } from './run.ts'
-import type { Place, Subject } from './world/process.ts'
+import type { ProcessContext, Subject } from './world/process.ts'
 import type { World } from './world/world.ts'
 
 type Entry = NonNullable<StorageWrite['append']>[number]
@@ -13,6 +13,7 @@ type Entry = NonNullable<StorageWrite['append']>[number]
 class WrittenNumbers {
   submitted = 0
   completed = 0
+
   /** Errors that processes found in the stored data when they started. */
   readonly violations: string[] = []
 
@@ -27,7 +28,7 @@ class WrittenNumbers {
    * Checks a disk when a process opens it. All completed writes must be there, and record and entries must
    * match.
    */
-  check({ nodeid, storage }: Place): void {
+  check({ nodeid, storage }: ProcessContext): void {
     const commit = storage?.stored?.record.commit ?? 0
     const chains = storage?.stored?.entries.map(({ chain }) => Number(chain)) ?? []
     const whole = chains.length === commit && chains.every((chain, place) => chain === place + 1)
@@ -47,16 +48,18 @@ class WrittenNumbers {
 
 /** A process that sends and writes numbers, and logs its events. */
 class Numbered implements Subject {
-  readonly place: Place
+  readonly place: ProcessContext
   readonly events: TransportEvent[] = []
   readonly sent: string[] = []
   readonly #eventsBeforeSend: number[] = []
+
   /** While this is true, the process answers events with messages and writes. */
   isTalkative = true
+
   readonly #numbers: WrittenNumbers
   #number = 0
 
-  constructor(place: Place, numbers: WrittenNumbers) {
+  constructor(place: ProcessContext, numbers: WrittenNumbers) {
     this.place = place
     this.#numbers = numbers
     numbers.check(place)
@@ -126,7 +129,7 @@ export function playNumbered(
   const processes: Numbered[] = []
   const current: Numbered[] = []
   const numbers = Array.from({ length: nodes + 1 }, () => new WrittenNumbers())
-  const reached = (world: World) => {
+  const advance = (world: World) => {
     for (const process of current) if (process !== undefined) process.isTalkative = false
     return world.isAtRest
   }
@@ -142,7 +145,7 @@ export function playNumbered(
     client: (nodeid) => current[nodeid]?.say(),
     disturb: (nodeid) => current[nodeid]?.say(),
     storeLost: (nodeid) => numbers[nodeid]?.lost(),
-    calm: { reached, stepsMax: 20_000, what: 'rest' },
+    calm: { advance, stepsMax: 20_000, goal: 'rest' },
     ...options,
   })
   return { result, processes, numbers }

@@ -18,10 +18,10 @@ test('a run without a violation plays all its steps, and then the calm phase', (
 
 test('the first violation ends the run, and the steps after it are removed from the plan', () => {
   let steps = 0
-  const step = () => {
+  const afterStep = () => {
     if (++steps === 40) throw new Error('forty')
   }
-  const { violation, phase, plan } = runPlan({ plan: wholePlan(1, 300), nodes: 3, start: still, step })
+  const { violation, phase, plan } = runPlan({ plan: wholePlan(1, 300), nodes: 3, start: still, afterStep })
   assert.is(violation, 'forty')
   assert.is(phase, 'faults')
   assert.equal(plan, wholePlan(1, 40))
@@ -40,20 +40,20 @@ test('an error that a process throws is a violation', () => {
 })
 
 test('a run that does not recover in the calm phase fails', () => {
-  const calm = { reached: () => false, stepsMax: 100, what: 'an end' }
+  const calm = { advance: () => false, stepsMax: 100, goal: 'an end' }
   const { violation, phase } = runPlan({ plan: wholePlan(1, 10), nodes: 2, start: still, calm })
-  assert.is(violation, 'The run did not come to an end within 100 steps.')
+  assert.is(violation, 'The run did not reach an end within 100 steps.')
   assert.is(phase, 'calm')
 })
 
 test('a failing run is shrunk to the steps that it needs', () => {
   const fails = (plan: RunOptions['plan']) => {
-    const step: RunOptions['step'] = ({ environment: { statistics } }) => {
+    const afterStep: RunOptions['afterStep'] = ({ environment: { statistics } }) => {
       if (statistics.of('daemon died') > 1 && statistics.of('message lost at a merge') > 0) {
         throw new Error('both')
       }
     }
-    return playNumbered(0, 0, { nodes: 3, plan, step })
+    return playNumbered(0, 0, { nodes: 3, plan, afterStep })
   }
   const seed = Array.from({ length: 100 }, (_, each) => each).find(
     (each) => fails(wholePlan(each, 1500)).result.violation === 'both',

@@ -1,6 +1,8 @@
-// A run has a phase of faults, and then a calm phase in which the cluster must recover. A plan identifies a
-// run by its seed and the steps to play in the faulty phase. If a plan fails, `shrink` looks for a shorter
-// one.
+// Plays one run in a simulated world, and shrinks runs that fail.
+//
+// A run has two phases. Faults are injected during the faulty phase, and the cluster must recover from them
+// in the calm phase that follows. A plan identifies a run by its seed and by the steps to play in the faulty
+// phase.
 
 import { mixSeeds } from './world/random.ts'
 import type { Statistics, WorldEventKind } from './world/statistics.ts'
@@ -8,118 +10,193 @@ import { World } from './world/world.ts'
 import type { WorldOptions } from './world/world-options.ts'
 
 export interface Plan {
-  /** Seed of 32 bits. */
+  /** A 32-bit seed. */
   readonly seed: number
+
   /**
-   * Numbers of the steps in the faulty phase, ascending. The seed and this number determine what a step does.
+   * Step numbers of the faulty phase, ascending. Together with the seed, its number determines what a step
+   * does.
    */
   readonly steps: readonly number[]
 }
 
-export function wholePlan(seed: number, stepCount: number): Plan {
-  return { seed, steps: Array.from({ length: stepCount }, (_, number) => number) }
+interface CalmPhase {
+  /** Called after each step. Returns true once the goal is reached, which completes the run. */
+  readonly advance: (world: World) => boolean
+
+  /** Number of steps after which the run fails. */
+  readonly stepsMax: number
+
+  /** Completes the error message "The run did not reach …". */
+  readonly goal: string
 }
 
 export interface RunOptions extends Omit<WorldOptions, 'seed'> {
   readonly plan: Plan
-  /** The goal that the cluster must reach in the calm phase. Without a goal, there is no calm phase. */
-  readonly calm?: {
-    /** Called after each step. The phase ends once this returns true. */
-    readonly reached: (world: World) => boolean
-    /** Number of steps after which the run fails. */
-    readonly stepsMax: number
-    /** Completes the error message "The run did not come to …". */
-    readonly what: string
-  }
-  /** Called once, before the first step. */
-  readonly begin?: (world: World) => void
-  /** Called after each step. An error that it throws counts as a violation and ends the run. */
-  readonly step?: (world: World) => void
+
+  /** If this is omitted, the run stops after the faulty phase. */
+  readonly calm?: CalmPhase
+
+  readonly beforeFirstStep?: (world: World) => void
+
+  /** An error thrown by this callback counts as a violation and stops the run. */
+  readonly afterStep?: (world: World) => void
 }
 
 export interface RunResult {
-  /** Describes the violation, or the error that was thrown. `undefined` if the run succeeded. */
+  /** Describes the violation or the error that was thrown; `undefined` if the run succeeded. */
   readonly violation: string | undefined
+
   readonly error: unknown
+
+  /** The phase in which the run stopped. */
   readonly phase: 'faults' | 'calm'
+
   readonly steps: number
   readonly nowMs: number
-  /** Equal runs have equal digests, on every version of Node. */
+
+  /** Identical runs have the same digest, on every version of Node. */
   readonly digest: string
+
   readonly statistics: Statistics<WorldEventKind>
   readonly trace: readonly string[]
+
   /** The plan, without the steps after the violation. */
   readonly plan: Plan
 }
 
-/** Equal options give equal results. */
-export function runPlan({ plan, calm, begin, step, ...options }: RunOptions): RunResult {
-  const { seed } = plan
-  const world = new World({ ...options, seed })
-  let phase: RunResult['phase'] = 'faults'
-  let steps = 0
-  let faultSteps = 0
-  const play = (phaseSeed: number, number: number): void => {
-    world.step(mixSeeds(phaseSeed, number))
-    steps += 1
-    step?.(world)
+/** Mixed into the seed, so that steps with the same number draw different random numbers in each phase. */
+const phaseSalts = { faults: 2, calm: 3 }
+
+/** Returns a plan that skips no step. */
+export function wholePlan(seed: number, stepCount: number): Plan {
+  return { seed, steps: Array.from({ length: stepCount }, (_, stepNumber) => stepNumber) }
+}
+
+/** Plays a run until it completes or hits a violation. The same options always produce the same result. */
+export function runPlan(options: RunOptions): RunResult {
+  return new Run(options).play()
+}
+
+class Run {
+  readonly #options: RunOptions
+  readonly #world: World
+  #phase: RunResult['phase'] = 'faults'
+  #completedSteps = 0
+
+  /** Includes a step that threw, because replaying the failure requires that step. */
+  #startedPlanSteps = 0
+
+  constructor(options: RunOptions) {
+    this.#options = options
+    this.#world = new World({ ...options, seed: options.plan.seed })
   }
-  const end = (violation?: string, error?: unknown): RunResult => {
-    const { nowUs, digest, statistics, trace } = world.environment
-    const played = { seed, steps: plan.steps.slice(0, faultSteps) }
-    return { violation, error, phase, steps, nowMs: nowUs / 1000, digest, statistics, trace, plan: played }
+
+  play(): RunResult {
+    const { calm, beforeFirstStep } = this.#options
+
+    try {
+      beforeFirstStep?.(this.#world)
+      this.#playFaultyPhase()
+      return calm === undefined ? this.#createResult() : this.#playCalmPhase(calm)
+    } catch (error) {
+      const violation = error instanceof Error ? error.message : String(error)
+      return this.#createResult(violation, error)
+    }
   }
-  try {
-    begin?.(world)
-    world.beginFaults()
-    for (const number of plan.steps) {
-      faultSteps += 1
-      play(mixSeeds(seed, 2), number)
+
+  #playFaultyPhase(): void {
+    this.#world.startFaults()
+
+    for (const stepNumber of this.#options.plan.steps) {
+      this.#startedPlanSteps += 1
+      this.#playStep(stepNumber)
     }
-    if (calm === undefined) return end()
-    phase = 'calm'
-    world.calm()
-    for (let number = 0; number < calm.stepsMax; number++) {
-      play(mixSeeds(seed, 3), number)
-      if (calm.reached(world)) return end()
+  }
+
+  #playCalmPhase(calm: CalmPhase): RunResult {
+    this.#phase = 'calm'
+    this.#world.stopFaults()
+
+    for (let stepNumber = 0; stepNumber < calm.stepsMax; stepNumber++) {
+      this.#playStep(stepNumber)
+      const isGoalReached = calm.advance(this.#world)
+      if (isGoalReached) return this.#createResult()
     }
-    return end(`The run did not come to ${calm.what} within ${calm.stepsMax} steps.`)
-  } catch (error) {
-    return end(error instanceof Error ? error.message : String(error), error)
+
+    return this.#createResult(`The run did not reach ${calm.goal} within ${calm.stepsMax} steps.`)
+  }
+
+  #playStep(stepNumber: number): void {
+    const { plan, afterStep } = this.#options
+    const phaseSeed = mixSeeds(plan.seed, phaseSalts[this.#phase])
+
+    this.#world.step(mixSeeds(phaseSeed, stepNumber))
+    this.#completedSteps += 1
+    afterStep?.(this.#world)
+  }
+
+  #createResult(violation?: string, error?: unknown): RunResult {
+    const { plan } = this.#options
+    const { nowMs, digest, statistics, trace } = this.#world.environment
+
+    return {
+      violation,
+      error,
+      phase: this.#phase,
+      steps: this.#completedSteps,
+      nowMs,
+      digest,
+      statistics,
+      trace,
+      plan: { seed: plan.seed, steps: plan.steps.slice(0, this.#startedPlanSteps) },
+    }
   }
 }
 
 export interface Shrunk {
   readonly plan: Plan
+
+  /** Number of candidate plans that were played. */
   readonly runs: number
-  /** True if no further step can be left out. False if `runsMax` runs were not enough to find out. */
+
+  /** True if no further step can be removed, and false if `runsMax` runs were not enough to find out. */
   readonly isMinimal: boolean
 }
 
 /**
- * Looks for a shorter plan that still fails. Leaves out steps, first in large pieces and then one by one
- * (delta debugging). The other steps do much the same as before, because each draws its own random numbers.
+ * Shortens a failing plan by removing steps, first in large chunks and then one by one (delta debugging). The
+ * remaining steps do much the same as before, because each step draws its own random numbers.
  *
- * @param plan a plan that fails
- * @param failing plays a plan and returns whether it fails in the same way
+ * @param stillFails plays a plan and returns whether it fails in the same way as the original
  */
-export function shrink(plan: Plan, failing: (plan: Plan) => boolean, runsMax = 2000): Shrunk {
+export function shrink(plan: Plan, stillFails: (plan: Plan) => boolean, runsMax = 2000): Shrunk {
   let shortest = plan
   let runs = 0
-  /** Tries to leave out each piece of `size` steps, starting with the last. */
-  const leaveOut = (size: number): void => {
+
+  // Work backwards, so that a removal does not shift the chunks that we have yet to try.
+  function removeChunks(size: number): void {
     for (let end = shortest.steps.length; end > 0 && runs < runsMax; end -= size) {
-      const { seed, steps } = shortest
-      const shorter = { seed, steps: [...steps.slice(0, Math.max(0, end - size)), ...steps.slice(end)] }
+      const candidate = withoutSteps(shortest, Math.max(0, end - size), end)
       runs += 1
-      if (failing(shorter)) shortest = shorter
+      if (stillFails(candidate)) shortest = candidate
     }
   }
-  for (let size = plan.steps.length >> 1; size > 1; size >>= 1) leaveOut(size)
-  let before: Plan
-  do {
-    before = shortest
-    leaveOut(1)
-  } while (shortest !== before && runs < runsMax)
+
+  for (let size = Math.floor(plan.steps.length / 2); size > 1; size = Math.floor(size / 2)) {
+    removeChunks(size)
+  }
+
+  // Removing one step can make another unnecessary, so repeat until a whole pass removes nothing.
+  while (runs < runsMax) {
+    const lengthBefore = shortest.steps.length
+    removeChunks(1)
+    if (shortest.steps.length === lengthBefore) break
+  }
+
   return { plan: shortest, runs, isMinimal: runs < runsMax }
+}
+
+function withoutSteps({ seed, steps }: Plan, start: number, end: number): Plan {
+  return { seed, steps: steps.toSpliced(start, end - start) }
 }

@@ -1,60 +1,77 @@
+// A pool of child processes that play simulations in parallel. The parent calls `runJobs` and each worker
+// calls `serveJobs`. A worker is sent its next job only after it has returned the result of the previous job.
+
 import { type ChildProcess, fork, type Serializable } from 'node:child_process'
 import { once } from 'node:events'
 
-/** A process can have two copies of this module, so the mark is global. */
-const workerMark = Symbol.for('quorate.simulationWorker')
+/** The flag lives on `globalThis`, because a process may load two copies of this module. */
+const workerFlag = Symbol.for('quorate.simulationWorker')
 
-/** Whether this process only plays simulations. */
-export const isWorker = (): boolean => workerMark in globalThis
+/** Returns whether this process is dedicated to simulations. */
+export function isWorker(): boolean {
+  return workerFlag in globalThis
+}
 
-/** Declares that simulations may take this process over. */
-export const becomeWorker = (): void => void Reflect.set(globalThis, workerMark, true)
+/** Declares that simulations may take over this process. */
+export function becomeWorker(): void {
+  Reflect.set(globalThis, workerFlag, true)
+}
 
-/** Called in a worker: performs the jobs that it receives, one after the other. */
+/** Turns this process into a worker, which performs each job that its parent sends and returns the result. */
 export function serveJobs<Job, Result extends Serializable>(
   perform: (job: Job) => Result | Promise<Result>,
 ): void {
   becomeWorker()
-  // The callback prevents an error if the parent has ended.
-  process.on('message', async (job: Job) =>
-    process.send?.(await perform(job), undefined, undefined, () => {}),
-  )
+
+  process.on('message', async (job: Job) => {
+    // Without a callback, `send` would raise an error if the parent has already exited.
+    process.send?.(await perform(job), undefined, undefined, () => {})
+  })
 }
 
 /**
- * Performs all `jobs`, at most `processes` at a time, and passes each result to `take`. An error ends all
- * workers.
+ * Distributes `jobs` across a number of worker processes, and reports each result as it arrives. The first
+ * error kills all workers.
  *
  * @param worker path of a script that calls `serveJobs`
- * @throws {Error} a worker ends before it has returned its result
+ * @throws {Error} if a worker exits before it has returned its result
  */
 export async function runJobs<Job extends Serializable, Result>(
   worker: string,
   jobs: Iterable<Job>,
   processes: number,
-  take: (result: Result) => void,
+  onResult: (result: Result) => void,
 ): Promise<void> {
-  const left = jobs[Symbol.iterator]()
-  const work = async (child: ChildProcess): Promise<void> => {
-    const ended = endOf(child)
-    // If this worker gets no job, nothing else handles the rejection of `ended` when the worker is killed.
-    ended.catch(() => {})
-    for (let { done, value } = left.next(); done !== true; { done, value } = left.next()) {
-      child.send(value)
-      const [result] = await Promise.race([once(child, 'message'), ended])
-      take(result as Result)
-    }
-  }
+  const queue = jobs[Symbol.iterator]()
   const children = Array.from({ length: processes }, () => fork(worker, { serialization: 'advanced' }))
+
   try {
-    await Promise.all(children.map(work))
+    await Promise.all(children.map((child) => feedWorker(child, queue, onResult)))
   } finally {
     for (const child of children) child.kill()
   }
 }
 
-async function endOf(child: ChildProcess): Promise<never> {
+/** Sends jobs to one worker until the queue, which all workers share, is empty. */
+async function feedWorker<Job extends Serializable, Result>(
+  child: ChildProcess,
+  queue: Iterator<Job>,
+  onResult: (result: Result) => void,
+): Promise<void> {
+  const exited = rejectOnExit(child)
+  // If this worker never gets a job, nothing else handles the rejection when the worker is killed.
+  exited.catch(() => {})
+
+  for (let job = queue.next(); job.done !== true; job = queue.next()) {
+    child.send(job.value)
+    const [result] = await Promise.race([once(child, 'message'), exited])
+    onResult(result as Result)
+  }
+}
+
+async function rejectOnExit(child: ChildProcess): Promise<never> {
   const [code, signal] = await once(child, 'exit')
+
   if (signal !== null) {
     throw new Error(
       `A simulation worker was killed by ${signal}. If the host ran out of memory, use fewer workers: --jobs.`,

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The CLI `quorate-simulate`: run.ts in its own process.
+// Entry point of the `quorate-simulate` CLI.
 
 import { run } from './run.ts'
 

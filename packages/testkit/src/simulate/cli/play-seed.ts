@@ -1,11 +1,12 @@
-// Plays one seed of the simulation that the user's file exports.
+// Plays one seed of the simulation that the user's file exports. This normally runs in a worker process, so
+// errors are returned as plain data that can be sent to the parent.
 
 import { extname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describePlan, type FailedPlan, isFailedPlan, shrink } from '../../virtual/service/plan.ts'
 import type { SimulateOptions, SimulationResult } from '../replicas/simulate.ts'
 
-/** The file, or an argument of `quorate-simulate`, is wrong. */
+/** Thrown if the simulation file or a command-line argument is invalid. */
 export class UsageError extends Error {}
 
 export interface SeedJob {
@@ -15,62 +16,72 @@ export interface SeedJob {
   readonly hasTrace: boolean
 }
 
-export interface SeedResult {
-  /** Counts of the run; missing if it failed, or did not start. */
-  readonly played?: SimulationResult
-  /** Describes the run that failed, or another error while the file was loaded or played. */
-  readonly failure?: string
-  /** Error message if the default export of the file is not a function. */
-  readonly rejection?: string
-}
+export type SeedResult =
+  /** `counts` is missing if the user's function returns nothing. */
+  | { readonly status: 'passed'; readonly counts: SimulationResult | undefined }
+  /** The run failed, or loading or playing the file threw some other error. */
+  | { readonly status: 'failed'; readonly report: string }
+  /** The file's default export is not a function. */
+  | { readonly status: 'usage-error'; readonly message: string }
 
-type Play = (
-  seeds: Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>,
-) => SimulationResult | Promise<SimulationResult>
+type SeedRange = Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>
 
-async function load(file: string): Promise<Play> {
-  if (['.ts', '.mts'].includes(extname(file))) (await import('tsx/esm/api')).register()
-  const { default: play } = await import(pathToFileURL(file).href)
-  if (typeof play === 'function') return play
-  throw new UsageError(
-    `The default export of ${file} must be a function that plays the seeds that it receives.`,
-  )
-}
+/** The default export of a simulation file. */
+type Simulation = (range: SeedRange) => SimulationResult | Promise<SimulationResult>
 
-/** The file's function. All jobs of one worker play the same file. */
-let loaded: Promise<Play> | undefined
+/** All jobs of one worker play the same file, so it is loaded only once. */
+let cachedSimulation: Promise<Simulation> | undefined
 
 export async function playSeed(job: SeedJob): Promise<SeedResult> {
-  const { file, seed } = job
-  const play = async (): Promise<SimulationResult> => {
-    loaded ??= load(file)
-    return (await loaded)({ seed, seeds: 1 })
-  }
   try {
-    return { played: await play() }
+    return { status: 'passed', counts: await callSimulation(job) }
   } catch (error) {
-    if (error instanceof UsageError) return { rejection: error.message }
-    const text = isFailedPlan(error) ? await explain(error, play, job) : describeError(error)
-    return { failure: `Seed ${seed} fails. To play it again: --seed ${seed}\n${text}` }
+    if (error instanceof UsageError) return { status: 'usage-error', message: error.message }
+
+    const headline = `Seed ${job.seed} fails. To play it again: --seed ${job.seed}`
+    const details = isFailedPlan(error) ? await shrinkAndDescribe(error, job) : describeError(error)
+    return { status: 'failed', report: `${headline}\n${details}` }
   }
 }
 
-/**
- * `simulate` has already shrunk its run, and put it into the message. The file may have its own copy of the
- * class.
- */
+async function callSimulation({ file, seed }: SeedJob): Promise<SimulationResult> {
+  cachedSimulation ??= loadSimulation(file)
+
+  const simulation = await cachedSimulation
+  return simulation({ seed, seeds: 1 })
+}
+
+async function loadSimulation(file: string): Promise<Simulation> {
+  const isTypeScript = ['.ts', '.mts'].includes(extname(file))
+  if (isTypeScript) {
+    const tsx = await import('tsx/esm/api')
+    tsx.register()
+  }
+
+  const { default: simulation } = await import(pathToFileURL(file).href)
+  if (typeof simulation !== 'function') {
+    throw new UsageError(
+      `The default export of ${file} must be a function that plays the seeds that it receives.`,
+    )
+  }
+  return simulation
+}
+
 function describeError(error: unknown): string | undefined {
   const { name, message, stack = `${error}` } = Object(error) as Partial<Error>
+
+  // `simulate` has already shrunk its run and described it in the message. We compare the name instead of
+  // using `instanceof`, because the user's file may have its own copy of the class.
   return name === 'SimulationFailure' ? message : stack
 }
 
-async function explain(
-  first: FailedPlan,
-  play: () => unknown,
-  { shrinkMs, hasTrace }: SeedJob,
-): Promise<string> {
-  const smallest = await shrink(first, play, shrinkMs)
-  const origin = smallest === first ? '' : `It was shrunk from ${describePlan(first.plan)}. `
-  const trace = hasTrace ? `The whole run:\n${smallest.trace}` : '--trace prints the whole run.'
-  return `${smallest.message}\n${origin}${trace}`
+/** Shrinks a failed run of `simulateService`, and describes the smallest failure that was found. */
+async function shrinkAndDescribe(original: FailedPlan, job: SeedJob): Promise<string> {
+  const smallest = await shrink(original, () => callSimulation(job), job.shrinkMs)
+
+  let report = `${smallest.message}\n`
+  if (smallest !== original) report += `It was shrunk from ${describePlan(original.plan)}. `
+
+  if (job.hasTrace) return `${report}The whole run:\n${smallest.trace}`
+  return `${report}--trace prints the whole run.`
 }

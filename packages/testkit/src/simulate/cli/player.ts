@@ -1,4 +1,4 @@
-// A worker process of `quorate-simulate`. Each of its jobs is one seed.
+// Entry point of a `quorate-simulate` worker process, which plays one seed per job.
 
 import { serveJobs } from '../workers.ts'
 import { playSeed } from './play-seed.ts'

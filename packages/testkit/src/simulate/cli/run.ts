@@ -1,19 +1,21 @@
-// The CLI `quorate-simulate`. It does without the server's helpers for command lines, because a bare
-// replica's project lacks them.
+// The `quorate-simulate` CLI. It avoids the server's command-line helpers, because a project that only embeds
+// a replica does not have the server package installed.
 
 import { existsSync } from 'node:fs'
 import inspector from 'node:inspector'
 import { availableParallelism } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option } from '@commander-js/extra-typings'
 import { describeNeverRan } from '../coverage.ts'
-import type { ReplicaEventKind } from '../replicas/census.ts'
-import type { WorldEventKind } from '../world/statistics.ts'
 import { UsageError } from './play-seed.ts'
 import { defaultShrinkMs, playSeeds } from './run-simulation.ts'
+import { formatAllEvents, formatCommands, formatOverview } from './summary.ts'
 
-const progressMs = 5000
+const exitCodes = { success: 0, failure: 1, usage: 2 }
+const defaultSeedCount = 1000
+const progressIntervalMs = 5000
 
-const notes = `
+const helpHint = 'See quorate-simulate --help.'
+const helpFooter = `
 FILE is a .js, .mjs, .ts or .mts file whose default export plays the seeds that it receives:
 
   import { simulate } from '@quorate/testkit'
@@ -25,154 +27,148 @@ Exit code 0: all runs passed.
 1: a run has failed. The output names its seed, and the shortest failing run that was found.
 2: the arguments are wrong.`
 
-interface SimulateArguments {
-  readonly file: string
+interface Flags {
   readonly seeds: number
   readonly from: number
   readonly jobs: number
-  readonly verbose: boolean
+  readonly seed?: number | undefined
+  readonly inspect?: boolean | undefined
+
   /** In seconds. */
   readonly shrink: number
+
   readonly trace: boolean
-  readonly isDebugged: boolean
+  readonly verbose: boolean
 }
 
-const seeHelp = 'See quorate-simulate --help.'
-
-const atLeast =
-  (min: number) =>
-  (text: string): number => {
-    if (/^\d{1,15}$/.test(text) && Number(text) >= min) return Number(text)
-    throw new InvalidArgumentError(`It must be a whole number of at least ${min}.`)
-  }
-
-/** Returns the exit code. */
+/** Runs the CLI and returns its exit code. */
 export async function run(args: readonly string[]): Promise<number> {
-  let exitCode = 0
-  const cli = new Command('quorate-simulate')
+  let exitCode = exitCodes.success
+  const command = defineCommand().action(async (file, flags) => {
+    exitCode = await execute(file, flags)
+  })
+
+  try {
+    await command.parseAsync(args, { from: 'user' })
+    return exitCode
+  } catch (error) {
+    return reportError(error)
+  }
+}
+
+function defineCommand() {
+  const seedOption = new Option('--seed <s>', 'plays this seed alone')
+    .argParser(integerAtLeast(0))
+    .conflicts(['seeds', 'from', 'jobs'])
+
+  return new Command('quorate-simulate')
     .description('Plays simulated runs of your machine or service, on all cores, until one fails.')
     .helpOption('-h, --help', 'show this text')
-    .showHelpAfterError(seeHelp)
+    .showHelpAfterError(helpHint)
     .exitOverride()
     .argument('<file>', 'module that simulates the machine')
-    .option('--seeds <n>', 'number of runs', atLeast(1), 1000)
-    .option('--from <s>', 'the first seed', atLeast(0), 1)
-    .option('--jobs <j>', 'worker processes', atLeast(1), availableParallelism())
-    .addOption(
-      new Option('--seed <s>', 'plays this seed alone')
-        .argParser(atLeast(0))
-        .conflicts(['seeds', 'from', 'jobs']),
-    )
+    .option('--seeds <n>', 'number of runs', integerAtLeast(1), defaultSeedCount)
+    .option('--from <s>', 'the first seed', integerAtLeast(0), 1)
+    .option('--jobs <j>', 'worker processes', integerAtLeast(1), availableParallelism())
+    .addOption(seedOption)
     .option('--inspect', 'with --seed: waits for a debugger, and then plays the seed once, in this process')
     .option(
       '--shrink <seconds>',
       'time in which a failed run of a service is shrunk',
-      atLeast(0),
+      integerAtLeast(0),
       defaultShrinkMs / 1000,
     )
     .option('--trace', 'prints all entries, faults and warnings of a failed run of a service', false)
     .option('--verbose', 'counts all events, including those of the protocol', false)
-    .addHelpText('after', notes)
-    .action(async (file, { seed, inspect, ...options }) => {
-      if (!existsSync(file)) throw new UsageError(`${file} does not exist.`)
-      const one = seed === undefined ? {} : { seeds: 1, from: seed, jobs: 1 }
-      if (inspect && seed === undefined) throw new UsageError('--inspect needs --seed.')
-      if (inspect && inspector.url() === undefined) inspector.open(undefined, undefined, true)
-      // This also covers `node --inspect`, and editors that attach automatically.
-      const isDebugged = seed !== undefined && inspector.url() !== undefined
-      exitCode = await play({ file, ...options, ...one, isDebugged })
-    })
-  try {
-    await cli.parseAsync(args, { from: 'user' })
-    return exitCode
-  } catch (error) {
-    // commander has already printed its own errors.
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2
-    console.error(`${(error as Error).message}${error instanceof UsageError ? `\n${seeHelp}` : ''}`)
-    return error instanceof UsageError ? 2 : 1
+    .addHelpText('after', helpFooter)
+}
+
+function integerAtLeast(min: number): (argument: string) => number {
+  return (argument) => {
+    // A number with up to 15 digits is always a safe integer.
+    if (/^\d{1,15}$/.test(argument) && Number(argument) >= min) return Number(argument)
+    throw new InvalidArgumentError(`It must be a whole number of at least ${min}.`)
   }
 }
 
-async function play({
-  file,
-  seeds,
-  from,
-  jobs,
-  verbose,
-  shrink,
-  trace,
-  isDebugged,
-}: SimulateArguments): Promise<number> {
-  const beganAt = performance.now()
-  let runs = 0
-  const progress = (): string => {
-    const speed = (1000 * runs) / (performance.now() - beganAt)
-    return `${runs} of ${seeds} seeds, ${speed.toFixed(1)} a second`
+/** Prints an error and returns the matching exit code. */
+function reportError(error: unknown): number {
+  // Commander prints its own errors. It also throws after showing the help, with an exit code of 0.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.success : exitCodes.usage
+
+  if (error instanceof UsageError) {
+    console.error(`${error.message}\n${helpHint}`)
+    return exitCodes.usage
   }
-  const timer = isDebugged ? undefined : setInterval(() => console.error(progress()), progressMs)
-  // Shrinking would hit each breakpoint again and again.
+
+  console.error((error as Error).message)
+  return exitCodes.failure
+}
+
+function execute(file: string, flags: Flags): Promise<number> {
+  const { seed, inspect } = flags
+  if (!existsSync(file)) throw new UsageError(`${file} does not exist.`)
+  if (inspect && seed === undefined) throw new UsageError('--inspect needs --seed.')
+
+  if (seed === undefined) return playAndReport(file, flags)
+
+  if (inspect && !isInspectorOpen()) {
+    const waitForDebugger = true
+    inspector.open(undefined, undefined, waitForDebugger)
+  }
+  return playAndReport(file, { ...flags, seeds: 1, from: seed, jobs: 1 })
+}
+
+/** Besides our own flag, this covers `node --inspect` and editors that attach automatically. */
+function isInspectorOpen(): boolean {
+  return inspector.url() !== undefined
+}
+
+async function playAndReport(file: string, flags: Flags): Promise<number> {
+  const isDebugging = flags.seed !== undefined && isInspectorOpen()
   const options = {
-    seeds,
-    seed: from,
-    jobs,
-    shrinkMs: isDebugged ? 0 : 1000 * shrink,
-    hasTrace: trace,
-    isInProcess: isDebugged,
+    seeds: flags.seeds,
+    seed: flags.from,
+    jobs: flags.jobs,
+    // Shrinking would hit every breakpoint over and over.
+    shrinkMs: isDebugging ? 0 : 1000 * flags.shrink,
+    hasTrace: flags.trace,
+    isInProcess: isDebugging,
   }
-  const { total, failures } = await playSeeds(file, options, (count) => {
-    runs = count
-  }).finally(() => clearInterval(timer))
-  // Only `simulate` counts the events of the overview.
-  const seen =
-    verbose || !('write confirmed' in total.events) ? details(total.events) : overview(total.events)
-  const commands = Object.entries(total.commands).map(
-    ([name, { submitted, succeeded }]) =>
-      `${String(succeeded).padStart(12)}  of ${submitted} calls of ${name} have succeeded`,
-  )
-  const end = failures.length > 0 ? 'and a failure' : 'all well'
-  console.log(
-    [
-      ...seen,
-      ...commands,
-      ...(failures.length > 0 ? failures : describeNeverRan(total.neverRan)),
-      `${progress()}, ${total.steps} steps, ${end}`,
-    ].join('\n'),
-  )
-  return failures.length > 0 ? 1 : 0
+
+  const meter = new ProgressMeter(flags.seeds)
+  const timer = isDebugging ? undefined : setInterval(() => console.error(meter.format()), progressIntervalMs)
+  const playing = playSeeds(file, options, (seedsPlayed) => meter.update(seedsPlayed))
+  const { total, failures } = await playing.finally(() => clearInterval(timer))
+
+  const events = flags.verbose ? formatAllEvents(total.events) : formatOverview(total.events)
+  const counts = [...events, ...formatCommands(total.commands)]
+  const status = `${meter.format()}, ${total.steps} steps`
+
+  if (failures.length > 0) {
+    console.log([...counts, ...failures, `${status}, and a failure`].join('\n'))
+    return exitCodes.failure
+  }
+
+  console.log([...counts, ...describeNeverRan(total.neverRan), `${status}, all well`].join('\n'))
+  return exitCodes.success
 }
 
-const subjects: Readonly<
-  Record<string, Readonly<Partial<Record<ReplicaEventKind | WorldEventKind, string>>>>
-> = {
-  Commands: {
-    'write confirmed': 'completed',
-    'command rejected': 'of them rejected',
-    'outcome unknown': 'without a known outcome',
-  },
-  Reads: { 'read confirmed': 'completed' },
-  Timers: { 'timer fired inside the machine': 'log entries at which timers fired' },
-  Faults: {
-    'process crashed': 'processes crashed',
-    'process hung': 'hung',
-    'daemon died': 'daemons died',
-    'power lost': 'nodes lost power',
-    'disk lost': 'disks lost',
-    'connectivity changed': 'new or changed network partitions',
-  },
-}
+class ProgressMeter {
+  readonly #startMs = performance.now()
+  readonly #seedCount: number
+  #seedsPlayed = 0
 
-/** Returns a few lines that say what the clients did, and which faults occurred. */
-function overview(events: Readonly<Record<string, number>>): string[] {
-  return Object.entries(subjects).map(([subject, kinds]) => {
-    const counts = Object.entries(kinds).map(([kind, words]) => `${events[kind] ?? 0} ${words}`)
-    return `${subject.padEnd(9)} ${counts.join(', ')}`
-  })
-}
+  constructor(seedCount: number) {
+    this.#seedCount = seedCount
+  }
 
-/** Returns a line for each kind of event that occurred, including those of the protocol. */
-function details(events: Readonly<Record<string, number>>): string[] {
-  const occurred = Object.entries(events)
-    .filter(([, times]) => times > 0)
-    .sort()
-  return occurred.map(([kind, times]) => `${String(times).padStart(12)}  ${kind}`)
+  update(seedsPlayed: number): void {
+    this.#seedsPlayed = seedsPlayed
+  }
+
+  format(): string {
+    const seedsPerSecond = (1000 * this.#seedsPlayed) / (performance.now() - this.#startMs)
+    return `${this.#seedsPlayed} of ${this.#seedCount} seeds, ${seedsPerSecond.toFixed(1)} a second`
+  }
 }
