@@ -16,8 +16,8 @@ export class CatchUpCensus {
   /** The latest of these views. Views are compared by identity. */
   #latestView: State['view'] = null
 
-  /** The view in which the current snapshot started to arrive; `null` if no snapshot is arriving. */
-  #snapshotStartView: State['view'] = null
+  /** The view of the first progress report. Restoring a snapshot resets it to `null`. */
+  #transferStartView: State['view'] = null
 
   /** True from the arrival of a complete snapshot until the engine learns that it was applied. */
   #isRestoring = false
@@ -47,9 +47,9 @@ export class CatchUpCensus {
     if (hasCutTail(step)) this.#statistics.count('tail cut while catching up')
   }
 
-  onSnapshotProgress(): void {
-    this.#snapshotStartView ??= this.#latestView
-    if (this.#snapshotStartView !== this.#latestView)
+  onProgress(): void {
+    this.#transferStartView ??= this.#latestView
+    if (this.#transferStartView !== this.#latestView)
       this.#statistics.count('snapshot continued in a later view')
   }
 
@@ -77,7 +77,7 @@ export class CatchUpCensus {
   #onRestore({ installed }: State, snapshotIndex: Index): void {
     this.#hasUsedSnapshot = true
     this.#isRestoring = true
-    this.#snapshotStartView = null
+    this.#transferStartView = null
 
     if (installed !== null && snapshotIndex > installed.install.base) {
       this.#statistics.count('snapshot beyond the base')

@@ -68,7 +68,7 @@ export class Census {
     if (kind !== undefined) this.count(kind)
 
     if (notice.notice === 'obstacle') this.#countIfListed(`obstacle: ${notice.obstacle.reason}`)
-    if (notice.notice === 'catching-up') this.#catchUpOf(nodeid).onSnapshotProgress()
+    if (notice.notice === 'catching-up') this.#catchUpOf(nodeid).onProgress()
   }
 
   /** Called after each step of a replica's protocol engine. */
