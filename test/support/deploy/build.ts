@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { buildService } from '../../../packages/server/src/cli/build/build.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 
-const folder = temporaryFolder('build')
+const outputFolder = temporaryFolder('build')
 
-/** Returns the one-file build of a service in this workspace. The web page must have been built. */
+/** Bundles a service from this workspace into one file and returns its contents. Build the web page first. */
 export async function buildFromSources(entry: string, name: string): Promise<Buffer> {
-  const file = join(folder, `${name}.mjs`)
+  const file = join(outputFolder, `${name}.mjs`)
   await buildService(entry, file, { conditions: ['@quorate/source'] })
   return readFileSync(file)
 }

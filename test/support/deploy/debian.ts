@@ -4,12 +4,12 @@ import { run } from '../tools.ts'
 import { home } from './host.ts'
 
 /** Packages that a host needs to boot, and to run the commands of docs/operations/deploy.md. */
-const installed = ['ca-certificates', 'curl', 'openssh-server', 'systemd-sysv']
+const basePackages = ['ca-certificates', 'curl', 'openssh-server', 'systemd-sysv']
 
 /**
- * Lets root log in from one host to the others. Configures apt to ask no questions and never to retry. Takes
- * the real-time priority from Corosync: four such daemons and those of other tests can starve a small host
- * for minutes.
+ * Makes apt run without prompts or retries, and lets root use SSH between the hosts. It also denies Corosync
+ * real-time priority, because four such daemons, plus those of other tests, can starve a small host for
+ * minutes.
  */
 const configureScript = `
   echo 'APT::Get::Assume-Yes "true"; Acquire::Retries "0";' >"$1/etc/apt/apt.conf.d/test"
@@ -31,10 +31,12 @@ const downloadScript = `
 /**
  * Installs Debian 12 into the empty folder `path`.
  *
- * @throws {Error} mmdebstrap is missing, or cannot download the packages
+ * @throws {Error} if mmdebstrap is missing, or cannot download the packages
  */
 export async function installDebian(path: string): Promise<void> {
+  // mmdebstrap passes the new system's root folder to each hook as $1.
   const hooks = [configureScript, downloadScript].map((script) => `--customize-hook=${script}`)
   const options = ['--variant=minbase', '--skip=cleanup/apt', '--dpkgopt=force-unsafe-io', ...hooks]
-  await run('mmdebstrap', [...options, `--include=${installed}`, 'bookworm', path])
+
+  await run('mmdebstrap', [...options, `--include=${basePackages}`, 'bookworm', path])
 }

@@ -2,14 +2,14 @@
 // block:
 //
 //   file=PATH   write this file on every host
-//   node=N      run the commands on this host; node=all: on all hosts at once; node=each: on one after the other
+//   node=N      run the commands on this host; node=all: on all hosts concurrently; node=each: in turn
 //   wait        with `node`: repeat the commands until they succeed
 //   output      compare with the output of the previous commands
 //   like        like `output`, but numbers, the width of columns, and the leader may differ
-//   not-run     skip: the commands need what a test does not have, such as a clone or the internet
+//   not-run     skip: the commands need something that tests lack, such as a clone or the internet
 //   case=NAME   with any of the above: use the block only in the test that runs the case NAME
 //
-// In a block, `--token …` stands for the join token that the last command has printed.
+// In a block, `--token …` stands for the join token that the last command printed.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -26,32 +26,43 @@ export interface Block {
   readonly case?: string
 }
 
-const kinds = ['file', 'node', 'wait', 'output', 'like', 'not-run', 'case'] as const
+const knownMarks = ['file', 'node', 'wait', 'output', 'like', 'not-run', 'case']
 
-/** @throws {Error} a block has no marks, or an unknown one */
-export function readBlocks(page: string): readonly Block[] {
-  return [...page.matchAll(/^```([^\n]*)\n(.*?)^```$/gms)].map(([, info = '', text = '']) => {
-    const marks = info
-      .split(' ')
-      .slice(1)
-      .map((mark) => mark.split('='))
-    const unknown = marks.find(([name]) => !kinds.some((kind) => kind === name))
-    if (marks.length === 0 || unknown !== undefined) {
-      throw new Error(
-        `A block is marked '${info}', so no test runs it. The marks are ${kinds.join(', ')}:\n${text}`,
-      )
-    }
-    return { text, ...Object.fromEntries(marks.map(([name, value = true]) => [name, value])) }
-  })
+/** Captures the info string after the opening fence, and the block's contents. */
+const codeBlock = /^```([^\n]*)\n(.*?)^```$/gms
+const caseBlock = /^```[^\n]* case=.*?^```$/gms
+
+/**
+ * Parses all code blocks in a Markdown document.
+ *
+ * @throws {Error} if a block has no marks, or an unknown mark
+ */
+export function readBlocks(markdown: string): readonly Block[] {
+  return [...markdown.matchAll(codeBlock)].map(([, info = '', text = '']) => parseBlock(info, text))
 }
 
-const readText = (name: string): string => readFileSync(join(root, 'docs', name), 'utf8')
+function parseBlock(info: string, text: string): Block {
+  const [_language, ...words] = info.split(' ')
+  const marks = words.map((word) => word.split('='))
 
-export const readPage = (name: string): readonly Block[] => readBlocks(readText(name))
+  const hasUnknownMark = marks.some(([name = '']) => !knownMarks.includes(name))
+  if (marks.length === 0 || hasUnknownMark) {
+    throw new Error(
+      `A block is marked '${info}', so no test runs it. The marks are ${knownMarks.join(', ')}:\n${text}`,
+    )
+  }
 
-/** Returns the blocks of all pages that belong to a case. The other blocks of these pages need no marks. */
+  return { text, ...Object.fromEntries(marks.map(([name, value = true]) => [name, value])) }
+}
+
+/** Returns the blocks of the page at `path`, which is relative to docs/. */
+export function readPage(path: string): readonly Block[] {
+  return readBlocks(readFileSync(join(root, 'docs', path), 'utf8'))
+}
+
+/** Returns every block in the docs that has a `case` mark. Other blocks on the same pages need no marks. */
 export function readCases(): readonly Block[] {
   const pages = pathsBelow('docs', '.md').map((path) => readFileSync(join(root, path), 'utf8'))
-  const marked = pages.flatMap((page) => page.match(/^```[^\n]* case=.*?^```$/gms) ?? [])
+  const marked = pages.flatMap((page) => page.match(caseBlock) ?? [])
   return marked.flatMap(readBlocks)
 }
