@@ -1,4 +1,5 @@
-// Clients of etcd's two interfaces. Both take and return messages in the JSON form of the gateway.
+// Clients for etcd's two interfaces, gRPC and the HTTP gateway. Both accept and return messages in the
+// gateway's JSON form.
 
 import { EventEmitter, on } from 'node:events'
 import { Agent, request } from 'node:http'
@@ -8,7 +9,7 @@ import type { Method, Root, Type } from 'protobufjs'
 import { hangLimitMs } from '../wait-until.ts'
 import type { Message } from './requests.ts'
 
-/** A call. It yields each answer, and a failure as a last message. */
+/** An open call. `next` returns each response in turn. If the call fails, the error is its last message. */
 export interface Call {
   send(request: Message): void
   next(): Promise<Message>
@@ -16,12 +17,14 @@ export interface Call {
 }
 
 export interface Interface {
-  /** @param method such as `KV/Put` */
+  /** Starts a call to a method such as `KV/Put`, and sends its first request. */
   open(method: string, request: Message): Call
+
   close(): void
 }
 
-function readResponses(emitter: EventEmitter): () => Promise<Message> {
+/** Implements `Call.next` on top of `response` events. A timeout yields the message `{ hangs: true }`. */
+function createResponseReader(emitter: EventEmitter): () => Promise<Message> {
   const responses = on(emitter, 'response')
   return async () => {
     const timer = setTimeout(() => emitter.emit('response', { hangs: true }), hangLimitMs)
@@ -31,90 +34,108 @@ function readResponses(emitter: EventEmitter): () => Promise<Message> {
   }
 }
 
+/** Protobuf package of each service that is not in `etcdserverpb`. */
 const packages: Readonly<Record<string, string>> = {
   Lock: 'v3lockpb',
   Election: 'v3electionpb',
   Health: 'grpc.health.v1',
 }
 
+/** The JSON forms of protobuf's default values. `PUT` is the default event type. */
+const defaultValues = ['', '0', 0, false, 'PUT']
+
 /**
- * Adds the field `bytes` unless the message has the usual encoding: fields in their order, and no default
- * values. So two equal results had equal bytes.
+ * Decodes a response. If its encoding is not canonical (fields in order, default values omitted), the result
+ * gets an extra `bytes` field, so that comparing two results also compares their encodings.
  */
 function decode(type: Type, bytes: Buffer): Message {
-  const json = JSON.stringify(
-    type.toObject(type.decode(bytes), { longs: String, enums: String, bytes: String }),
-  )
-  const message = JSON.parse(json, (_, value) =>
-    ['', '0', 0, false, 'PUT'].includes(value) ? undefined : value,
-  )
-  return bytes.equals(type.encode(type.fromObject(message)).finish()) ? message : { ...message, bytes: json }
+  const fields = type.toObject(type.decode(bytes), { longs: String, enums: String, bytes: String })
+  const json = JSON.stringify(fields)
+  const message = JSON.parse(json, (_, value) => (defaultValues.includes(value) ? undefined : value))
+
+  const isCanonical = bytes.equals(encode(type, message))
+  return isCanonical ? message : { ...message, bytes: json }
+}
+
+function encode(type: Type, message: Message): Uint8Array {
+  return type.encode(type.fromObject(message)).finish()
 }
 
 export function openGrpc(url: string, root: Root): Interface {
   const client = new Client(new URL(url).host, credentials.createInsecure())
   return {
-    open(method, first) {
-      const [service = '', name = ''] = method.split('/')
-      const full = `${packages[service] ?? 'etcdserverpb'}.${service}`
-      const definition = (root.lookupService(full).methods[name] as Method).resolve() as Method
-      const [input, output] = [definition.resolvedRequestType, definition.resolvedResponseType] as [
-        Type,
-        Type,
-      ]
-      const call = client.makeBidiStreamRequest(
-        `/${full}/${name}`,
-        (message: Message) => Buffer.from(input.encode(input.fromObject(message)).finish()),
-        (bytes) => decode(output, bytes),
-      )
-      const emitter = new EventEmitter()
-      call.on('data', (response) => emitter.emit('response', response))
-      call.on('error', ({ code, details }: ServiceError) =>
-        emitter.emit('response', { code, error: details }),
-      )
-      call.write(first)
-      if (!definition.requestStream) call.end()
-      return {
-        send: (message) => void call.write(message),
-        next: readResponses(emitter),
-        close: () => call.cancel(),
-      }
-    },
+    open: (method, firstRequest) => startGrpcCall(client, root, method, firstRequest),
     close: () => client.close(),
+  }
+}
+
+function startGrpcCall(client: Client, root: Root, method: string, firstRequest: Message): Call {
+  const [service = '', name = ''] = method.split('/')
+  const qualifiedService = `${packages[service] ?? 'etcdserverpb'}.${service}`
+  const definition = (root.lookupService(qualifiedService).methods[name] as Method).resolve() as Method
+
+  const stream = client.makeBidiStreamRequest(
+    `/${qualifiedService}/${name}`,
+    (message: Message) => Buffer.from(encode(definition.resolvedRequestType as Type, message)),
+    (bytes) => decode(definition.resolvedResponseType as Type, bytes),
+  )
+  const emitter = new EventEmitter()
+  stream.on('data', (response) => emitter.emit('response', response))
+  stream.on('error', ({ code, details }: ServiceError) => emitter.emit('response', { code, error: details }))
+
+  stream.write(firstRequest)
+  if (!definition.requestStream) stream.end()
+
+  return {
+    send: (message) => void stream.write(message),
+    next: createResponseReader(emitter),
+    close: () => stream.cancel(),
   }
 }
 
 /** Returns the gateway's path for a method such as `KV/Put`. */
 export function findPath(method: string): string {
   const [service = '', name = ''] = method.toLowerCase().split('/')
+
   if (service === 'watch') return '/v3/watch'
   if (service === 'cluster') return '/v3/cluster/member/list'
-  return `/v3/${service}/${name === 'compact' ? 'compaction' : name.replace(/^lease/, '')}`
+  if (name === 'compact') return `/v3/${service}/compaction`
+  return `/v3/${service}/${name.replace(/^lease/, '')}`
 }
 
 export function openGateway(url: string): Interface {
   const agent = new Agent({ keepAlive: true })
   return {
-    open(method, first) {
-      const emitter = new EventEmitter()
-      const sent = request(url + findPath(method), { method: 'POST', agent }, (response) => {
-        const { statusCode: status } = response
-        const lines = createInterface(response).on('error', () => {})
-        lines.on('line', (line) => {
-          const result = JSON.parse(line)
-          emitter.emit('response', status === 200 ? (result.result ?? result) : { status, ...result })
-        })
-      })
-      sent.on('error', ({ message }) => emitter.emit('response', { failed: message }))
-      sent.end(JSON.stringify(first))
-      return {
-        send() {
-          throw new Error('The gateway takes only one request')
-        },
-        next: readResponses(emitter),
-        close: () => void (method === 'Watch/Watch' && sent.destroy()),
-      }
-    },
+    open: (method, body) => startGatewayCall(agent, url, method, body),
     close: () => agent.destroy(),
   }
+}
+
+function startGatewayCall(agent: Agent, url: string, method: string, body: Message): Call {
+  const emitter = new EventEmitter()
+
+  const httpRequest = request(url + findPath(method), { method: 'POST', agent }, (response) => {
+    const lines = createInterface(response).on('error', () => {})
+    lines.on('line', (line) => emitter.emit('response', parseGatewayLine(line, response.statusCode)))
+  })
+  httpRequest.on('error', ({ message }) => emitter.emit('response', { failed: message }))
+  httpRequest.end(JSON.stringify(body))
+
+  return {
+    send() {
+      throw new Error('The gateway takes only one request')
+    },
+    next: createResponseReader(emitter),
+    close() {
+      if (method === 'Watch/Watch') httpRequest.destroy()
+    },
+  }
+}
+
+function parseGatewayLine(line: string, status: number | undefined): Message {
+  const message = JSON.parse(line)
+  if (status !== 200) return { status, ...message }
+
+  // Streaming methods wrap each response in `result`.
+  return message.result ?? message
 }

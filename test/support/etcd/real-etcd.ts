@@ -1,4 +1,4 @@
-// A real etcd of one node, and the definitions of its protocol.
+// Runs a real single-node etcd, and loads the protobuf definitions from its sources.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,7 +10,7 @@ import { peers } from '../peers.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { waitUntil } from '../wait-until.ts'
 
-const files = [
+const protoFiles = [
   'api/mvccpb/kv.proto',
   'api/authpb/auth.proto',
   'api/etcdserverpb/rpc.proto',
@@ -20,14 +20,14 @@ const files = [
 
 export function readEtcdDefinitions(): Root {
   const root = new protobuf.Root()
-  for (const file of files) {
+  for (const file of protoFiles) {
     protobuf.parse(readFileSync(`${peers.etcdSources}/${file}`, 'utf8'), root, { keepCase: true })
   }
   return root
 }
 
-export const formatFlags = (options: object): string[] =>
-  Object.entries(options).map(([name, value]) => `--${name}=${value}`)
+export const formatFlags = (flags: object): string[] =>
+  Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
 
 async function findFreeUrl(): Promise<string> {
   const server = createServer()
@@ -36,42 +36,67 @@ async function findFreeUrl(): Promise<string> {
   return `http://127.0.0.1:${port}`
 }
 
+interface RunningEtcd extends AsyncDisposable {
+  readonly url: string
+
+  /** Only served if etcd was started with TLS flags. */
+  readonly secureUrl: string
+}
+
+interface Backup {
+  /** Path of the snapshot file. */
+  readonly snapshot: string
+
+  /** Amount by which to increase the snapshot's revision. */
+  readonly bump: number
+}
+
+function restore({ snapshot, bump }: Backup, memberFlags: object): void {
+  const flags = formatFlags({ ...memberFlags, 'bump-revision': bump, 'mark-compacted': bump > 0 })
+  execFileSync(peers.etcdutl, ['snapshot', 'restore', snapshot, ...flags], { stdio: 'pipe' })
+}
+
+function isHealthy(url: string): Promise<boolean> {
+  return fetch(`${url}/health`).then(
+    ({ ok }) => ok,
+    () => false,
+  )
+}
+
 /**
- * @param tls further options, with which etcd also listens at `secureUrl`
- * @param from a snapshot to restore, and the revisions to add to it
+ * Starts etcd, and waits until it is healthy or has exited.
+ *
+ * @param tlsFlags additional flags, with which etcd also listens on `secureUrl`
+ * @param backup a snapshot to restore first
  */
 export async function startEtcd(
-  tls?: Readonly<Record<string, string>>,
-  from?: { readonly snapshot: string; readonly bump: number },
-): Promise<{ readonly url: string; readonly secureUrl: string } & AsyncDisposable> {
-  const [url, peer] = [await findFreeUrl(), await findFreeUrl()]
+  tlsFlags?: Readonly<Record<string, string>>,
+  backup?: Backup,
+): Promise<RunningEtcd> {
+  const url = await findFreeUrl()
+  const peerUrl = await findFreeUrl()
   const secureUrl = (await findFreeUrl()).replace('http', 'https')
-  const member = {
+
+  const memberFlags = {
     'data-dir': `${temporaryFolder('etcd')}/data`,
-    'initial-advertise-peer-urls': peer,
-    'initial-cluster': `default=${peer}`,
+    'initial-advertise-peer-urls': peerUrl,
+    'initial-cluster': `default=${peerUrl}`,
   }
-  if (from !== undefined) {
-    const restore = formatFlags({ ...member, 'bump-revision': from.bump, 'mark-compacted': from.bump > 0 })
-    execFileSync(peers.etcdutl, ['snapshot', 'restore', from.snapshot, ...restore], { stdio: 'pipe' })
-  }
-  const options = {
-    ...member,
-    'listen-client-urls': tls ? `${url},${secureUrl}` : url,
+  if (backup !== undefined) restore(backup, memberFlags)
+
+  const flags = {
+    ...memberFlags,
+    'listen-client-urls': tlsFlags ? `${url},${secureUrl}` : url,
     'advertise-client-urls': url,
-    'listen-peer-urls': peer,
+    'listen-peer-urls': peerUrl,
     'unsafe-no-fsync': true,
     'log-level': 'fatal',
-    ...tls,
+    ...tlsFlags,
   }
-  const child = spawn(peers.etcd, formatFlags(options), { stdio: 'ignore' })
+  const child = spawn(peers.etcd, formatFlags(flags), { stdio: 'ignore' })
   const exit = once(child, 'exit')
-  const isHealthy = () =>
-    fetch(`${url}/health`).then(
-      ({ ok }) => ok,
-      () => false,
-    )
-  await waitUntil(async () => child.exitCode !== null || (await isHealthy()))
+  await waitUntil(async () => child.exitCode !== null || (await isHealthy(url)))
+
   return {
     url,
     secureUrl,

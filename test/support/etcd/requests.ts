@@ -1,4 +1,5 @@
-// Random requests for the differential test, in the JSON form of etcd's gateway.
+// Generates random requests, in the JSON form of etcd's gateway, for the test that compares our store with
+// etcd. Keys, values and leases come from small pools, so that requests often affect each other.
 
 import type { Random } from '@quorate/testkit/internal/simulation'
 
@@ -8,26 +9,37 @@ export type Message = Record<string, any>
 const base64 = (text: string): string => Buffer.from(text, 'latin1').toString('base64')
 
 /**
- * etcd's sort is stable only for up to twelve keys. These and the keys of locks and elections are no more.
+ * etcd's sort is stable only for up to twelve keys. Together with the lock and election keys, these stay
+ * within that limit.
  */
 const keys = ['a', 'a\0', 'a/x', 'a/y', 'b', '\xff', '\xff\xff']
 
-const leases = ['7', '-5', '9223372036854775807']
+const int64Max = '9223372036854775807'
+const leases = ['7', '-5', int64Max]
 
-/** The revisions of the store, as far as its answers have shown them. */
+const transactionDepthMax = 2
+
+/** One more than etcd allows in each list of a transaction. */
+const tooManyOperations = 129
+
+type MethodCall = [method: string, request: Message]
+
+/** The store's compacted and current revisions, as last seen in its responses. */
 export interface Revisions {
   compacted: number
   present: number
 }
 
 /**
- * etcd 3.5.16 crashes if a transaction deletes all keys from one on, and then keeps the value or lease of one
- * of them.
+ * etcd 3.5.16 crashes if a transaction deletes an open-ended range and then puts one of the deleted keys with
+ * `ignore_value` or `ignore_lease`. This clears both flags in any transaction with such a delete.
  */
-function spareEtcd(transaction: Message): Message {
-  const text = JSON.stringify(transaction)
-  if (!/"request_delete_range":\{[^}]*"range_end":"AA=="/.test(text)) return transaction
-  return JSON.parse(text, (name, value) => (name.startsWith('ignore_') ? false : value))
+function avoidEtcdCrash(transaction: Message): Message {
+  const json = JSON.stringify(transaction)
+  const deletesOpenRange = /"request_delete_range":\{[^}]*"range_end":"AA=="/.test(json)
+  if (!deletesOpenRange) return transaction
+
+  return JSON.parse(json, (name, value) => (name.startsWith('ignore_') ? false : value))
 }
 
 export class Requests {
@@ -40,15 +52,15 @@ export class Requests {
   }
 
   /**
-   * Returns a method and its request. The request never waits, and its answer does not depend on the time.
+   * Returns a method and its request. The request never blocks, and its response does not depend on timing.
    */
-  next(): [method: string, request: Message] {
-    const kinds: [weight: number, make: () => [string, Message]][] = [
+  next(): MethodCall {
+    return this.#pickWeighted<MethodCall>([
       [24, () => ['KV/Put', this.put()]],
       [24, () => ['KV/Range', this.#range()]],
       [1, () => ['KV/Txn', { success: [{ request_range: { key: this.#key(), revision: '-1' } }] }]],
       [6, () => ['KV/DeleteRange', this.#delete()]],
-      [30, () => ['KV/Txn', spareEtcd(this.#transaction(0))]],
+      [30, () => ['KV/Txn', avoidEtcdCrash(this.#transaction(0))]],
       [1, () => ['KV/Compact', { revision: `${this.#revision()}`, physical: true }]],
       [4, () => ['Lease/LeaseGrant', { ID: this.#lease(), TTL: this.#pick('3600', '86400', '9000000001') }]],
       [1, () => ['Lease/LeaseRevoke', { ID: this.#lease() }]],
@@ -56,17 +68,13 @@ export class Requests {
       [2, () => ['Lease/LeaseTimeToLive', { ID: this.#lease(), keys: this.#chance(0.7) }]],
       [1, () => ['Lease/LeaseLeases', {}]],
       [2, () => this.#lockOrElection()],
-    ]
-    let left = this.#random.below(kinds.reduce((sum, [weight]) => sum + weight, 0))
-    for (const [weight, make] of kinds) {
-      left -= weight
-      if (left < 0) return make()
-    }
-    throw new RangeError('The weights are wrong')
+    ])
   }
 
   put(): Message {
-    const [keepsValue, keepsLease] = [this.#chance(0.05), this.#chance(0.05)]
+    const keepsValue = this.#chance(0.05)
+    const keepsLease = this.#chance(0.05)
+
     return {
       key: this.#key(),
       ...(this.#chance(keepsValue ? 0.1 : 0.9) && { value: this.#value() }),
@@ -92,75 +100,90 @@ export class Requests {
   }
 
   #range(): Message {
-    const bound = (name: string): Message => (this.#chance(0.08) ? { [name]: `${this.#revision()}` } : {})
-    return {
-      ...this.#keyRange(),
-      ...(this.#chance(0.4) && { limit: `${this.#pick(-1, 1, 1, 2, 3, 5)}` }),
-      ...(this.#chance(0.35) && { revision: `${this.#revision()}` }),
-      ...(this.#chance(0.3) && { sort_order: this.#pick('ASCEND', 'DESCEND') }),
-      ...(this.#chance(0.3) && { sort_target: this.#pick('VERSION', 'CREATE', 'MOD', 'VALUE') }),
-      ...{ serializable: this.#chance(0.1), keys_only: this.#chance(0.1), count_only: this.#chance(0.1) },
-      ...{ ...bound('min_mod_revision'), ...bound('max_mod_revision') },
-      ...{ ...bound('min_create_revision'), ...bound('max_create_revision') },
+    const range = this.#keyRange()
+
+    if (this.#chance(0.4)) range['limit'] = `${this.#pick(-1, 1, 1, 2, 3, 5)}`
+    if (this.#chance(0.35)) range['revision'] = `${this.#revision()}`
+    if (this.#chance(0.3)) range['sort_order'] = this.#pick('ASCEND', 'DESCEND')
+    if (this.#chance(0.3)) range['sort_target'] = this.#pick('VERSION', 'CREATE', 'MOD', 'VALUE')
+
+    for (const flag of ['serializable', 'keys_only', 'count_only']) {
+      range[flag] = this.#chance(0.1)
     }
+    for (const bound of ['min_mod', 'max_mod', 'min_create', 'max_create']) {
+      if (this.#chance(0.08)) range[`${bound}_revision`] = `${this.#revision()}`
+    }
+    return range
   }
 
-  /** Avoids two known differences, which would hide others in the same transaction. */
-  #innerRange(): Message {
+  /**
+   * Avoids two known differences from etcd, which would hide others in the same transaction: a negative
+   * revision, and a limit with a sort target but no sort order.
+   */
+  #rangeInTransaction(): Message {
     const { revision = '0', ...range } = this.#range()
-    const order = range['sort_target'] && range['limit'] ? { sort_order: 'ASCEND' } : {}
-    return { ...order, ...range, revision: `${Math.max(0, revision)}` }
+    const defaults = range['sort_target'] && range['limit'] ? { sort_order: 'ASCEND' } : {}
+    return { ...defaults, ...range, revision: `${Math.max(0, revision)}` }
   }
 
   #delete(): Message {
-    return { ...(this.#chance(0.6) ? { key: this.#key() } : this.#keyRange()), prev_kv: this.#chance(0.5) }
+    const range = this.#chance(0.6) ? { key: this.#key() } : this.#keyRange()
+    return { ...range, prev_kv: this.#chance(0.5) }
   }
 
   #transaction(depth: number): Message {
-    const operation = (): Message => {
-      const kind = this.#random.below(depth < 2 ? 10 : 8)
-      if (kind < 3) return { request_put: this.put() }
-      if (kind < 7) return { request_range: this.#innerRange() }
-      return kind < 8
-        ? { request_delete_range: this.#delete() }
-        : { request_txn: this.#transaction(depth + 1) }
-    }
-    const some = (make: () => Message, most: number): Message[] =>
-      Array.from({ length: this.#chance(0.002) ? 129 : this.#random.below(most + 1) }, make)
     return {
-      compare: some(() => this.#comparison(), 2),
-      success: some(operation, 3),
-      failure: some(operation, 2),
+      compare: this.#list(2, () => this.#comparison()),
+      success: this.#list(3, () => this.#operation(depth)),
+      failure: this.#list(2, () => this.#operation(depth)),
     }
+  }
+
+  /** Returns up to `lengthMax` items or, on rare occasions, more than a transaction may have. */
+  #list(lengthMax: number, generate: () => Message): Message[] {
+    const length = this.#chance(0.002) ? tooManyOperations : this.#random.below(lengthMax + 1)
+    return Array.from({ length }, generate)
+  }
+
+  #operation(depth: number): Message {
+    const nestingWeight = depth < transactionDepthMax ? 2 : 0
+    return this.#pickWeighted<Message>([
+      [3, () => ({ request_put: this.put() })],
+      [4, () => ({ request_range: this.#rangeInTransaction() })],
+      [1, () => ({ request_delete_range: this.#delete() })],
+      [nestingWeight, () => ({ request_txn: this.#transaction(depth + 1) })],
+    ])
   }
 
   #comparison(): Message {
     const revision = `${this.#pick(0, this.#revision())}`
-    const targets = {
+    const operands = {
       VERSION: { version: `${this.#random.below(4)}` },
       CREATE: { create_revision: revision },
       MOD: { mod_revision: revision },
       VALUE: { value: this.#value() },
       LEASE: { lease: this.#pick('0', this.#lease()) },
     }
-    const names = Object.keys(targets) as (keyof typeof targets)[]
-    const target = this.#pick(...names)
-    return {
-      ...(this.#chance(0.8) ? { key: this.#key() } : this.#keyRange()),
-      result: this.#pick('EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'),
-      target,
-      // Sometimes, the operand belongs to another target.
-      ...targets[this.#chance(0.03) ? this.#pick(...names) : target],
-    }
+
+    const targets = Object.keys(operands) as (keyof typeof operands)[]
+    const target = this.#pick(...targets)
+    const range = this.#chance(0.8) ? { key: this.#key() } : this.#keyRange()
+    const result = this.#pick('EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL')
+
+    // Occasionally send an operand that belongs to another target.
+    const operandTarget = this.#chance(0.03) ? this.#pick(...targets) : target
+    return { ...range, result, target, ...operands[operandTarget] }
   }
 
-  /** Only one lease asks for each name, so nobody waits. */
-  #lockOrElection(): [string, Message] {
-    const lease = this.#pick('7', '9223372036854775807')
-    const [lock, election] = [`lock${lease}`, `vote${lease}`]
+  /** Each lease has its own lock and election, so that no request blocks. */
+  #lockOrElection(): MethodCall {
+    const lease = this.#pick('7', int64Max)
+    const lock = `lock${lease}`
+    const election = `vote${lease}`
     const keyBelow = (name: string): string => base64(`${name}/${BigInt(lease).toString(16)}`)
     const leader = { name: base64(election), key: keyBelow(election), lease, rev: `${this.#revision()}` }
-    return this.#pick<[string, Message]>(
+
+    return this.#pick<MethodCall>(
       ['Lock/Lock', { name: base64(lock), lease }],
       ['Lock/Unlock', { key: keyBelow(lock) }],
       ['Election/Campaign', { name: base64(election), lease, value: this.#value() }],
@@ -171,13 +194,16 @@ export class Requests {
   }
 
   #keyRange(): Message {
-    const kind = this.#random.below(6)
-    if (kind < 2) return { key: this.#key() }
-    if (kind < 3) return { key: base64('a/'), range_end: base64('a0') }
-    if (kind < 4) return { key: base64('\0'), range_end: base64('\0') }
-    // If an empty end is sent, etcd takes it for no end at all. Our store takes it for a missing field, as
-    // proto3 says.
-    return { key: this.#key(), range_end: (kind < 5 ? '' : this.#key()) || base64('\0') }
+    const openEnd = base64('\0')
+    return this.#pickWeighted<Message>([
+      [2, () => ({ key: this.#key() })],
+      [1, () => ({ key: base64('a/'), range_end: base64('a0') })],
+      [1, () => ({ key: base64('\0'), range_end: openEnd })],
+      [1, () => ({ key: this.#key(), range_end: openEnd })],
+      // Never send an empty end. etcd treats it as open, whereas our store follows proto3 and treats it as
+      // absent.
+      [1, () => ({ key: this.#key(), range_end: this.#key() || openEnd })],
+    ])
   }
 
   #key(): string {
@@ -192,21 +218,26 @@ export class Requests {
     return this.#pick(...leases)
   }
 
-  /** Mostly a revision that exists, and often one at an edge. */
+  /** Usually returns a revision that exists, with a bias toward both ends of the history. */
   #revision(): number {
     const { compacted, present } = this.#revisions
     const recent = Math.max(compacted, present - this.#random.below(8))
-    const any = compacted + this.#random.below(present - compacted + 1)
-    return this.#pick(
-      recent,
-      recent,
-      recent,
-      any,
-      any,
-      present,
-      compacted,
-      this.#pick(-1, compacted - 1, present + 1),
-    )
+    const uniform = compacted + this.#random.below(present - compacted + 1)
+    const outOfRange = this.#pick(-1, compacted - 1, present + 1)
+
+    return this.#pick(recent, recent, recent, uniform, uniform, present, compacted, outOfRange)
+  }
+
+  /** Calls one of the generators, chosen with a probability proportional to its weight. */
+  #pickWeighted<T>(choices: readonly [weight: number, generate: () => T][]): T {
+    const totalWeight = choices.reduce((sum, [weight]) => sum + weight, 0)
+
+    let remaining = this.#random.below(totalWeight)
+    for (const [weight, generate] of choices) {
+      remaining -= weight
+      if (remaining < 0) return generate()
+    }
+    throw new RangeError('The weights are wrong')
   }
 
   #pick<T>(...items: T[]): T {
