@@ -1,43 +1,50 @@
-// The methods of etcd's interfaces as targets of the overload test, through gRPC and through the gateway.
+// The etcd requests with which the overload test attacks a node, both through gRPC and through the HTTP
+// gateway. They refer to the keys and leases that large-node.ts creates.
 
 import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type Type } from 'protobufjs'
 import { findPath } from '../etcd/interfaces.ts'
 
 export interface EtcdTarget {
-  /** Such as `KV/Put`. */
+  /** Name to show in reports, such as `KV/Put`. */
   readonly title: string
+
   readonly grpcPath: string
   readonly gatewayPath: string
-  /** The request as the gateway takes it. */
+
+  /** The request in the gateway's JSON form. */
   readonly json: object
+
+  /** The request encoded as protobuf. */
   readonly bytes: Uint8Array
+
+  /** True if the method accepts a stream of requests. */
   readonly takesStream: boolean
 }
 
 const base64 = (text: string): string => Buffer.from(text, 'latin1').toString('base64')
 
-const range = (prefix: string) => ({ key: base64(prefix), range_end: base64(`${prefix}\xff`) })
+const prefixRange = (prefix: string) => ({ key: base64(prefix), range_end: base64(`${prefix}\xff`) })
 
-/** The lease 1 holds this lock and leads this election, so the lease 2 waits. */
-const contest = { name: base64('contest'), lease: 2 }
+/** Lease 1 holds this lock and leads this election, so lease 2 has to wait. */
+const contendedRequest = { name: base64('contest'), lease: 2 }
 
-/** Requests that are costly, and leave the state as it is. All other methods get an empty request. */
+/** Requests that are expensive but leave the state unchanged. All other methods get an empty request. */
 const samples: Readonly<Record<string, object>> = {
-  'KV/Range': { ...range('large'), limit: 100 },
+  'KV/Range': { ...prefixRange('large'), limit: 100 },
   'KV/Put': { key: base64('small'), lease: 3 },
-  'KV/DeleteRange': range('nothing'),
+  'KV/DeleteRange': prefixRange('nothing'),
   'KV/Txn': {
-    success: [{ request_delete_range: { key: base64('nothing') } }, { request_range: range('many/') }],
+    success: [{ request_delete_range: { key: base64('nothing') } }, { request_range: prefixRange('many/') }],
   },
-  'Watch/Watch': { create_request: { ...range('large'), start_revision: 1 } },
+  'Watch/Watch': { create_request: { ...prefixRange('large'), start_revision: 1 } },
   'Lease/LeaseGrant': { ID: 1, TTL: 60 },
   'Lease/LeaseKeepAlive': { ID: 1 },
   'Lease/LeaseTimeToLive': { ID: 1, keys: true },
-  'Lock/Lock': contest,
-  'Election/Campaign': contest,
-  'Election/Leader': contest,
-  'Election/Observe': contest,
+  'Lock/Lock': contendedRequest,
+  'Election/Campaign': contendedRequest,
+  'Election/Leader': contendedRequest,
+  'Election/Observe': contendedRequest,
 }
 
 const padding = 'x'.repeat(1_400_000)
@@ -51,18 +58,23 @@ const largeSamples: readonly (readonly [method: string, remark: string, request:
   ['Election/Leader', 'a long name', { name: base64('\xff'.repeat(padding.length)) }],
 ]
 
-/** gRPC's health check is nested deeper, and has no path in the gateway. It costs less than `MemberList`. */
+/**
+ * All methods, by names such as `KV/Put`. This omits gRPC's health check, which is nested deeper, has no
+ * gateway path, and costs less than `MemberList`.
+ */
 const methods = new Map(
   (readEtcdProtocol().nestedArray as protobuf.Namespace[])
     .flatMap(({ nestedArray }) => nestedArray)
-    .filter((each) => each instanceof protobuf.Service)
+    .filter((definition) => definition instanceof protobuf.Service)
     .flatMap((service) => service.methodsArray.map((method) => [`${service.name}/${method.name}`, method])),
 )
 
-/** @param title such as `KV/Put` */
+/** Creates a target for the method that `title` names, such as `KV/Put`. */
 export function makeTarget(title: string, json: object): EtcdTarget {
   const { name, parent, resolvedRequestType, requestStream } = methods.get(title) as protobuf.Method
-  const [service, type] = [parent as protobuf.Service, resolvedRequestType as Type]
+  const service = parent as protobuf.Service
+  const type = resolvedRequestType as Type
+
   return {
     title,
     grpcPath: `/${service.fullName.slice(1)}/${name}`,

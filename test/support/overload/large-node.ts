@@ -1,7 +1,8 @@
-// Test program: one node with all services and a large state, in which the largest things have the name
-// `large`. Its argument is the memory for calls, in megabytes.
-// Sends its URL and socket to the parent. Then answers each message with the part of the time in which it was
-// busy.
+// The process that the overload test attacks: a single node with all services and a large state. The largest
+// key, lock and job are all named `large`. The only argument is the memory limit for calls, in megabytes.
+//
+// Once it is ready, the process sends its URL and socket path to its parent. From then on, it responds to
+// every message with its event loop utilization.
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -17,6 +18,11 @@ import { service } from 'quorate'
  */
 const keptEntries = 1_000
 
+const batchSize = 100
+const utilizationSampleMs = 20
+const kilobyte = 'x'.repeat(1_000)
+const sessions = ['large', ...'123456789']
+
 limitGarbage()
 const node = await openNode(service, {
   group: 'large',
@@ -29,13 +35,33 @@ const node = await openNode(service, {
 })
 node.replica.admin.tune({ limits: { retainedEntriesMax: keptEntries } })
 await node.replica.ready()
-// The token of each client is its name.
+
+// Each client's token is the same as its name.
 for (const name of ['ann', 'bob']) await node.service.identities.addToken(name, name, { role: 'operator' })
 
-/** Runs `act` for the numbers below `count`, a hundred at a time. */
-async function repeat(count: number, act: (place: number) => Promise<unknown>): Promise<void> {
-  for (let first = 0; first < count; first += 100) {
-    await Promise.all(Array.from({ length: Math.min(100, count - first) }, (_, place) => act(first + place)))
+await openSessions()
+await createLocks()
+await createKeys()
+await createEtcdLock()
+await createJobs()
+
+process.on('message', reportUtilization)
+process.on('disconnect', () => process.exit())
+
+// Over loopback, the kernel would buffer megabytes of each unread response. A Unix socket buffers little,
+// like a real network.
+const path = `\0quorate-overload-${randomUUID()}`
+await forwardConnections(path, 'connection')
+await forwardConnections(`${path}-http2`, 'http2')
+
+// Without an explicit address, an attack on `enableTls` would open the port to the network.
+process.send?.({ url: await node.listen(0, '127.0.0.1'), path })
+
+/** Runs `action` for each index below `count`, in concurrent batches. */
+async function repeat(count: number, action: (index: number) => Promise<unknown>): Promise<void> {
+  for (let first = 0; first < count; first += batchSize) {
+    const length = Math.min(batchSize, count - first)
+    await Promise.all(Array.from({ length }, (_, offset) => action(first + offset)))
   }
 }
 
@@ -44,65 +70,77 @@ async function send(method: 'PUT' | 'POST', url: string, payload: object | strin
   if (response.statusCode >= 300) throw new Error(`${method} ${url}: ${response.payload}`)
 }
 
-const text = 'x'.repeat(1_000)
-const sessions = ['large', ...'123456789']
-for (const id of sessions) await send('POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
-setInterval(
-  () =>
-    Promise.all(sessions.map((id) => send('POST', '/commands/locks/keepAlive', { session: `ann:${id}` }))),
-  60_000,
-)
+async function openSessions(): Promise<void> {
+  for (const id of sessions) await send('POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
 
-// 8,000 holders and 1,000 waiters of one lock, and 1,000 other locks.
-await repeat(10_000, (place) =>
-  node.replica.part('locks').submit.acquire({
-    session: `ann:${sessions[Math.floor(place / 1_000)]}`,
-    id: place === 0 ? 'large' : `${place}`,
-    owner: `${place}`,
-    wants: [
-      { lock: place < 9_000 ? 'large' : `other/${place}`, mode: place < 8_000 ? 'shared' : 'exclusive' },
-    ],
-    waitMs: null,
-    reentrant: false,
-    detectDeadlock: false,
-    value: text,
-  }),
-)
-await repeat(300, (place) => send('PUT', `/keys/large${place || ''}`, text.repeat(60)))
-await repeat(20, (part) => {
-  const keys = Array.from({ length: 1_000 }, (_, place) => ({ key: `many/${part}/${place}`, value: 'x' }))
-  return send('POST', '/commands/store/putAll', { keys })
-})
-for (const ID of [1, 2]) await send('POST', '/v3/lease/grant', { ID, TTL: 86_400 })
-await send('POST', '/v3/lock/lock', { name: btoa('contest'), lease: 1 })
-await send('POST', '/commands/jobs/put', { job: 'large', spec: { command: 'seq 200000' } })
-await send('POST', '/commands/jobs/run', { job: 'large' })
-await repeat(500, async (place) => {
-  const job = `job${place}`
-  await send('POST', '/commands/jobs/put', {
-    job,
-    spec: { handler: 'absent', description: text, cron: '0 2 1 1 *' },
-  })
-  await send('POST', '/commands/jobs/run', { job })
-})
-
-process.on('message', async () => {
-  const before = performance.eventLoopUtilization()
-  await sleep(20)
-  process.send?.(performance.eventLoopUtilization(before).utilization)
-})
-process.on('disconnect', () => process.exit())
-// Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in
-// a network.
-const path = `\0quorate-overload-${randomUUID()}`
-for (const event of ['connection', 'http2']) {
-  const server = createServer((socket) =>
-    node.app.server.emit(
-      event,
-      socket.on('error', () => {}),
-    ),
-  )
-  await once(server.listen(event === 'http2' ? `${path}-http2` : path), 'listening')
+  const keepAlive = (id: string) => send('POST', '/commands/locks/keepAlive', { session: `ann:${id}` })
+  setInterval(() => Promise.all(sessions.map(keepAlive)), 60_000)
 }
-// Without an address, an attack on `enableTls` would open the port to the network.
-process.send?.({ url: await node.listen(0, '127.0.0.1'), path })
+
+/** Creates one lock with many holders and waiters, and many other locks with one holder each. */
+async function createLocks(): Promise<void> {
+  const holders = 8_000
+  const waiters = 1_000
+  const otherLocks = 1_000
+  const requestsPerSession = 1_000
+
+  await repeat(holders + waiters + otherLocks, (index) => {
+    const lock = index < holders + waiters ? 'large' : `other/${index}`
+    const mode = index < holders ? 'shared' : 'exclusive'
+
+    return node.replica.part('locks').submit.acquire({
+      session: `ann:${sessions[Math.floor(index / requestsPerSession)]}`,
+      id: index === 0 ? 'large' : `${index}`,
+      owner: `${index}`,
+      wants: [{ lock, mode }],
+      waitMs: null,
+      reentrant: false,
+      detectDeadlock: false,
+      value: kilobyte,
+    })
+  })
+}
+
+/** Creates 300 large keys (`large`, `large1`, …) and 20,000 small keys. */
+async function createKeys(): Promise<void> {
+  await repeat(300, (index) => send('PUT', `/keys/large${index || ''}`, kilobyte.repeat(60)))
+
+  await repeat(20, (part) => {
+    const keys = Array.from({ length: 1_000 }, (_, index) => ({ key: `many/${part}/${index}`, value: 'x' }))
+    return send('POST', '/commands/store/putAll', { keys })
+  })
+}
+
+/** Lets lease 1 hold the lock that etcd-targets.ts requests with lease 2. */
+async function createEtcdLock(): Promise<void> {
+  for (const ID of [1, 2]) await send('POST', '/v3/lease/grant', { ID, TTL: 86_400 })
+  await send('POST', '/v3/lock/lock', { name: btoa('contest'), lease: 1 })
+}
+
+/** Runs one job with a lot of output, and 500 jobs whose handler does not exist. */
+async function createJobs(): Promise<void> {
+  await send('POST', '/commands/jobs/put', { job: 'large', spec: { command: 'seq 200000' } })
+  await send('POST', '/commands/jobs/run', { job: 'large' })
+
+  await repeat(500, async (index) => {
+    const job = `job${index}`
+    const spec = { handler: 'absent', description: kilobyte, cron: '0 2 1 1 *' }
+    await send('POST', '/commands/jobs/put', { job, spec })
+    await send('POST', '/commands/jobs/run', { job })
+  })
+}
+
+async function reportUtilization(): Promise<void> {
+  const before = performance.eventLoopUtilization()
+  await sleep(utilizationSampleMs)
+  process.send?.(performance.eventLoopUtilization(before).utilization)
+}
+
+/** Listens on a Unix socket, and hands each connection to the node's server by emitting `event`. */
+async function forwardConnections(socketPath: string, event: string): Promise<void> {
+  const server = createServer((socket) => {
+    socket.on('error', () => {})
+    node.app.server.emit(event, socket)
+  })
+  await once(server.listen(socketPath), 'listening')
+}

@@ -1,6 +1,8 @@
-// Attacks a node that has a large state and a process of its own, while a well-behaved client uses it. A
-// sweep of services/quorate checks the node's memory, and bench/overload.ts measures how long that client
-// waits.
+// The overload test attacks a node (large-node.ts) while a well-behaved client keeps using it. A sweep checks
+// the node's memory, and bench/overload.ts measures how long that client has to wait.
+//
+// A *target* is a request, an *attack* is a way to abuse it on many connections, and a *round* runs one
+// attack on one target. Rounds are grouped into *fronts*, mostly by the interface that they use.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -20,12 +22,14 @@ import { listCallRounds, listFrameRounds } from './websocket-attacks.ts'
 /** A request that an attacker repeats. */
 interface Target {
   readonly title: string
+
   /** The request line, and any headers. Each line ends with CRLF. */
   readonly head: string
+
   readonly body: string
 }
 
-/** Values for which the sample of the OpenAPI document would be refused, or would get only a short answer. */
+/** Overrides for routes whose generated sample would be rejected, or would get only a short response. */
 const adjustments: Readonly<Record<string, Parts>> = {
   'POST /queries/admin/rows': { body: { service: 'store', table: 'changes', limit: 200 } },
   'POST /queries/admin/setting': { body: { name: 'http.deadlineMs' } },
@@ -34,23 +38,32 @@ const adjustments: Readonly<Record<string, Parts>> = {
 
 function makeTarget({ method, template, schema, isBodyText, isRead }: Route, lastIndex: number): Target {
   const title = `${method} ${template}`
-  // Reads ask for the largest things, and changes must leave them as they are.
+
+  // Reads ask for the largest items, which writes must leave unchanged.
   const sample = sampleOf(schema, '', isRead ? 'large' : 'small') as Parts
-  const withLimit = (part: 'query' | 'body'): object | undefined => {
-    const { maximum } = schema.properties?.[part]?.properties?.['limit'] ?? {}
-    return maximum === undefined ? undefined : { [part]: { ...(sample[part] as object), limit: maximum } }
-  }
   if (template.endsWith('/logState')) Object.assign(sample.body as object, { index: lastIndex })
-  const parts = { ...sample, ...withLimit('query'), ...withLimit('body'), ...adjustments[title] }
-  const line = `${method} ${formatTarget(template, parts)} HTTP/1.1\r\n`
-  if (parts.body === undefined) return { title, head: line, body: '' }
+  const parts = { ...withMaximumLimit(sample, schema), ...adjustments[title] }
+
+  const requestLine = `${method} ${formatTarget(template, parts)} HTTP/1.1\r\n`
+  if (parts.body === undefined) return { title, head: requestLine, body: '' }
+
   const body = isBodyText ? `${parts.body}` : JSON.stringify(parts.body)
   const type = isBodyText ? 'text/plain' : 'application/json'
-  return { title, head: `${line}content-type: ${type}\r\ncontent-length: ${body.length}\r\n`, body }
+  return { title, head: `${requestLine}content-type: ${type}\r\ncontent-length: ${body.length}\r\n`, body }
+}
+
+/** Returns a copy of a request in which `limit`, if the route has one, is as high as the schema allows. */
+function withMaximumLimit(sample: Parts, schema: Route['schema']): Parts {
+  const parts = { ...sample }
+  for (const part of ['query', 'body'] as const) {
+    const limit = schema.properties?.[part]?.properties?.['limit']?.maximum
+    if (limit !== undefined) parts[part] = { ...(sample[part] as object), limit }
+  }
+  return parts
 }
 
 /** Requests that the OpenAPI document does not list. */
-const strays: readonly Target[] = [
+const unlistedTargets: readonly Target[] = [
   { title: 'the web page', head: 'GET / HTTP/1.1\r\n', body: '' },
   { title: 'an unknown path', head: 'GET /nothing HTTP/1.1\r\n', body: '' },
   { title: 'a wrong method', head: 'DELETE /queries/admin/status HTTP/1.1\r\n', body: '' },
@@ -73,23 +86,30 @@ const strays: readonly Target[] = [
   },
 ]
 
-const format = ({ head, body }: Target, headers = ''): string =>
+const formatRequest = ({ head, body }: Target, headers = ''): string =>
   `${head}host: localhost\r\n${headers}\r\n${body}`
-const withToken = 'authorization: Bearer ann\r\n'
-const fill = (request: string): string => request.repeat(Math.ceil(65_536 / request.length))
+
+const tokenHeader = 'authorization: Bearer ann\r\n'
+
+/** Repeats a request until it fills 64 KiB. */
+const pipeline = (request: string): string => request.repeat(Math.ceil(65_536 / request.length))
 
 export interface Attack {
   readonly connections: number
-  /** The bytes that each connection sends. The node has dealt with each step before it gets the next. */
+
+  /** The bytes that each connection sends. Each step is sent only once the node is no longer busy. */
   readonly steps: readonly (string | Buffer)[]
+
+  /** How the attacker consumes the responses. */
   readonly reads: 'all' | 'slowly' | 'nothing'
+
   readonly isHttp2?: true
   readonly isWebSocket?: true
 }
 
 /**
- * Give each front a node of its own. The peaks of different attacks would add up, because a process keeps
- * freed memory.
+ * Each front needs a fresh node. Otherwise the memory peaks of different attacks would add up, because a
+ * process keeps freed memory.
  */
 export const fronts = ['routes', 'websocket', 'gateway', 'http2', 'uploads'] as const
 export type Front = (typeof fronts)[number]
@@ -97,17 +117,28 @@ export type Front = (typeof fronts)[number]
 /** One attack on one target. */
 export interface Round {
   readonly title: string
+
   /** The kind of attack, such as `unread`. */
   readonly name: string
+
   readonly attack: Attack
 }
 
 const attacks: Readonly<Record<string, (target: Target) => Attack>> = {
-  unauthenticated: (target) => ({ connections: 80, steps: [fill(format(target))], reads: 'all' }),
-  pipelined: (target) => ({ connections: 80, steps: [fill(format(target, withToken))], reads: 'all' }),
-  unread: (target) => ({ connections: 200, steps: [format(target, withToken).repeat(2)], reads: 'nothing' }),
+  unauthenticated: (target) => ({ connections: 80, steps: [pipeline(formatRequest(target))], reads: 'all' }),
+  pipelined: (target) => ({
+    connections: 80,
+    steps: [pipeline(formatRequest(target, tokenHeader))],
+    reads: 'all',
+  }),
+  unread: (target) => ({
+    connections: 200,
+    steps: [formatRequest(target, tokenHeader).repeat(2)],
+    reads: 'nothing',
+  }),
+
   slow(target) {
-    const request = format(target, `${withToken}padding: ${'x'.repeat(15_000)}\r\n`)
+    const request = formatRequest(target, `${tokenHeader}padding: ${'x'.repeat(15_000)}\r\n`)
     return { connections: 50, steps: [request.slice(0, -1), request.slice(-1)], reads: 'slowly' }
   },
 }
@@ -124,23 +155,30 @@ function makeGatewayTarget({ title, gatewayPath, json }: EtcdTarget, body = JSON
 function* listGatewayRounds(): Iterable<Round> {
   const targets = listEtcdTargets()
   for (const target of targets) yield* listAttacks(makeGatewayTarget(target))
+
   const large = listLargeEtcdTargets().map((target) => makeGatewayTarget(target))
   for (const target of targets.filter(({ title }) => title === 'KV/Put' || title === 'Watch/Watch')) {
-    large.push(
-      makeGatewayTarget({ ...target, title: `${target.title} with many requests` }, '{}'.repeat(1e6)),
-    )
+    const title = `${target.title} with many requests`
+    large.push(makeGatewayTarget({ ...target, title }, '{}'.repeat(1e6)))
   }
+
   for (const target of large) {
     yield {
       title: target.title,
       name: 'large',
-      attack: { connections: 10, steps: [format(target, withToken)], reads: 'all' },
+      attack: { connections: 10, steps: [formatRequest(target, tokenHeader)], reads: 'all' },
     }
   }
 }
 
-/** Time after which an attack through HTTP/2 or WebSockets ends if it reads its answers, in milliseconds. */
-const framesAttackMs = 2_000
+const slowReadIntervalMs = 100
+const clientPauseMs = 50
+
+/** The node counts as busy while its event loop utilization is above this. */
+const busyUtilization = 0.5
+
+/** Maximum duration of an HTTP/2 or WebSocket attack that reads its responses. */
+const multiplexedAttackMs = 2_000
 
 /**
  * The node's memory for calls. The default depends on the host, and this is the default for a heap of about
@@ -149,27 +187,30 @@ const framesAttackMs = 2_000
 export const callMemoryMb = 48
 
 export interface AttackResult {
-  /** Longest time that the well-behaved client has waited for an answer. */
+  /** Longest time that the well-behaved client waited for a response. */
   readonly waitMs: number
-  /** Highest memory of the node so far, minus its memory before all attacks. */
+
+  /** The node's peak memory so far, minus its memory before the first attack. */
   readonly growthMb: number
-  /** HTTP statuses of the first answer on each connection. */
+
+  /** HTTP statuses of the first response on each connection. */
   readonly statuses: ReadonlySet<number>
 }
 
 export class OverloadTest implements AsyncDisposable {
   readonly #routes: readonly Route[]
   readonly #child: ChildProcess
-  readonly #path: string
-  readonly #beforeMb: number
+  readonly #socketPath: string
+  readonly #baselineMb: number
 
   private constructor(child: ChildProcess, path: string, routes: readonly Route[]) {
     this.#child = child
-    this.#path = path
+    this.#socketPath = path
     this.#routes = routes
-    // Lets the kernel forget the peak that the node had while it built its state.
+
+    // Reset the peak RSS, so that building the state does not count (see proc(5)).
     writeFileSync(`/proc/${child.pid}/clear_refs`, '5')
-    this.#beforeMb = this.#peakMb
+    this.#baselineMb = readPeakMemoryMb(this.#child)
   }
 
   static async open(): Promise<OverloadTest> {
@@ -178,77 +219,89 @@ export class OverloadTest implements AsyncDisposable {
     return new OverloadTest(child, path, await readRoutes(url))
   }
 
-  /** `routes` are those of the OpenAPI document, and some requests that have no route. */
+  /** The `routes` front covers the OpenAPI document, as well as some requests that match no route. */
   async *listRounds(front: Front): AsyncIterable<Round> {
-    if (front !== 'routes' && front !== 'websocket') {
-      return yield* { gateway: listGatewayRounds, http2: listHttp2Rounds, uploads: listLargeHttp2Rounds }[
-        front
-      ]()
+    switch (front) {
+      case 'routes':
+        return yield* this.#listHttpRounds()
+      case 'websocket':
+        return yield* this.#listWebSocketRounds()
+      case 'gateway':
+        return yield* listGatewayRounds()
+      case 'http2':
+        return yield* listHttp2Rounds()
+      case 'uploads':
+        return yield* listLargeHttp2Rounds()
     }
-    for (const route of this.#routes) {
-      const { applied } = JSON.parse(await this.ask('GET', '/queries/admin/replica')).result
-      const target = makeTarget(route, applied)
-      const waits = route.schema.properties?.['query']?.properties?.['holdMs'] !== undefined
-      if (front === 'routes') yield* listAttacks(target)
-      else if (isOperation(route)) yield* listCallRounds(route.template, target.body, waits)
-    }
-    yield* front === 'routes' ? strays.flatMap(listAttacks) : listFrameRounds()
   }
 
-  /** @throws {Error} the node has ended, or has refused the well-behaved client */
+  /**
+   * Runs an attack and the well-behaved client concurrently.
+   *
+   * @throws {Error} if the node exits, or rejects a request from the well-behaved client
+   */
   async run(attack: Attack): Promise<AttackResult> {
     const sockets = await Promise.all(Array.from({ length: attack.connections }, () => this.#connect(attack)))
-    const statuses = new Set<number>()
-    let silent = sockets.length
-    for (const socket of sockets) void readStatus(socket, attack.reads, statuses).then(() => silent--)
-    const sips = setInterval(() => {
-      if (attack.reads === 'slowly') for (const socket of sockets) socket.read()
-    }, 100)
-    let isOver = false
-    const keepAttacking = async (): Promise<void> => {
-      for (const each of attack.steps) {
-        while (await this.#isBusy());
-        const bytes = Buffer.from(each)
-        for (const socket of sockets) socket.write(bytes)
-      }
-      // Clients that read can keep a node busy for minutes. Their attack ends when each has had an answer.
-      const endMs = performance.now() + framesAttackMs
-      const lasts = (): boolean =>
-        attack.isHttp2 || attack.isWebSocket ? performance.now() < endMs : silent > 0
-      while ((await this.#isBusy()) && (lasts() || attack.reads === 'nothing'));
-      isOver = true
-    }
+    const attacker = new Attacker(attack, sockets)
+
     try {
-      const [waitMs] = await Promise.all([this.#behave(() => isOver), keepAttacking()])
-      return { waitMs, growthMb: this.#peakMb - this.#beforeMb, statuses }
+      const [waitMs] = await Promise.all([
+        this.#runWellBehavedClient(() => attacker.isOver),
+        attacker.run(() => this.#isBusy()),
+      ])
+      const growthMb = readPeakMemoryMb(this.#child) - this.#baselineMb
+      return { waitMs, growthMb, statuses: attacker.statuses }
     } finally {
-      isOver = true
-      clearInterval(sips)
-      for (const socket of sockets) socket.destroy()
+      attacker.close()
     }
   }
 
-  /** Sends a request of the well-behaved client, on a new connection. Returns the body of the answer. */
+  /** Sends a request as the well-behaved client, on a new connection. Returns the response body. */
   async ask(method: string, path: string, body?: string): Promise<string> {
     const headers = { authorization: 'Bearer bob' }
-    const sent = request({ socketPath: this.#path, path, method, headers, agent: false }).end(body)
-    const [response] = (await once(sent, 'response')) as [IncomingMessage]
+    const httpRequest = request({ socketPath: this.#socketPath, path, method, headers, agent: false }).end(
+      body,
+    )
+    const [response] = (await once(httpRequest, 'response')) as [IncomingMessage]
+
     const result = await text(response)
-    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path} was refused: ${result}`)
+    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path} was rejected: ${result}`)
     return result
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#child.connected) return
+
     this.#child.disconnect()
     await once(this.#child, 'exit')
+  }
+
+  async *#listHttpRounds(): AsyncIterable<Round> {
+    for (const route of this.#routes) {
+      yield* listAttacks(makeTarget(route, await this.#readAppliedIndex()))
+    }
+    yield* unlistedTargets.flatMap(listAttacks)
+  }
+
+  async *#listWebSocketRounds(): AsyncIterable<Round> {
+    for (const route of this.#routes) {
+      const { body } = makeTarget(route, await this.#readAppliedIndex())
+      const canLongPoll = route.schema.properties?.['query']?.properties?.['holdMs'] !== undefined
+      if (isOperation(route)) yield* listCallRounds(route.template, body, { canLongPoll })
+    }
+    yield* listFrameRounds()
+  }
+
+  async #readAppliedIndex(): Promise<number> {
+    const response = await this.ask('GET', '/queries/admin/replica')
+    return JSON.parse(response).result.applied
   }
 
   /**
    * Writes and reads a key, also through gRPC and a WebSocket, until the attack is over. Returns the longest
    * wait in milliseconds.
    */
-  async #behave(isOver: () => boolean): Promise<number> {
+  async #runWellBehavedClient(isOver: () => boolean): Promise<number> {
     let longestMs = 0
     const steps = [
       () => this.ask('PUT', '/keys/own', 'value'),
@@ -256,39 +309,47 @@ export class OverloadTest implements AsyncDisposable {
       () => this.#readThroughGrpc(),
       () => this.#readThroughWebSocket(),
     ]
+
     for (let count = 0; count < steps.length || !isOver(); count++) {
       const startMs = performance.now()
       await steps[count % steps.length]?.()
       longestMs = Math.max(longestMs, performance.now() - startMs)
+
       // Without a pause, this client alone would keep the node busy.
-      if (!isOver()) await sleep(50)
+      if (!isOver()) await sleep(clientPauseMs)
     }
     return longestMs
   }
 
   async #readThroughWebSocket(): Promise<void> {
-    using socket = await RawSocket.open('http://localhost', { createConnection: () => connect(this.#path) })
+    using socket = await RawSocket.open('http://localhost', {
+      createConnection: () => connect(this.#socketPath),
+    })
     const [status, body] = await socket.call('/queries/store/get', { token: 'bob', body: '{"key":"own"}' })
-    if (status !== 200) throw new Error(`A call on a WebSocket has failed: ${status} ${body}`)
+    if (status !== 200) throw new Error(`A call on a WebSocket failed: ${status} ${body}`)
   }
 
   async #readThroughGrpc(): Promise<void> {
     const session = connectHttp2('http://localhost', {
-      createConnection: () => connect(`${this.#path}-http2`),
+      createConnection: () => connect(`${this.#socketPath}-http2`),
     })
+
     try {
       const headers = {
         ':method': 'POST',
         ':path': '/etcdserverpb.KV/Range',
         'content-type': 'application/grpc',
       }
-      // The stream receives the error, too.
-      const call = session.on('error', () => {}).request({ ...headers, token: 'bob' })
+      // Session errors can be ignored, because the stream receives them too.
+      session.on('error', () => {})
+      const call = session.request({ ...headers, token: 'bob' })
       const status = {}
       for (const event of ['response', 'trailers']) call.on(event, (fields) => Object.assign(status, fields))
+
+      // This is a gRPC message with a RangeRequest for the key `own`.
       const response = await text(call.end('\0\0\0\0\x05\x0a\x03own'))
       if (!response.includes('value')) {
-        throw new Error(`KV/Range has failed: ${JSON.stringify({ status, rstCode: call.rstCode })}`)
+        throw new Error(`KV/Range failed: ${JSON.stringify({ status, rstCode: call.rstCode })}`)
       }
     } finally {
       session.destroy()
@@ -296,7 +357,7 @@ export class OverloadTest implements AsyncDisposable {
   }
 
   async #connect({ isHttp2 }: Attack): Promise<Socket> {
-    const socket = connect(isHttp2 ? `${this.#path}-http2` : this.#path)
+    const socket = connect(isHttp2 ? `${this.#socketPath}-http2` : this.#socketPath)
     await once(socket, 'connect')
     // The node may disconnect an attacker at any time.
     return socket.on('error', () => {})
@@ -304,35 +365,105 @@ export class OverloadTest implements AsyncDisposable {
 
   async #isBusy(): Promise<boolean> {
     this.#child.send('load')
-    return (await receive<number>(this.#child)) > 0.5
-  }
-
-  get #peakMb(): number {
-    const [, kilobytes] =
-      /^VmHWM:\s*(\d+)/m.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'utf8')) ?? []
-    return Number(kilobytes) / 1024
+    return (await receive<number>(this.#child)) > busyUtilization
   }
 }
 
-/** Returns the next message of the node. */
+/** Drives the connections of one attack. */
+class Attacker {
+  /** HTTP statuses of the first response on each connection. */
+  readonly statuses = new Set<number>()
+
+  isOver = false
+
+  readonly #attack: Attack
+  readonly #sockets: readonly Socket[]
+  readonly #slowReadTimer: NodeJS.Timeout | undefined
+
+  /** Number of connections that have neither received a response nor been closed. */
+  #waitingCount: number
+
+  constructor(attack: Attack, sockets: readonly Socket[]) {
+    this.#attack = attack
+    this.#sockets = sockets
+    this.#waitingCount = sockets.length
+
+    for (const socket of sockets) {
+      void this.#recordFirstStatus(socket).then(() => {
+        this.#waitingCount -= 1
+      })
+    }
+
+    if (attack.reads === 'slowly') {
+      this.#slowReadTimer = setInterval(() => {
+        for (const socket of sockets) socket.read()
+      }, slowReadIntervalMs)
+    }
+  }
+
+  /** @param isNodeBusy samples the node's load for a while, which paces the loops that poll it */
+  async run(isNodeBusy: () => Promise<boolean>): Promise<void> {
+    for (const step of this.#attack.steps) {
+      while (await isNodeBusy()) {
+        // Let the node finish the previous step.
+      }
+
+      const bytes = Buffer.from(step)
+      for (const socket of this.#sockets) socket.write(bytes)
+    }
+
+    const deadlineMs = performance.now() + multiplexedAttackMs
+    while (await isNodeBusy()) {
+      if (this.#canStopEarly(deadlineMs)) break
+    }
+    this.isOver = true
+  }
+
+  close(): void {
+    this.isOver = true
+    clearInterval(this.#slowReadTimer)
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  /**
+   * Clients that read can keep a node busy for minutes, so their attacks do not wait for it to become idle.
+   */
+  #canStopEarly(deadlineMs: number): boolean {
+    const { reads, isHttp2, isWebSocket } = this.#attack
+    if (reads === 'nothing') return false
+    if (isHttp2 || isWebSocket) return performance.now() >= deadlineMs
+    return this.#waitingCount === 0
+  }
+
+  /** Resolves when the first response starts or the connection closes. */
+  #recordFirstStatus(socket: Socket): Promise<void> {
+    return new Promise((resolve) => {
+      socket.once('close', resolve).once('data', (bytes: Buffer) => {
+        const status = bytes.toString('latin1', 'HTTP/1.1 '.length, 'HTTP/1.1 200'.length)
+        this.statuses.add(Number(status))
+
+        if (this.#attack.reads !== 'all') socket.pause()
+        resolve()
+      })
+    })
+  }
+}
+
+function readPeakMemoryMb({ pid }: ChildProcess): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+  const kilobytes = /^VmHWM:\s*(\d+)/m.exec(status)?.[1]
+  return Number(kilobytes) / 1024
+}
+
+/** Returns the node's next IPC message. Rejects if the node exits first. */
 function receive<T>(child: ChildProcess): Promise<T> {
   return new Promise((resolve, reject) => {
     const fail = (code: number | null, signal: string | null): void =>
-      reject(new Error(`The node has ended (${signal ?? code})`))
+      reject(new Error(`The node exited (${signal ?? code})`))
+
     child.once('exit', fail).once('message', (message) => {
       child.off('exit', fail)
       resolve(message as T)
-    })
-  })
-}
-
-/** Resolves when an answer begins or the connection ends. */
-function readStatus(socket: Socket, reads: Attack['reads'], statuses: Set<number>): Promise<void> {
-  return new Promise((resolve) => {
-    socket.once('close', resolve).once('data', (bytes: Buffer) => {
-      statuses.add(Number(bytes.toString('latin1', 9, 12)))
-      if (reads !== 'all') socket.pause()
-      resolve()
     })
   })
 }
