@@ -1,6 +1,7 @@
-// The test's side of programs/cmap.ts.
+// Starts programs/cmap.ts from a test, and inspects the changes that its trackings (subscriptions) report.
 
 import type { CmapChange, CmapValue } from '@quorate/cmap-config'
+import type { ClusterNode } from '@quorate/testkit'
 import { Remote } from '../remote.ts'
 import { failureOf } from './cpg-client.ts'
 
@@ -13,18 +14,19 @@ export type CmapEvent =
 type Change = Extract<CmapEvent, { type: 'change' }>
 export type CmapProgram = Remote<CmapEvent>
 
-export const startCmap = (node: Parameters<typeof Remote.start>[0]): Promise<CmapProgram> =>
-  Remote.start<CmapEvent>(node, 'cmap')
+export const startCmap = (node: ClusterNode): Promise<CmapProgram> => Remote.start<CmapEvent>(node, 'cmap')
 
 /** Returns the error code of a call that must fail. */
-export const codeOf = async (failing: Promise<unknown>): Promise<string | undefined> =>
-  (await failureOf(failing)).code
+export async function codeOf(call: Promise<unknown>): Promise<string | undefined> {
+  const error = await failureOf(call)
+  return error.code
+}
 
 export function changesOf({ events }: CmapProgram, tracking: string): Change[] {
   return events.filter((event): event is Change => event.type === 'change' && event.tracking === tracking)
 }
 
-const shown = (value: CmapValue | undefined): string =>
+const formatValue = (value: CmapValue | undefined): string =>
   value === undefined ? '-' : `${value.type} ${value.value} (${value.length})`
 
 /**
@@ -32,7 +34,7 @@ const shown = (value: CmapValue | undefined): string =>
  */
 export function transcript(program: CmapProgram, tracking: string): string[] {
   return changesOf(program, tracking).map(
-    ({ event, key, oldValue, value }) => `${event} ${key}: ${shown(oldValue)} → ${shown(value)}`,
+    ({ event, key, oldValue, value }) => `${event} ${key}: ${formatValue(oldValue)} → ${formatValue(value)}`,
   )
 }
 

@@ -1,5 +1,5 @@
-// A program with any number of `CmapConnection`s, which the test uses by name. Unlike a `Cmap`, they do not
-// reconnect.
+// A child process that holds `CmapConnection`s and their trackings (subscriptions to changes), which the test
+// refers to by name. Unlike a `Cmap`, these connections do not reconnect. The test's side is cmap-client.ts.
 
 import { readdirSync } from 'node:fs'
 import {
@@ -32,6 +32,7 @@ const cmapOperations = {
     const down = (error: Error): void => report({ type: 'down', name, message: error.message })
     handles.set(name, await CmapConnection.open({ down }, options))
   },
+
   // biome-ignore lint/suspicious/noExplicitAny: the test also sets values that do not fit the type.
   set: (name: string, key: string, type: CmapType, value: any) => handle(name).set(key, type, value),
   find: (name: string, key: string) => handle(name).get(key),
@@ -43,39 +44,45 @@ const cmapOperations = {
   getOnThread: (name: string, key: string, type: CmapType) => handle(name).getOnThread(key, type),
   keysOnThread: (name: string, prefix?: string) => handle(name).keysOnThread(prefix),
   property: (name: string, property: 'open' | 'fd' | 'context') => handle(name)[property],
+
   setContext(name: string, context: bigint) {
     handle(name).context = context
   },
+
   /** Starts a tracking. Its handler reacts to the first change with `reaction`. */
   track(name: string, tracking: string, key: string, flags: CmapTrackFlag[], reaction?: Reaction) {
-    let first = true
-    const added = handle(name).track(key, flags, (change) => {
+    let hasReacted = false
+    const subscription = handle(name).track(key, flags, (change) => {
       report({ type: 'change', tracking, ...change })
-      if (first && reaction !== undefined) {
-        first = false
-        react(name, tracking, reaction)
-      }
+      if (hasReacted || reaction === undefined) return
+
+      hasReacted = true
+      react(name, tracking, reaction)
     })
-    trackings.set(tracking, added)
+    trackings.set(tracking, subscription)
   },
+
   untrack: (tracking: string) => named(trackings, tracking).delete(),
+
   /** Sets the key to 1, 2, … without dispatching anything in between. */
   count(name: string, key: string, upTo: number) {
     for (let value = 1; value <= upTo; value++) handle(name).set(key, 'uint32', value)
   },
+
   /** Sets the key to each value without dispatching anything in between. */
   setAll(name: string, key: string, type: CmapType, values: CmapInput<CmapType>[]) {
     for (const value of values) handle(name).set(key, type, value)
   },
-  /** Starts and ends `times` trackings. Returns the number of native callbacks that are left. */
+
+  /** Creates and deletes `times` trackings. Returns the number of native callbacks that are left. */
   trackMany(name: string, key: string, times: number) {
     for (let i = 0; i < times; i++) {
-      handle(name)
-        .track(key, ['MODIFY'], () => {})
-        .delete()
+      const subscription = handle(name).track(key, ['MODIFY'], () => {})
+      subscription.delete()
     }
     return nativeCallbackCount()
   },
+
   dispatch: (name: string, flag: DispatchFlag) => handle(name).dispatch(flag),
   close: (name: string) => handle(name).close(),
   descriptors: () => readdirSync('/proc/self/fd').length,
@@ -85,10 +92,11 @@ const cmapOperations = {
 const icmap = 0
 
 /** Calls the library on a new connection, which cmap_initialize_map(3) opens. */
-function onRawConnection<T>(work: (connection: bigint) => T): T {
-  const memory = new BigUint64Array(1)
-  libcmap.call('cmap_initialize_map', memory, icmap)
-  const connection = memory[0] as bigint
+function withRawConnection<T>(work: (connection: bigint) => T): T {
+  const handleOut = new BigUint64Array(1)
+  libcmap.call('cmap_initialize_map', handleOut, icmap)
+  const connection = handleOut[0] as bigint
+
   try {
     return work(connection)
   } finally {
@@ -100,12 +108,20 @@ const cString = (text: string): Buffer => Buffer.from(`${text}\0`)
 
 /** Library calls with arguments that `CmapConnection` never passes. */
 const rawOperations = {
-  trackAdd: (key: string, bits: number, callback: bigint | null) =>
-    onRawConnection((connection) =>
-      libcmap.call('cmap_track_add', connection, cString(key), bits, callback, null, new BigUint64Array(1)),
+  trackAdd: (key: string, flagBits: number, callback: bigint | null) =>
+    withRawConnection((connection) =>
+      libcmap.call(
+        'cmap_track_add',
+        connection,
+        cString(key),
+        flagBits,
+        callback,
+        null,
+        new BigUint64Array(1),
+      ),
     ),
   trackDelete: (tracking: bigint) =>
-    onRawConnection((connection) => libcmap.call('cmap_track_delete', connection, tracking)),
+    withRawConnection((connection) => libcmap.call('cmap_track_delete', connection, tracking)),
 }
 
 serve({ ...cmapOperations, ...rawOperations })

@@ -1,6 +1,8 @@
-// The test's side of programs/config-map.ts.
+// Starts programs/config-map.ts from a test and inspects its events. A `Cmap` reports changes in *sets*, each
+// of which has a cause and may cover several keys.
 
 import type { CmapChanges, CmapValue } from '@quorate/cmap-config'
+import type { ClusterNode } from '@quorate/testkit'
 import { Remote } from '../remote.ts'
 
 /**
@@ -13,27 +15,30 @@ export type ConfigMapEvent =
   | { type: 'up'; name: string }
   | { type: 'reading' }
 
+type ChangesEvent = Extract<ConfigMapEvent, { type: 'changes' }>
+
 export type ConfigMapProgram = Remote<ConfigMapEvent>
 
-export const startConfigMap = (node: Parameters<typeof Remote.start>[0]): Promise<ConfigMapProgram> =>
+export const startConfigMap = (node: ClusterNode): Promise<ConfigMapProgram> =>
   Remote.start<ConfigMapEvent>(node, 'config-map')
 
 /** Returns the sets of changes that this tracking has reported so far. */
 export function setsOf({ events }: ConfigMapProgram, tracking: string): CmapChanges[] {
   return events.filter(
-    (event): event is Extract<ConfigMapEvent, { type: 'changes' }> =>
-      event.type === 'changes' && event.tracking === tracking,
+    (event): event is ChangesEvent => event.type === 'changes' && event.tracking === tracking,
   )
 }
 
-const shown = (value: CmapValue | undefined): string =>
+const formatValue = (value: CmapValue | undefined): string =>
   value === undefined ? '-' : `${value.type} ${value.value}`
 
 /** Formats a set as lines: its cause, and `a.b: uint8 1 → uint8 2` for each key. */
 export function linesOf({ cause, differences }: CmapChanges): string[] {
   return [
     cause,
-    ...differences.map(({ key, value, oldValue }) => `${key}: ${shown(oldValue)} → ${shown(value)}`),
+    ...differences.map(
+      ({ key, value, oldValue }) => `${key}: ${formatValue(oldValue)} → ${formatValue(value)}`,
+    ),
   ]
 }
 

@@ -1,5 +1,5 @@
-// A program with any number of `Cmap`s, which the test uses by name. It also runs the test suite for
-// implementations of `ConfigMap`.
+// A child process that holds `Cmap`s and their trackings (subscriptions to changes), which the test refers to
+// by name. It also runs the `ConfigMap` contract tests. The test's side is config-map-client.ts.
 
 import { readdirSync } from 'node:fs'
 import {
@@ -19,54 +19,61 @@ import { hangLimitMs } from '../wait-until.ts'
 
 const maps = new Map<string, Cmap>()
 const trackings = new Map<string, Tracking>()
+
 /**
  * The processes that `killAfter` will kill, by the name of the tracking. `reports` counts down to the kill.
  */
-const doomed = new Map<string, { readonly pid: number; reports: number }>()
+const pendingKills = new Map<string, { readonly pid: number; reports: number }>()
 
 const map = (name: string): Cmap => named(maps, name)
 
-async function iterate(name: string, changes: AsyncIterable<CmapChanges>): Promise<void> {
-  for await (const each of changes) report({ type: 'changes', tracking: name, ...each })
+async function reportIteration(name: string, changes: AsyncIterable<CmapChanges>): Promise<void> {
+  for await (const changeSet of changes) report({ type: 'changes', tracking: name, ...changeSet })
   report({ type: 'iterated', tracking: name })
 }
 
 function reportChanges(tracking: string, changes: CmapChanges): void {
   report({ type: 'changes', tracking, ...changes })
-  const next = doomed.get(tracking)
-  if (next !== undefined && --next.reports === 0) process.kill(next.pid, 'SIGKILL')
+
+  const kill = pendingKills.get(tracking)
+  if (kill === undefined) return
+
+  kill.reports -= 1
+  if (kill.reports === 0) process.kill(kill.pid, 'SIGKILL')
 }
 
 const operations = {
   async open(name: string, options: Pick<CmapOptions, 'map'> = {}) {
-    maps.set(
-      name,
-      await Cmap.open({
-        ...options,
-        down: ({ message }) => report({ type: 'down', name, message }),
-        up: () => report({ type: 'up', name }),
-      }),
-    )
+    const cmap = await Cmap.open({
+      ...options,
+      down: ({ message }) => report({ type: 'down', name, message }),
+      up: () => report({ type: 'up', name }),
+    })
+    maps.set(name, cmap)
   },
+
   find: (name: string, key: string) => map(name).get(key),
   get: (name: string, key: string, type: CmapType) => map(name).get(key, type),
   entries: (name: string, prefix?: string) => map(name).entries(prefix),
   // biome-ignore lint/suspicious/noExplicitAny: the test also sets values that do not fit the type.
   set: (name: string, key: string, type: CmapType, value: any) => map(name).set(key, type, value),
   delete: (name: string, key: string) => map(name).delete(key),
+
   /** Starts a tracking, and reports its changes. Returns the entries from before the first change. */
   async track(name: string, tracking: string, keys: CmapKeys) {
-    const begun = await map(name).track(keys, (changes) => reportChanges(tracking, changes))
-    trackings.set(tracking, begun)
-    return begun.entries
+    const subscription = await map(name).track(keys, (changes) => reportChanges(tracking, changes))
+    trackings.set(tracking, subscription)
+    return subscription.entries
   },
+
   /**
    * Kills a process when the tracking has reported `reports` more times. Further changes may then be in
    * flight.
    */
   killAfter(tracking: string, reports: number, pid: number) {
-    doomed.set(tracking, { pid, reports })
+    pendingKills.set(tracking, { pid, reports })
   },
+
   /**
    * Tracks each of these keys, and closes the map when the first change is reported. Reports changes under
    * the name of the map.
@@ -78,68 +85,82 @@ const operations = {
     }
     for (const key of keys) await map(name).track({ key }, handler)
   },
+
   stop: (tracking: string) => named(trackings, tracking).stop(),
+
   iterate(name: string, tracking: string, keys: CmapKeys) {
-    void iterate(tracking, map(name).changes(keys))
+    void reportIteration(tracking, map(name).changes(keys))
   },
-  /** Starts and ends `times` trackings, one after the other. */
+
+  /** Starts and stops `times` trackings, one after the other. */
   async trackMany(name: string, times: number) {
     for (let i = 0; i < times; i++) {
       const tracking = await map(name).track({ prefix: 'cycle.' }, () => undefined)
       tracking.stop()
     }
   },
-  /** Reads another key again and again until a change of `key` is reported. Returns false if none was. */
+
+  /** Keeps reading another key until a change of `key` is reported. Returns false on timeout. */
   async readUntilChanged(name: string, key: string) {
     let isReported = false
     const tracking = await map(name).track({ key }, () => {
       isReported = true
     })
     report({ type: 'reading' })
-    const endMs = performance.now() + hangLimitMs
-    while (!isReported && performance.now() < endMs) await map(name).get('totem.version')
+
+    const deadlineMs = performance.now() + hangLimitMs
+    while (!isReported && performance.now() < deadlineMs) await map(name).get('totem.version')
+
     tracking.stop()
     return isReported
   },
+
   async iterateMany(name: string, times: number) {
     for (let i = 0; i < times; i++) await map(name).changes({ prefix: 'cycle.' }).return?.()
   },
+
   async reopen(name: string, times: number) {
     for (let i = 0; i < times; i++) {
       await map(name).close()
       maps.set(name, await Cmap.open())
     }
   },
+
   close: (name: string) => map(name).close(),
-  /** Returns what this process still uses after a garbage collection. */
-  held: () => {
+
+  /** Returns the resources that this process still holds after a garbage collection. */
+  held() {
     collectGarbage()
     return { descriptors: readdirSync('/proc/self/fd').length, heapBytes: process.memoryUsage().heapUsed }
   },
+
   runContract: (index: number) => contract[index]?.run(),
 }
 
 /** Opens a `Cmap`, and a separate connection that changes keys. */
 async function openContract(): Promise<OpenedMap> {
-  const [cmap, hand] = [await Cmap.open(), await CmapConnection.open()]
-  const remove = (key: string): void => {
+  const cmap = await Cmap.open()
+  const writer = await CmapConnection.open()
+
+  const deleteIfPresent = (key: string): void => {
     try {
-      hand.delete(key)
+      writer.delete(key)
     } catch (error) {
       if (!(error instanceof CorosyncError) || error.code !== 'CS_ERR_NOT_EXIST') throw error
     }
   }
+
   return {
     map: cmap,
     async put(key, value) {
-      if (value === undefined) remove(key)
-      else if (typeof value === 'string') hand.set(key, 'string', value)
-      else hand.set(key, 'uint32', value)
+      if (value === undefined) deleteIfPresent(key)
+      else if (typeof value === 'string') writer.set(key, 'string', value)
+      else writer.set(key, 'uint32', value)
     },
     async close() {
       await cmap.close()
-      for (const { key } of hand.keys('contract.')) remove(key)
-      await hand.close()
+      for (const { key } of writer.keys('contract.')) deleteIfPresent(key)
+      await writer.close()
     },
   }
 }

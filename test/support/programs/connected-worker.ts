@@ -1,4 +1,5 @@
-// A worker thread that opens a handle of each kind, leaves them open, and ends as `workerData` says.
+// A worker thread that opens a handle of each kind and leaves them all open. Depending on `workerData`, it
+// then throws, exits, or waits for worker-owner.ts to terminate it.
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { CmapConnection } from '@quorate/cmap-config'
@@ -6,8 +7,10 @@ import { Cpg, cpgTransport, Quorum, VoteQuorum } from '@quorate/cpg-transport'
 
 const cpg = await Cpg.open()
 await cpg.join('left open')
+
 const quorum = await Quorum.open()
 await quorum.track()
+
 await VoteQuorum.open()
 await CmapConnection.open()
 await cpgTransport().join('left open, too', () => {})

@@ -1,14 +1,14 @@
-// The test's side of programs/cpg.ts.
+// Starts programs/cpg.ts from a test, and turns its events into lines that are easy to compare.
 
 import type { Member } from '@quorate/core'
 import type {
-  CpgAddress,
   CpgConfchg,
   CpgTotemConfchg,
   HandleOptions,
   NodelistNotification,
   QuorumNotification,
 } from '@quorate/cpg-transport'
+import type { ClusterNode } from '@quorate/testkit'
 import { Remote } from '../remote.ts'
 
 /** Events of programs/cpg.ts. `name` is the name of the handle. */
@@ -24,8 +24,7 @@ export type CpgEvent =
 
 export type CpgProgram = Remote<CpgEvent>
 
-export const startCpg = (node: Parameters<typeof Remote.start>[0]): Promise<CpgProgram> =>
-  Remote.start<CpgEvent>(node, 'cpg')
+export const startCpg = (node: ClusterNode): Promise<CpgProgram> => Remote.start<CpgEvent>(node, 'cpg')
 
 /** Returns the events of one type from one handle. */
 export function eventsOf<T extends CpgEvent['type']>(
@@ -38,26 +37,34 @@ export function eventsOf<T extends CpgEvent['type']>(
   )
 }
 
-const nodes = (list: readonly { nodeid: number }[]): string =>
-  [...list]
-    .map(({ nodeid }) => nodeid)
-    .sort((a, b) => a - b)
-    .join(' ')
+function formatNodeids(members: readonly { nodeid: number }[]): string {
+  const nodeids = members.map(({ nodeid }) => nodeid)
+  return nodeids.sort((a, b) => a - b).join(' ')
+}
 
-const signed = (sign: string, list: readonly CpgAddress[]): string =>
-  list.map(({ nodeid, reason }) => ` ${sign}${nodeid} ${reason}`).join('')
+function formatConfchg({ members, left, joined }: CpgConfchg): string {
+  const departures = left.map(({ nodeid, reason }) => `-${nodeid} ${reason}`)
+  const arrivals = joined.map(({ nodeid, reason }) => `+${nodeid} ${reason}`)
+  return ['confchg', formatNodeids(members), ...departures, ...arrivals].join(' ')
+}
 
 /**
  * Formats an event as a line: `confchg 1 2 +2 JOIN`, `totem 1 2 3`, `quorum 1 2 3 yes`, or the text of a
  * message.
  */
-function line(event: CpgEvent): string {
-  if (event.type === 'confchg') {
-    return `confchg ${nodes(event.members)}${signed('-', event.left)}${signed('+', event.joined)}`
+function formatEvent(event: CpgEvent): string {
+  switch (event.type) {
+    case 'confchg':
+      return formatConfchg(event)
+    case 'totem':
+      return `totem ${[...event.nodeids].join(' ')}`
+    case 'quorum':
+      return `quorum ${event.members.join(' ')} ${event.quorate ? 'yes' : 'no'}`
+    case 'deliver':
+      return event.text
+    default:
+      return event.type
   }
-  if (event.type === 'totem') return `totem ${[...event.nodeids].join(' ')}`
-  if (event.type === 'quorum') return `quorum ${event.members.join(' ')} ${event.quorate ? 'yes' : 'no'}`
-  return event.type === 'deliver' ? event.text : event.type
 }
 
 /** Returns the events of a handle as lines. The first `from` events are left out. */
@@ -65,7 +72,7 @@ export function transcript({ events }: CpgProgram, name: string, from = 0): stri
   return events
     .filter((event) => event.name === name)
     .slice(from)
-    .map(line)
+    .map(formatEvent)
 }
 
 /** Waits until the `transcript` of a handle contains all of `lines`. Returns the transcript. */
@@ -75,8 +82,8 @@ export async function waitForLines(
   lines: readonly string[],
   from = 0,
 ): Promise<string[]> {
-  const all = (): boolean => lines.every((one) => transcript(program, name, from).includes(one))
-  await program.waitFor(`"${lines.join('", "')}" of ${name}`, all)
+  const hasAllLines = (): boolean => lines.every((line) => transcript(program, name, from).includes(line))
+  await program.waitFor(`"${lines.join('", "')}" of ${name}`, hasAllLines)
   return transcript(program, name, from)
 }
 
@@ -92,15 +99,16 @@ export async function joinGroup(
   await program.call('open', group, options)
   await program.call('join', group, group)
   if (options.autoDispatch === false) return
+
   await program.waitFor(`first totem of ${group}`, () => eventsOf(program, 'totem', group).length > 0)
 }
 
 /** Returns the error of a call that must fail. */
 export async function failureOf(call: Promise<unknown>): Promise<Error & { code?: string; hint?: string }> {
-  const failed = await call.then(
+  const failure = await call.then(
     () => undefined,
     (error: Error) => error,
   )
-  if (failed === undefined) throw new Error('The call succeeded, but should have failed')
-  return failed
+  if (failure === undefined) throw new Error('The call succeeded, but should have failed')
+  return failure
 }

@@ -1,5 +1,5 @@
-// A program with a replica on an in-memory disk. The disk outlives the replica, so a node can lose its power
-// and come back with what it had stored. The nodes of corosync.conf vote.
+// A child process with a replica on an in-memory disk. The disk outlives the replica, so a node can lose
+// power and come back with what it had stored. The voters are the nodes in corosync.conf.
 
 import {
   defineMachine,
@@ -24,12 +24,12 @@ const machine = defineMachine({
 })
 
 const disk = new MemoryDisk()
-let opened: Replica<typeof machine> | undefined
+let currentReplica: Replica<typeof machine> | undefined
 let hasCrashed = false
 
 /**
- * A replica that closes would hand over, which needs no disk if it has reserved ballots (R5.46). A crash
- * sends nothing.
+ * Drops outgoing messages after a simulated crash. A real crash sends nothing, but closing the replica would
+ * start a handover, which works even without a disk if the replica has reserved ballots (R5.46).
  */
 function muteAfterCrash(transport: Transport): Transport {
   return {
@@ -44,29 +44,34 @@ function muteAfterCrash(transport: Transport): Transport {
 }
 
 function replica(): Replica<typeof machine> {
-  if (opened === undefined) throw new Error('No replica is open')
-  return opened
+  if (currentReplica === undefined) throw new Error('No replica is open')
+  return currentReplica
 }
 
 serve({
   configuredNodes: () => cpgTransport().configuredNodes?.(),
+
   async open(group: string, policy: QuorumPolicy) {
     hasCrashed = false
     const transport = muteAfterCrash(cpgTransport())
-    opened = await openReplica({ machine, group, transport, policy, storage: disk.open() })
-    opened.on('warning', (warning) => report(warning))
+    currentReplica = await openReplica({ machine, group, transport, policy, storage: disk.open() })
+    currentReplica.on('warning', (warning) => report(warning))
   },
-  /** Ends the replica as a power failure does: what is not on the disk yet is lost. */
+
+  /** Simulates a power failure, which loses everything that has not reached the disk yet. */
   async crash() {
     hasCrashed = true
     disk.crash()
     await replica().close()
   },
+
   add: (word: string, deadlineMs: number) => replica().with({ deadlineMs }).submit.add(word),
   read: (deadlineMs: number) => replica().read(({ words }) => words.join(' '), { deadlineMs }),
+
   status() {
     const { primary, members, obstacle, role, voters } = replica().status
     return { primary, members: members.map(({ nodeid }) => nodeid), obstacle, role, voters: voters.nodeids }
   },
+
   reportFenced: (nodeid: number) => replica().admin.reportFenced(nodeid),
 })

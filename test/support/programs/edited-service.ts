@@ -1,10 +1,11 @@
-// A service after the edit that the variable EDIT names.
+// A counter service for testing what happens when a developer edits a machine and restarts it. The
+// environment variable EDIT selects one of the `edits` below, some of which are deliberate mistakes.
 
 import { type Context, defineMachine, Table } from '@quorate/core'
 import { defineService, serve } from '@quorate/server'
 import { z } from 'zod'
 
-const first = defineMachine({
+const original = defineMachine({
   name: 'counter',
   version: 1,
   initial: () => ({ value: 0, rows: new Table<number>() }),
@@ -21,8 +22,9 @@ const first = defineMachine({
   },
 })
 
-const { initial, reducers } = first.definition
+const { initial, reducers } = original.definition
 
+/** Each edit overrides parts of the original definition. */
 const edits: Record<string, object> = {
   none: {},
   otherResult: { reducers: { add: (state: { value: number }) => (state.value += 10) } },
@@ -42,7 +44,7 @@ const edits: Record<string, object> = {
   },
   nextVersion: {
     version: 2,
-    previous: first,
+    previous: original,
     migrate: (old: { value: number }) => ({ ...old, value: 1000 }),
   },
   noPrevious: { version: 2 },
@@ -51,10 +53,12 @@ const edits: Record<string, object> = {
   otherName: { name: 'tally' },
 }
 
+const edit = edits[`${process.env['EDIT']}`]
 const machine = defineMachine({
-  ...first.definition,
+  ...original.definition,
   name: 'counter',
   version: 1,
-  ...edits[`${process.env['EDIT']}`],
+  ...edit,
 })
+
 await serve(defineService({ machine, commands: { add: 'client' } }))

@@ -1,4 +1,5 @@
-// The node of memory.long.test.ts: all services and a user's machine, with the default limits.
+// The node that memory.long.test.ts fills with the items of state-kinds.ts. It runs all services and a user's
+// machine, with the default limits.
 
 import { cpgTransport } from '@quorate/cpg-transport'
 import { limitGarbage, type OpenNode, openNode } from '@quorate/server'
@@ -8,19 +9,35 @@ import { serve } from '../remote.ts'
 import { machine, type StateKind, stateKinds } from '../state-kinds.ts'
 import { hangLimitMs } from '../wait-until.ts'
 
-limitGarbage()
-let node: OpenNode<typeof machine>
-let lastId = 0
-/** The items that were added since the last `clear`. */
-const ids: number[] = []
+const defaultConcurrency = 100
+const responseBytesMax = 100_000
 
-/** Adds an item. Returns the code of its error, or `null`. */
+/** A TTL that never expires during a test. */
+const foreverMs = 1e9
+
+limitGarbage()
+
+/** Set by `open`, which the test calls first. */
+let node: OpenNode<typeof machine>
+
+let lastId = 0
+
+/** The items that were added since the last `clear`. */
+const addedIds: number[] = []
+
+const getKind = (name: string): StateKind => stateKinds[name] as StateKind
+
+/** Adds an item. Returns the error code, or `null` on success. */
 function add(kind: string): Promise<string | null> {
-  ids.push(++lastId)
-  return (stateKinds[kind] as StateKind).add(node.replica, lastId).then(
-    () => null,
-    (error) => error.code ?? `${error}`,
-  )
+  lastId += 1
+  addedIds.push(lastId)
+
+  return getKind(kind)
+    .add(node.replica, lastId)
+    .then(
+      () => null,
+      (error) => error.code ?? `${error}`,
+    )
 }
 
 serve({
@@ -37,26 +54,38 @@ serve({
     )
     await node.replica.ready()
   },
+
   addToken: () => node.service.identities.addToken('root', 'root', { role: 'operator' }),
   add,
+
   /** Adds items until one fails. Returns the code of its error. */
   async fill(kind: string) {
-    const { concurrency: length = 100 } = stateKinds[kind] as StateKind
+    const { concurrency = defaultConcurrency } = getKind(kind)
+
     for (;;) {
-      const codes = await Promise.all(Array.from({ length }, () => add(kind)))
-      const code = codes.find((each) => each !== null)
-      if (code !== undefined) return code
+      const codes = await Promise.all(Array.from({ length: concurrency }, () => add(kind)))
+      const errorCode = codes.find((code) => code !== null)
+      if (errorCode !== undefined) return errorCode
     }
   },
-  clear: async (kind: string) =>
-    void (await (stateKinds[kind] as StateKind).clear(node.replica, ids.splice(0))),
+
+  async clear(kind: string) {
+    await getKind(kind).clear(node.replica, addedIds.splice(0))
+  },
+
   async openSession() {
     const { submit } = node.replica.part('locks')
-    await submit.$settings({ ttlMsMax: 1e9 })
-    await submit.openSession({ id: 'renewed', client: 'ann', ttlMs: 1e9, lockDelayMs: 0 })
+    await submit.$settings({ ttlMsMax: foreverMs })
+    await submit.openSession({ id: 'renewed', client: 'ann', ttlMs: foreverMs, lockDelayMs: 0 })
   },
-  renew: async () => (await node.replica.part('locks').submit.keepAlive(['renewed']))[0],
+
+  async renew() {
+    const [result] = await node.replica.part('locks').submit.keepAlive(['renewed'])
+    return result
+  },
+
   status: () => node.replica.read(() => node.replica.status),
+
   async request(method: 'GET' | 'PUT' | 'POST', url: string, payload: string | object = '') {
     const { statusCode, rawPayload } = await node.app.inject({
       method,
@@ -64,6 +93,6 @@ serve({
       payload,
       headers: { authorization: 'Bearer root' },
     })
-    return `${statusCode} ${rawPayload.subarray(0, 100_000)}`
+    return `${statusCode} ${rawPayload.subarray(0, responseBytesMax)}`
   },
 })

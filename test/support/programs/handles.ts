@@ -1,4 +1,5 @@
-// A program that opens each kind of handle.
+// A child process that opens each kind of Corosync handle and reports how that went. Opening a handle first
+// *probes* the daemon's socket, and only then lets the C library connect to it.
 
 import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
@@ -11,11 +12,15 @@ import { serve } from '../remote.ts'
 import { setEffectiveUser } from '../switch-user.ts'
 import { waitUntil } from '../wait-until.ts'
 
-const classes = { cmap: CmapConnection, cpg: Cpg, quorum: Quorum, votequorum: VoteQuorum }
+/** Length of an abstract socket name that fills `sun_path`, without its leading NUL. */
+const socketNameLength = 107
+
+const handleClasses = { cmap: CmapConnection, cpg: Cpg, quorum: Quorum, votequorum: VoteQuorum }
 
 /** Names of the functions that were called on other threads since the last `open`. */
 let calls: string[] = []
-/** Runs between the probe and the library's own connection. */
+
+/** If set, runs once between the probe and the library's own connection. */
 let afterProbe: (() => Promise<void>) | undefined
 
 const { callOnThread } = Library.prototype
@@ -29,23 +34,32 @@ Library.prototype.callOnThread = async function (name, ...args) {
 const countDescriptors = (): number => readdirSync('/proc/self/fd').length
 
 serve({
-  async open(service: keyof typeof classes) {
+  /**
+   * Opens and closes a handle. Returns the outcome, the library calls and the number of leaked descriptors.
+   */
+  async open(service: keyof typeof handleClasses) {
     calls = []
-    const before = countDescriptors()
-    const opening = classes[service].open().then((handle) => handle.close())
-    const { code = 'ok', message = '' } = (await opening.catch((error) => error)) ?? {}
-    return { code, message, calls, leaked: countDescriptors() - before }
+    const descriptorsBefore = countDescriptors()
+
+    const opening = handleClasses[service].open().then((handle) => handle.close())
+    const failure = await opening.catch((error) => error)
+
+    const { code = 'ok', message = '' } = failure ?? {}
+    return { code, message, calls, leaked: countDescriptors() - descriptorsBefore }
   },
+
   /** Listens on a service's socket, and yields it to a waiting impostor just after the next probe. */
   async loseRace(service: string) {
-    const name = service.padEnd(107, '\0')
+    const name = service.padEnd(socketNameLength, '\0')
     const fd = bindSocket('stream', `\0${name}`)
     const server = createServer((connection) => connection.destroy()).listen({ fd })
     await once(server, 'listening')
+
     afterProbe = async () => {
       server.close()
       await waitUntil(() => unixListener(`@${name}`) !== null)
     }
   },
+
   become: setEffectiveUser,
 })

@@ -1,23 +1,26 @@
-// A program that opens connections to a daemon that hangs.
+// A child process that connects to an unresponsive Corosync daemon.
 
 import { defineMachine, openReplica } from '@quorate/core'
 import { Library } from '@quorate/corosync-ffi'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { serve } from '../remote.ts'
 
+const pauseMs = 100
+
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 
 /**
- * Pauses the daemon for 100 ms after each new connection. If the next call blocks the event loop, no timer
+ * Pauses the daemon briefly after each new connection. If the next call blocks the event loop, no timer
  * can fire, and the daemon stays paused.
  */
-function hangAfterEachHandle(daemon: number): void {
+function hangAfterEachHandle(daemonPid: number): void {
   const { callOnThread } = Library.prototype
-  Library.prototype.callOnThread = async function (...args) {
-    await callOnThread.apply(this, args)
-    if (!args[0].includes('_initialize')) return
-    process.kill(daemon, 'SIGSTOP')
-    setTimeout(() => process.kill(daemon, 'SIGCONT'), 100)
+  Library.prototype.callOnThread = async function (name, ...args) {
+    await callOnThread.call(this, name, ...args)
+    if (!name.includes('_initialize')) return
+
+    process.kill(daemonPid, 'SIGSTOP')
+    setTimeout(() => process.kill(daemonPid, 'SIGCONT'), pauseMs)
   }
 }
 
@@ -31,12 +34,21 @@ serve({
       ({ code }) => code,
     )
   },
-  async join(daemon: number) {
-    hangAfterEachHandle(daemon)
+
+  /**
+   * Joins and leaves a group while the daemon keeps pausing. Returns the node id and the configured nodes.
+   */
+  async join(daemonPid: number) {
+    hangAfterEachHandle(daemonPid)
+
     const transport = cpgTransport()
-    const nodes = [await transport.nodeid(), await transport.configuredNodes?.()]
-    await (await transport.join('patient', () => {})).close()
-    return nodes
+    const nodeid = await transport.nodeid()
+    const configuredNodes = await transport.configuredNodes?.()
+
+    const channel = await transport.join('patient', () => {})
+    await channel.close()
+    return [nodeid, configuredNodes]
   },
+
   exit: () => process.exit(),
 })

@@ -1,5 +1,5 @@
-// A member of the group of `quorate serve` that submits any command. It bypasses all checks of the HTTP
-// interface.
+// A child process that joins the group of `quorate serve` and submits arbitrary commands, bypassing all
+// checks in the HTTP interface.
 
 import { openReplica, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
@@ -7,10 +7,12 @@ import { service } from 'quorate'
 import { serve } from '../remote.ts'
 
 const { machine } = service
-// `submit` accepts only names of reducers. This change makes it accept every name, even Quorate's own
+
+// `submit` normally accepts only the names of reducers. Make it accept every name, even Quorate's own
 // `$settle`.
 Object.assign(machine.functions.reducers, { has: () => true })
 
+/** Set by `join`, which the test calls first. */
 let replica: Replica
 
 serve({
@@ -18,6 +20,9 @@ serve({
     replica = await openReplica({ machine, group: 'quorate', transport: cpgTransport(), role: 'learner' })
     await replica.ready()
   },
-  submit: (command: string, input: unknown) =>
-    (replica.submit as Record<string, (input: unknown) => Promise<unknown>>)[command]?.(input),
+
+  submit(command: string, input: unknown) {
+    const commands = replica.submit as Record<string, (input: unknown) => Promise<unknown>>
+    return commands[command]?.(input)
+  },
 })

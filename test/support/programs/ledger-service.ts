@@ -1,5 +1,5 @@
-// The service of exactly-once.long.test.ts. Each result says how often its call was applied, and at which
-// place.
+// The service for exactly-once.long.test.ts. Each result says how many times its call was applied (`times`),
+// and its position among all calls (`place`).
 
 import { defineMachine, Table } from '@quorate/core'
 import { defineService, serve } from '@quorate/server'
@@ -12,7 +12,10 @@ const ledger = defineMachine({
   inputs: { book: z.string() },
   reducers: {
     book(state, call) {
-      const booking = { place: ++state.count, times: (state.calls.get(call)?.times ?? 0) + 1 }
+      state.count += 1
+
+      const previousTimes = state.calls.get(call)?.times ?? 0
+      const booking = { place: state.count, times: previousTimes + 1 }
       state.calls.set(call, booking)
       return booking
     },

@@ -1,6 +1,7 @@
-// The test's side of programs/live-config.ts.
+// Starts programs/live-config.ts from a test, and inspects the configuration changes that it reports.
 
 import type { ConfigChange, ConfigProblem } from '@quorate/cmap-config'
+import type { ClusterNode } from '@quorate/testkit'
 import { Remote } from '../remote.ts'
 import type { SectionName } from './live-config.ts'
 
@@ -12,7 +13,7 @@ export type LiveConfigEvent =
 
 export type LiveConfigProgram = Remote<LiveConfigEvent>
 
-export const startLiveConfig = (node: Parameters<typeof Remote.start>[0]): Promise<LiveConfigProgram> =>
+export const startLiveConfig = (node: ClusterNode): Promise<LiveConfigProgram> =>
   Remote.start<LiveConfigEvent>(node, 'live-config')
 
 type Change = Extract<LiveConfigEvent, { type: 'change' }>
@@ -27,7 +28,7 @@ export function lastValue<T>(program: LiveConfigProgram, name: SectionName): T |
   return changesOf(program, name).at(-1)?.value as T | undefined
 }
 
-/** Returns all values that were refused so far, with their reasons. */
+/** Returns all values that were rejected so far, with their reasons. */
 export function refusalsOf({ events }: LiveConfigProgram): ConfigProblem[] {
   return events.flatMap((event) => (event.type === 'invalid' ? event.problems : []))
 }
@@ -36,17 +37,19 @@ export function refusalsOf({ events }: LiveConfigProgram): ConfigProblem[] {
 export function linesOf({ cause, differences }: ConfigChange<unknown>): string[] {
   return [
     cause,
-    ...differences.map(({ key, value, oldValue }) => `${key}: ${shown(oldValue)} → ${shown(value)}`),
+    ...differences.map(
+      ({ key, value, oldValue }) => `${key}: ${formatValue(oldValue)} → ${formatValue(value)}`,
+    ),
   ]
 }
 
-/** Formats text in quotes and a bigint with its n, so that the type can be seen. */
-function shown(value: unknown): string {
+/** Formats a value so that its type is visible: strings are quoted, and bigints end in `n`. */
+function formatValue(value: unknown): string {
   if (value === undefined) return '-'
   return typeof value === 'bigint' ? `${value}n` : JSON.stringify(value)
 }
 
-/** Waits until `count` changes of a section were reported, and returns the lines of all. */
+/** Waits until `count` changes of a section have been reported, and returns the lines of each. */
 export async function waitForChanges(
   program: LiveConfigProgram,
   name: SectionName,

@@ -1,5 +1,5 @@
-// A program that follows sections of its node's configuration: `quorate.service`, and some that Corosync
-// itself uses.
+// A child process that follows sections of its node's configuration: `quorate.service`, and some that
+// Corosync itself uses.
 
 import {
   Cmap,
@@ -18,7 +18,7 @@ import { hangLimitMs } from '../wait-until.ts'
 
 /**
  * Schema of the section `quorate { service { … } }` in corosync.conf. Corosync reports all of its values as
- * text, and `liveConfig` converts them.
+ * strings, and `liveConfig` converts them.
  */
 const schema = z.object({
   batchMax: z.number().int().max(1000).default(100),
@@ -46,29 +46,33 @@ const sections: Readonly<Record<SectionName, ConfigSection<unknown>>> = {
 const configs = new Map<SectionName, LiveConfig<unknown>>()
 let cmap: Cmap | undefined
 
-function config(name: SectionName): LiveConfig<unknown> {
-  const found = configs.get(name)
-  if (found === undefined) throw new Error(`The section ${name} is not followed; call follow first`)
-  return found
+function getConfig(name: SectionName): LiveConfig<unknown> {
+  const config = configs.get(name)
+  if (config === undefined) throw new Error(`The section ${name} is not followed; call follow first`)
+  return config
 }
 
 serve({
   async open() {
     cmap = await Cmap.open({ down: () => report({ type: 'down' }), up: () => report({ type: 'up' }) })
   },
-  /** Follows a section: reports its changes and invalid values from now on. Returns its present value. */
+
+  /** Follows a section: reports its changes and invalid values from now on. Returns its current value. */
   async follow(name: SectionName) {
     if (cmap === undefined) throw new Error('No map is open; call open first')
-    const followed = await liveConfig({
+
+    const config = await liveConfig({
       map: cmap,
       ...sections[name],
       invalid: (problems) => report({ type: 'invalid', name, problems }),
     })
-    configs.set(name, followed)
-    followed.on('change', (change) => report({ type: 'change', name, ...change }))
-    return followed.value
+
+    configs.set(name, config)
+    config.on('change', (change) => report({ type: 'change', name, ...change }))
+    return config.value
   },
-  value: (name: SectionName) => config(name).value,
-  problems: (name: SectionName) => config(name).problems,
-  next: (name: SectionName) => config(name).next({ signal: AbortSignal.timeout(hangLimitMs) }),
+
+  value: (name: SectionName) => getConfig(name).value,
+  problems: (name: SectionName) => getConfig(name).problems,
+  next: (name: SectionName) => getConfig(name).next({ signal: AbortSignal.timeout(hangLimitMs) }),
 })

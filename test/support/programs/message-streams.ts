@@ -1,47 +1,57 @@
-// A member that sends streams of messages, and checks the messages that it receives. There are too many to
-// report each of them, so the member keeps a hash over their order and contents.
+// A group member that sends streams of messages, and checks the messages that it receives. There are too many
+// to report each of them, so the member keeps a hash over their order and contents.
 
 import { createHash } from 'node:crypto'
 import type { Channel, TransportEvent } from '@quorate/core/ports'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { report, serve } from '../remote.ts'
 
+/** Each message starts with its stream's id and its sequence number, as two 32-bit integers. */
 const headerBytes = 8
 
 let channel: Channel | undefined
-let sendNext: (() => void) | undefined
-let stopped = false
-let chain = ''
-let delivered = 0
-let transfers = false
 
-/** Makes a message of `size` bytes. Its contents depend only on the numbers of the stream and the message. */
-function make(stream: number, number: number, size: number): Buffer {
-  const bytes = Buffer.alloc(size, (stream * 31 + number) % 251)
+/** Continues the current stream until the channel is full. */
+let resumeSending: (() => void) | undefined
+
+let isStopped = false
+let hashChain = ''
+let deliveredCount = 0
+let shouldTransfer = false
+
+/** Creates a message whose contents follow from its header and size, so that the receiver can verify it. */
+function createMessage(stream: number, sequence: number, size: number): Buffer {
+  const fillByte = (stream * 31 + sequence) % 251
+  const bytes = Buffer.alloc(size, fillByte)
   bytes.writeUInt32LE(stream, 0)
-  bytes.writeUInt32LE(number, 4)
+  bytes.writeUInt32LE(sequence, 4)
   return bytes
 }
 
-function whole(bytes: Uint8Array, size: number): boolean {
+function reportLargeMessage(bytes: Uint8Array): void {
   const message = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  return message.equals(make(message.readUInt32LE(0), message.readUInt32LE(4), size))
+  const stream = message.readUInt32LE(0)
+  const sequence = message.readUInt32LE(4)
+
+  const isIntact = message.equals(createMessage(stream, sequence, bytes.length))
+  report({ type: 'large', stream, number: sequence, size: bytes.length, whole: isIntact })
 }
 
-function take(event: TransportEvent, reportedBytesMin: number): void {
-  if (event.type === 'drain') sendNext?.()
+function handleEvent(event: TransportEvent, reportedBytesMin: number): void {
+  if (event.type === 'drain') resumeSending?.()
   if (event.type !== 'message') {
     report(event)
     return
   }
-  delivered++
+
   const { from, bytes } = event
-  chain = createHash('sha1').update(chain).update(`${from.nodeid}:${from.pid}`).update(bytes).digest('hex')
+  const sender = `${from.nodeid}:${from.pid}`
+  hashChain = createHash('sha1').update(hashChain).update(sender).update(bytes).digest('hex')
+  deliveredCount += 1
   if (bytes.length < reportedBytesMin) return
-  const message = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  const [stream, number] = [message.readUInt32LE(0), message.readUInt32LE(4)]
-  report({ type: 'large', stream, number, size: bytes.length, whole: whole(bytes, bytes.length) })
-  if (transfers) transfer(bytes)
+
+  reportLargeMessage(bytes)
+  if (shouldTransfer) transfer(bytes)
 }
 
 /**
@@ -59,38 +69,45 @@ function transfer(bytes: Uint8Array): void {
 serve({
   /** Joins a group. Only messages of at least `reportedBytesMin` bytes are reported one by one. */
   async join(group: string, reportedBytesMin = Number.POSITIVE_INFINITY) {
-    chain = ''
-    delivered = 0
-    transfers = false
-    channel = await cpgTransport().join(group, (event) => take(event, reportedBytesMin))
+    hashChain = ''
+    deliveredCount = 0
+    shouldTransfer = false
+
+    channel = await cpgTransport().join(group, (event) => handleEvent(event, reportedBytesMin))
     return channel.self
   },
+
   /** Sends `count` messages as fast as they are accepted, or until `stop`. Resolves with the number sent. */
   stream(stream: number, count: number, size: number) {
-    let number = 0
-    stopped = false
+    const messageBytes = Math.max(size, headerBytes)
+    let sentCount = 0
+    isStopped = false
+
     return new Promise<number>((resolve) => {
-      sendNext = () => {
-        while (
-          number < count &&
-          !stopped &&
-          channel?.send(make(stream, number, Math.max(size, headerBytes)))
-        ) {
-          number++
+      resumeSending = () => {
+        while (sentCount < count && !isStopped) {
+          const isAccepted = channel?.send(createMessage(stream, sentCount, messageBytes))
+          if (!isAccepted) break
+          sentCount += 1
         }
-        if (number === count || stopped) resolve(number)
+        if (sentCount === count || isStopped) resolve(sentCount)
       }
-      sendNext()
+      resumeSending()
     })
   },
+
+  /** From now on, transfers the memory of every reported message. */
   transferAll() {
-    transfers = true
+    shouldTransfer = true
   },
+
   stop() {
-    stopped = true
-    sendNext?.()
+    isStopped = true
+    resumeSending?.()
   },
+
   /** Returns how many messages were delivered so far, and a hash over all of them in order. */
-  summary: () => ({ delivered, chain }),
+  summary: () => ({ delivered: deliveredCount, chain: hashChain }),
+
   close: () => channel?.close(),
 })

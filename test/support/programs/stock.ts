@@ -1,4 +1,4 @@
-// A machine that the program `quorate` loads by its file name.
+// A machine that tests pass to the `quorate` CLI by its file name.
 
 import { defineMachine, Table } from '@quorate/core'
 

@@ -1,5 +1,5 @@
-// A program that runs on a node. It receives UDP packets on port 7000, answers `?TEXT` with `!TEXT`, and
-// prints any other text. For each line `ADDRESS TEXT` of its stdin, it sends the text to the address.
+// A UDP endpoint for testing the network between nodes. It replies to the packet `?TEXT` with `!TEXT`, and
+// prints any other packet. For each line `ADDRESS TEXT` on stdin, it sends TEXT to that address.
 
 import { createSocket } from 'node:dgram'
 import { createInterface } from 'node:readline'
@@ -13,7 +13,8 @@ socket.on('message', (packet, { address, port }) => {
   else console.log(text)
 })
 socket.bind(udpPort, () => console.log('ready'))
+
 createInterface(process.stdin).on('line', (line) => {
-  const [address, ...text] = line.split(' ')
-  socket.send(text.join(' '), udpPort, address)
+  const [address, ...words] = line.split(' ')
+  socket.send(words.join(' '), udpPort, address)
 })

@@ -1,9 +1,12 @@
-// Starts a cluster with encryption, and prints the host name of a node. Or prints why it cannot.
+// Starts an encrypted cluster and prints one node's host name, or prints why no cluster can be started.
 
 import { CorosyncCluster, clusterUnavailable } from '@quorate/testkit'
 
 const reason = clusterUnavailable()
 if (reason === null) {
   await using cluster = await CorosyncCluster.start({ nodes: 2, crypto: true })
-  console.log((await cluster.node(2).exec('hostname')).stdout)
-} else console.log(reason)
+  const { stdout } = await cluster.node(2).exec('hostname')
+  console.log(stdout)
+} else {
+  console.log(reason)
+}

@@ -1,5 +1,5 @@
-// Starts a node as the user nobody, who may not be able to read the sources. Prints its URLs, and starts a
-// second one. Prints the first error.
+// Starts a node as the user `nobody`, prints its URLs, and then tries to start a second node. If either
+// fails, it prints the error message.
 
 import { Cmap } from '@quorate/cmap-config'
 import { defineMachine } from '@quorate/core'
@@ -7,9 +7,12 @@ import { defineService, startNode } from '@quorate/server'
 import { becomeNobody } from '../switch-user.ts'
 
 const machine = defineMachine({ name: 'shop', version: 1, initial: () => ({}), reducers: {} })
-// Loads the native code.
-await (await Cmap.open()).close()
+
+// Load the native code first, because `nobody` may not be able to read the workspace.
+const cmap = await Cmap.open()
+await cmap.close()
 becomeNobody()
+
 try {
   await using node = await startNode(defineService({ machine }))
   console.log(...node.urls)

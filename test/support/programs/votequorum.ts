@@ -1,14 +1,15 @@
-// A program with one `VoteQuorum` handle.
+// A child process that lets the test use one `VoteQuorum` handle.
 
 import { VoteQuorum } from '@quorate/cpg-transport'
 import { serve } from '../remote.ts'
 
-let votes: VoteQuorum | undefined
+let handle: VoteQuorum | undefined
 
 serve({
   async open() {
-    votes = await VoteQuorum.open()
+    handle = await VoteQuorum.open()
   },
-  info: (nodeid?: number) => votes?.info(nodeid),
-  close: () => votes?.close(),
+
+  info: (nodeid?: number) => handle?.info(nodeid),
+  close: () => handle?.close(),
 })

@@ -7,40 +7,45 @@ import { cpgTransport } from '@quorate/cpg-transport'
 import { instantMs, report, serveReplica } from '@quorate/testkit/internal/nemesis'
 import { importFaultyOpenReplica } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 
-const mark = /w\/(\d+);/g
+const markedKey = /w\/(\d+);/g
 
-const ringOf = ({ ring }: View): string => `${ring.nodeid}.${ring.seq}`
-
-function watched(transport: Transport): Transport {
+/** Wraps a transport so that it reports each view and each delivery of marked commands. */
+function withReporting(transport: Transport): Transport {
   let view: View | undefined
-  const watch = (event: TransportEvent): void => {
+
+  const observe = (event: TransportEvent): void => {
     if (event.type === 'view') {
       view = event
-      note('view', view, [])
-    } else if (event.type === 'message' && view !== undefined) note('delivered', view, idsIn(event))
+      reportInView('view', view, [])
+    } else if (event.type === 'message' && view !== undefined) {
+      const ids = findMarkedIds(event)
+      if (ids.length > 0) reportInView('delivered', view, ids)
+    }
   }
+
   return {
     nodeid: () => transport.nodeid(),
     join: (group, listener) =>
       transport.join(group, (event) => {
-        watch(event)
+        observe(event)
         listener(event)
       }),
   }
 }
 
-function note(event: 'view' | 'delivered', view: View, ids: readonly number[]): void {
-  if (event === 'delivered' && ids.length === 0) return
+function reportInView(event: 'view' | 'delivered', view: View, ids: readonly number[]): void {
+  const ring = `${view.ring.nodeid}.${view.ring.seq}`
   const nodes = view.members.map(({ nodeid }) => nodeid).join()
-  report(event, JSON.stringify({ ring: ringOf(view), nodes, ids, atMs: instantMs() }))
+  report(event, JSON.stringify({ ring, nodes, ids, atMs: instantMs() }))
 }
 
-function idsIn({ bytes }: Delivery): number[] {
-  return [...Buffer.from(bytes).toString('latin1').matchAll(mark)].map(([, id]) => Number(id))
+function findMarkedIds({ bytes }: Delivery): number[] {
+  const text = Buffer.from(bytes).toString('latin1')
+  return [...text.matchAll(markedKey)].map(([, id]) => Number(id))
 }
 
 // Do not pack messages: replica-self-delivery.long.test.ts needs many messages that wait for a paused daemon.
 await serveReplica(
-  async () => ({ transport: watched(cpgTransport({ packBytesMax: 0 })) }),
+  async () => ({ transport: withReporting(cpgTransport({ packBytesMax: 0 })) }),
   await importFaultyOpenReplica(),
 )

@@ -1,5 +1,5 @@
-// A program whose worker threads hold all its connections to Corosync. Its main thread imports none of our
-// packages, so that native libraries are unloaded when the worker ends.
+// A child process whose worker threads hold all its connections to Corosync. Its main thread imports none of
+// our packages, so that native libraries are unloaded when the worker exits.
 
 import { Worker } from 'node:worker_threads'
 import { serve } from '../remote.ts'
@@ -11,16 +11,18 @@ import { serve } from '../remote.ts'
 const loader = process.execArgv.includes('tsx')
   ? `(await import('${import.meta.resolve('tsx/esm/api')}')).register()`
   : ''
-const program = new URL('connected-worker.ts', import.meta.url).href
-const source = encodeURIComponent(`${loader}; await import('${program}')`)
+
+const workerUrl = new URL('connected-worker.ts', import.meta.url).href
+const source = encodeURIComponent(`${loader}; await import('${workerUrl}')`)
 
 serve({
-  /** Starts a worker that ends as `way` says, with open connections. Returns its exit code and its errors. */
-  async end(way: 'throw' | 'exit' | 'terminate') {
-    const worker = new Worker(new URL(`data:text/javascript,${source}`), { workerData: way })
+  /** Runs a worker that stops while its connections are still open. Returns its exit code and its errors. */
+  async end(exitMode: 'throw' | 'exit' | 'terminate') {
+    const worker = new Worker(new URL(`data:text/javascript,${source}`), { workerData: exitMode })
     const errors: string[] = []
     worker.on('error', ({ message }) => errors.push(message))
     worker.on('message', () => worker.terminate())
+
     const code = await new Promise((resolve) => worker.on('exit', resolve))
     return [code, ...errors]
   },
