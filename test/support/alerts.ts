@@ -1,4 +1,4 @@
-// Plays the metrics of real nodes to the alert rules of the Debian package, with Prometheus' own promtool.
+// Replays the metrics of real nodes against the Debian package's alert rules, using Prometheus' promtool.
 
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -17,20 +17,20 @@ export const promtoolProblem: string | undefined = existsSync(promtoolPath)
   ? undefined
   : `It needs ${promtoolPath}, which "npm run test:long" installs as root on Debian.`
 
-/** One answer of /metrics for each node; `null` for a node that cannot be scraped. */
+/** Each node's response to /metrics, or `null` for a node that cannot be scraped. */
 export type Scrapes = readonly (string | null)[]
 
-/** A time in which each scrape has the same result. */
+/** A period during which every scrape returns the same result. */
 export interface Phase {
   readonly scrapes: Scrapes
   readonly minutes: number
 }
 
 /**
- * Holds `before` for ten minutes, and then `during` for 30. Returns the sorted names of the alerts that have
+ * Replays `before` for 10 minutes and then `during` for 30. Returns the sorted names of the alerts that
  * fired at any time.
  *
- * @throws {Error} promtool has failed, for example because a rule is malformed
+ * @throws {Error} if promtool fails, for example because a rule is malformed
  */
 export const listFiringAlerts = (before: Scrapes, during: Scrapes): Promise<string[]> =>
   playPhases([
@@ -40,43 +40,58 @@ export const listFiringAlerts = (before: Scrapes, during: Scrapes): Promise<stri
 
 /** Like `listFiringAlerts`, for any sequence of phases. Prometheus scrapes and evaluates once a minute. */
 export async function playPhases(phases: readonly Phase[]): Promise<string[]> {
-  const minutes = phases.flatMap(
-    ({ scrapes, minutes }) => Array(minutes).fill(readScrapes(scrapes)) as Samples[],
+  const samplesByMinute = phases.flatMap(({ scrapes, minutes }) =>
+    Array<Samples>(minutes).fill(readScrapes(scrapes)),
   )
-  const names = new Set(minutes.flatMap((samples) => [...samples.keys()]))
-  const series = [...names].map((name) => ({
+  const totalMinutes = samplesByMinute.length
+
+  const seriesNames = new Set(samplesByMinute.flatMap((samples) => [...samples.keys()]))
+  const series = [...seriesNames].map((name) => ({
     series: name,
     // Prometheus marks a series as stale as soon as a scrape lacks it.
-    values: minutes.map((samples) => samples.get(name) ?? 'stale').join(' '),
+    values: samplesByMinute.map((samples) => samples.get(name) ?? 'stale').join(' '),
   }))
-  // promtool cannot print the result of a query. So expect no alerts, and read the others from its complaint.
+
+  // promtool cannot print the result of a query, so we assert that no alert fired and parse its error
+  // message.
   const query = {
-    expr: `count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[${minutes.length}m]))`,
-    eval_time: `${minutes.length - 1}m`,
+    expr: `count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[${totalMinutes}m]))`,
+    eval_time: `${totalMinutes - 1}m`,
     exp_samples: [],
   }
   const { isOk, output } = await testRules({ input_series: series, promql_expr_test: [query] })
+
   const fired = [...output.matchAll(/\{alertname="(\w+)"\}/g)].map(([, name]) => name as string)
-  if (!isOk && fired.length === 0) throw new Error(`promtool has failed: ${output}`)
+  if (!isOk && fired.length === 0) throw new Error(`promtool failed: ${output}`)
   return fired.sort()
 }
 
-/** Values by series, such as `quorate_primary{job="quorate",instance="1"}`. */
+/** Maps a series, such as `quorate_primary{job="quorate",instance="1"}`, to its value. */
 type Samples = ReadonlyMap<string, string>
 
-/** Returns what Prometheus stores of one scrape of each node. */
+/** Captures the name, the labels (if any) and the value of a sample in the text exposition format. */
+const sampleLine = /^(\w+)(?:\{(.*)\})? (\S+)$/gm
+
+/** Returns the samples that Prometheus would store after scraping each node once. */
 export function readScrapes(scrapes: Scrapes): Samples {
   const samples = new Map<string, string>()
-  for (const [at, text] of scrapes.entries()) {
-    const target = `job="quorate",instance="${at + 1}"`
-    samples.set(`up{${target}}`, text === null ? '0' : '1')
-    for (const [, name, labels = '', value] of text?.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm) ?? []) {
-      // An empty label is the same as none.
-      const own = labels.match(/\w+="(?:[^"\\]|\\.)*"/g)?.filter((label) => !/^\w+=""$/.test(label)) ?? []
-      samples.set(`${name}{${[target, ...own].join(',')}}`, value as string)
+
+  for (const [index, scrape] of scrapes.entries()) {
+    const targetLabels = `job="quorate",instance="${index + 1}"`
+    samples.set(`up{${targetLabels}}`, scrape === null ? '0' : '1')
+
+    for (const [, name, labelList = '', value] of scrape?.matchAll(sampleLine) ?? []) {
+      const labels = [targetLabels, ...splitLabels(labelList)]
+      samples.set(`${name}{${labels.join(',')}}`, value as string)
     }
   }
   return samples
+}
+
+/** Splits `a="1",b="2"` into its labels. Omits empty labels, which Prometheus treats as absent. */
+function splitLabels(labelList: string): string[] {
+  const labels = labelList.match(/\w+="(?:[^"\\]|\\.)*"/g) ?? []
+  return labels.filter((label) => !/^\w+=""$/.test(label))
 }
 
 export interface PromtoolResult {
@@ -84,7 +99,7 @@ export interface PromtoolResult {
   readonly output: string
 }
 
-/** Runs `promtool test rules` with one of its test groups. */
+/** Runs `promtool test rules` on a single test group. */
 async function testRules(group: object): Promise<PromtoolResult> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-alerts-'))
   try {
@@ -96,12 +111,14 @@ async function testRules(group: object): Promise<PromtoolResult> {
   }
 }
 
+/** Runs promtool with `input` on its stdin. A nonzero exit code is reported in the result, not thrown. */
 export function runPromtool(args: readonly string[], input = ''): Promise<PromtoolResult> {
   return new Promise((resolve, reject) => {
     const { stdin } = execFile(promtoolPath, args, (error, stdout, stderr) => {
       if (error !== null && typeof error.code !== 'number') reject(error)
       else resolve({ isOk: error === null, output: `${stdout}${stderr}` })
     })
+
     if (input !== '') stdin?.on('error', reject).end(input)
   })
 }

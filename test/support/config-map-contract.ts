@@ -1,4 +1,7 @@
-// The guarantees of `ConfigMap`, as test cases. They run in a process next to a daemon.
+// The guarantees of `ConfigMap`, as test cases. They run in a process on the same node as a daemon.
+//
+// A tracking is the subscription that `ConfigMap.track` returns. The cases record each change that it reports
+// as a line such as `a.b: 1 → 2`, where `-` means that the key does not exist.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -16,17 +19,20 @@ import { waitUntil } from './wait-until.ts'
 
 export interface ConfigMapCase {
   readonly name: string
+
   /** Rejects if the test fails. */
   run(): Promise<void>
 }
 
 export interface OpenedMap {
   readonly map: ConfigMap
+
   /**
    * Changes a key from outside the map: to a string, to a number (a `uint32`), or to `undefined`, which
    * deletes it. Resolves when a new reader would see the change.
    */
   put(key: string, value: string | number | undefined): Promise<void>
+
   close(): Promise<void>
 }
 
@@ -59,33 +65,40 @@ export function configMapContract(subject: ConfigMapSubject): ConfigMapCase[] {
   }))
 }
 
-const keys = { prefix: 'contract.' }
+const contractKeys = { prefix: 'contract.' }
 
 const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
   async 'get without a type returns the value with its type and length'({ map, put }) {
     await put('contract.text', 'two words')
     await put('contract.number', 5)
+
     assert.deepEqual(await map.get('contract.text'), { type: 'string', value: 'two words', length: 10 })
     assert.deepEqual(await map.get('contract.number'), { type: 'uint32', value: 5, length: 4 })
   },
+
   async 'get with a type returns the bare value, and fails if the key has another type'({ map, put }) {
     await put('contract.number', 5)
+
     assert.equal(await map.get('contract.number', 'uint32'), 5)
-    await rejects(map.get('contract.number', 'string'), 'CS_ERR_INVALID_PARAM', '"contract.number"')
+    await expectFailure(map.get('contract.number', 'string'), 'CS_ERR_INVALID_PARAM', '"contract.number"')
   },
+
   async 'get of a missing key fails with CS_ERR_NOT_EXIST'({ map, put }) {
     await put('contract.one.more', 5)
-    await rejects(map.get('contract.one'), 'CS_ERR_NOT_EXIST', '"contract.one"')
+    await expectFailure(map.get('contract.one'), 'CS_ERR_NOT_EXIST', '"contract.one"')
   },
+
   async 'entries returns all keys with the prefix, sorted by key'({ map, put }) {
     await put('contract.b', 'x')
     await put('contract.a', 1)
     await put('contract.bc', 'y')
     await put('contract.c', 'z')
+
     assert.deepEqual(await map.entries('contract.b'), [
       { key: 'contract.b', type: 'string', value: 'x', length: 2 },
       { key: 'contract.bc', type: 'string', value: 'y', length: 2 },
     ])
+
     const keys = (await map.entries()).map(({ key }) => key)
     assert.deepEqual(
       keys.filter((key) => key.startsWith('contract.')),
@@ -94,47 +107,59 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
     assert.deepEqual(keys, [...keys].sort())
     assert.deepEqual(await map.entries('contract.none'), [])
   },
+
   async 'simultaneous calls each get their own response'({ map, put }) {
     for (let i = 0; i < 5; i++) await put(`contract.${i}`, i)
+
     const values = await Promise.all([0, 1, 2, 3, 4].map((i) => map.get(`contract.${i}`, 'uint32')))
     assert.deepEqual(values, [0, 1, 2, 3, 4])
   },
 
   async 'a tracking reports each change of a key with its old and new value, in order'({ map, put }) {
-    const notes = await takeNotes(map, { key: 'contract.key' })
-    assert.deepEqual(notes.entries, [])
+    const recording = await startRecording(map, { key: 'contract.key' })
+    assert.deepEqual(recording.entries, [])
+
     const steps = [
-      [1, 'contract.key: - → 1'],
-      [2, 'contract.key: 1 → 2'],
-      ['2', 'contract.key: 2 → 2'],
-      [undefined, 'contract.key: 2 → -'],
-    ] as const
-    for (const [index, [value]] of steps.entries()) {
+      { value: 1, line: 'contract.key: - → 1' },
+      { value: 2, line: 'contract.key: 1 → 2' },
+      { value: '2', line: 'contract.key: 2 → 2' },
+      { value: undefined, line: 'contract.key: 2 → -' },
+    ]
+    const expectedLines: string[] = []
+    for (const { value, line } of steps) {
       await put('contract.key', value)
-      await expectReported(notes, ...steps.slice(0, index + 1).map(([, line]) => line))
+      expectedLines.push(line)
+      await expectReported(recording, ...expectedLines)
     }
   },
+
   async 'a tracking covers one key or a prefix, and setting the same value is no change'({ map, put }) {
     await put('contract.key', 1)
-    const key = await takeNotes(map, { key: 'contract.key' })
-    const prefix = await takeNotes(map, { prefix: 'contract.k' })
+
+    const byKey = await startRecording(map, { key: 'contract.key' })
+    const byPrefix = await startRecording(map, { prefix: 'contract.k' })
+
     await put('contract.key', 1)
     await put('contract.other', 1)
     await put('contract.key.below', 1)
-    await expectReported(prefix, 'contract.key.below: - → 1')
+    await expectReported(byPrefix, 'contract.key.below: - → 1')
+
     await put('contract.key', 2)
-    await expectReported(key, 'contract.key: 1 → 2')
-    await expectReported(prefix, 'contract.key.below: - → 1', 'contract.key: 1 → 2')
+    await expectReported(byKey, 'contract.key: 1 → 2')
+    await expectReported(byPrefix, 'contract.key.below: - → 1', 'contract.key: 1 → 2')
   },
+
   async 'the entries of a tracking are those that exist at its start'({ map, put }) {
     await put('contract.b', 'x')
     await put('contract.a', 1)
-    const { entries } = await takeNotes(map, { prefix: 'contract.' })
+
+    const { entries } = await startRecording(map, contractKeys)
     assert.deepEqual(entries, [
       { key: 'contract.a', type: 'uint32', value: 1, length: 4 },
       { key: 'contract.b', type: 'string', value: 'x', length: 2 },
     ])
   },
+
   async 'a change while a tracking starts is either in its entries or reported, but not both'({ map, put }) {
     const count = async (from: number, to: number): Promise<void> => {
       for (let value = from; value <= to; value++) {
@@ -143,50 +168,60 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
         await new Promise(setImmediate)
       }
     }
+
     for (let last = 6; last <= 60; last += 6) {
-      await Promise.all([count(last - 5, last), checkBeginning(map, last)])
+      await Promise.all([count(last - 5, last), checkTrackingStart(map, last)])
     }
   },
+
   async 'after stop, nothing is reported, even if a handler stops its own tracking'({ map, put }) {
-    const other = await takeNotes(map, { prefix: 'contract.' })
-    const stopped = await takeNotes(map, { prefix: 'contract.' })
-    const itself = await takeNotes(map, { prefix: 'contract.' }, (notes) => notes.stop())
+    const other = await startRecording(map, contractKeys)
+    const stopped = await startRecording(map, contractKeys)
+    const selfStopping = await startRecording(map, contractKeys, (recording) => recording.stop())
     stopped.stop()
     stopped.stop()
+
     await put('contract.one', 1)
     await expectReported(other, 'contract.one: - → 1')
+
     await put('contract.two', 2)
     await expectReported(other, 'contract.one: - → 1', 'contract.two: - → 2')
-    await expectReported(itself, 'contract.one: - → 1')
+    await expectReported(selfStopping, 'contract.one: - → 1')
     assert.deepEqual(stopped.lines, [])
   },
+
   async 'an error in a handler is an uncaught exception, and affects no other handler'({ map, put }) {
-    await map.track({ prefix: 'contract.' }, () => {
+    await map.track(contractKeys, () => {
       throw new Error('thrown by a handler')
     })
-    const recorded = await takeNotes(map, { prefix: 'contract.' })
+    const recording = await startRecording(map, contractKeys)
+
     // The test framework's own listener would treat the exception as a failure.
-    const others = process.listeners('uncaughtException')
+    const frameworkListeners = process.listeners('uncaughtException')
     process.removeAllListeners('uncaughtException')
     const uncaught = once(process, 'uncaughtException')
     await put('contract.key', 1)
     const [error] = await uncaught
-    for (const listener of others) process.on('uncaughtException', listener)
+    for (const listener of frameworkListeners) process.on('uncaughtException', listener)
+
     assert.equal(error.message, 'thrown by a handler')
-    await expectReported(recorded, 'contract.key: - → 1')
+    await expectReported(recording, 'contract.key: - → 1')
   },
+
   async 'a handler can stop trackings, and start one that reports only later changes'({ map, put }) {
-    const begun: Promise<Notes>[] = []
-    let others: readonly Notes[] = []
-    const first = await takeNotes(map, { key: 'contract.key' }, (notes) => {
-      if (notes.lines.length > 1) return
-      begun.push(takeNotes(map, { key: 'contract.key' }))
+    const nestedRecordings: Promise<Recording>[] = []
+    let others: readonly Recording[] = []
+    const first = await startRecording(map, { key: 'contract.key' }, (recording) => {
+      if (recording.lines.length > 1) return
+      nestedRecordings.push(startRecording(map, { key: 'contract.key' }))
       for (const other of others) other.stop()
     })
-    others = [await takeNotes(map, { key: 'contract.key' })]
+    others = [await startRecording(map, { key: 'contract.key' })]
+
     await put('contract.key', 1)
     await expectReported(first, 'contract.key: - → 1')
-    const second = (await begun[0]) as Notes
+
+    const second = (await nestedRecordings[0]) as Recording
     await put('contract.key', 2)
     await expectReported(first, 'contract.key: - → 1', 'contract.key: 1 → 2')
     await expectReported(second, 'contract.key: 1 → 2')
@@ -195,115 +230,135 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
       [1],
     )
   },
+
   async 'a handler can call methods of the map'({ map, put }) {
     const read: Promise<CmapValue>[] = []
-    const notes = await takeNotes(map, { key: 'contract.key' }, () => read.push(map.get('contract.key')))
+    const recording = await startRecording(map, { key: 'contract.key' }, () =>
+      read.push(map.get('contract.key')),
+    )
+
     await put('contract.key', 1)
-    await waitUntil(() => notes.lines.length > 0)
+    await waitUntil(() => recording.lines.length > 0)
     assert.equal((await read[0])?.value, 1)
-    await quiet()
-    await expectReported(notes, 'contract.key: - → 1')
+
+    await waitForStrayReports()
+    await expectReported(recording, 'contract.key: - → 1')
   },
 
   async 'changes are iterated in order, and leaving the loop ends the iteration'({ map, put }) {
     const lines: string[] = []
-    const changes = map.changes(keys)
+    const changes = map.changes(contractKeys)
     // The iteration starts in the background. Calls run in order, so it has started when this later call
     // returns.
-    await takeNotes(map, keys)
+    await startRecording(map, contractKeys)
+
     await put('contract.key', 1)
-    for await (const each of changes) {
-      lines.push(...note(each))
+    for await (const changeSet of changes) {
+      lines.push(...formatChanges(changeSet))
       if (lines.length === 3) break
       await put('contract.key', lines.length + 1)
     }
+
     assert.deepEqual(lines, ['contract.key: - → 1', 'contract.key: 1 → 2', 'contract.key: 2 → 3'])
     assert.deepEqual(await changes.next(), { done: true, value: undefined })
   },
+
   async 'an aborted signal ends an iteration that is waiting, and one that starts later'({ map }) {
     const controller = new AbortController()
-    const next = map.changes(keys, { signal: controller.signal }).next()
+    const next = map.changes(contractKeys, { signal: controller.signal }).next()
+
     controller.abort()
     assert.equal((await next).done, true)
-    assert.equal((await map.changes(keys, { signal: controller.signal }).next()).done, true)
+    assert.equal((await map.changes(contractKeys, { signal: controller.signal }).next()).done, true)
   },
+
   async 'after close, calls fail with CLOSED, iterations end and nothing is reported'({ map, put }) {
-    const notes = await takeNotes(map, keys)
-    const next = map.changes(keys).next()
+    const recording = await startRecording(map, contractKeys)
+    const next = map.changes(contractKeys).next()
+
     await Promise.all([map.close(), map.close()])
     assert.equal((await next).done, true)
+
     await put('contract.key', 1)
-    await rejects(map.get('contract.key'), 'CLOSED')
-    await rejects(map.entries(), 'CLOSED')
-    await rejects(
-      map.track(keys, () => undefined),
+    await expectFailure(map.get('contract.key'), 'CLOSED')
+    await expectFailure(map.entries(), 'CLOSED')
+    await expectFailure(
+      map.track(contractKeys, () => undefined),
       'CLOSED',
     )
-    await rejects(map.changes(keys).next(), 'CLOSED')
-    await quiet()
-    assert.deepEqual(notes.lines, [])
-    notes.stop()
+    await expectFailure(map.changes(contractKeys).next(), 'CLOSED')
+
+    await waitForStrayReports()
+    assert.deepEqual(recording.lines, [])
+
+    recording.stop()
     await map.close()
   },
+
   async '`await using` closes the map'({ map }) {
     await map[Symbol.asyncDispose]()
-    await rejects(map.get('contract.key'), 'CLOSED')
+    await expectFailure(map.get('contract.key'), 'CLOSED')
   },
 }
 
 /** Tracks a key while its value grows to `last`. Checks that no change is missing or reported twice. */
-async function checkBeginning(map: ConfigMap, last: number): Promise<void> {
-  const notes = await takeNotes(map, { key: 'contract.count' })
-  const first = notes.entries[0]?.value
-  await waitUntil(() => first === last || notes.lines.at(-1)?.endsWith(`→ ${last}`) === true)
-  notes.stop()
-  let before = first === undefined ? '-' : String(first)
-  for (const line of notes.lines) {
-    const [, old, now] = /: (.*) → (.*)/.exec(line) ?? []
-    assert.equal(old, before, `a change is missing or reported twice: ${notes.lines}`)
-    before = now ?? ''
+async function checkTrackingStart(map: ConfigMap, last: number): Promise<void> {
+  const recording = await startRecording(map, { key: 'contract.count' })
+  const first = recording.entries[0]?.value
+  await waitUntil(() => first === last || recording.lines.at(-1)?.endsWith(`→ ${last}`) === true)
+  recording.stop()
+
+  let previousValue = first === undefined ? '-' : String(first)
+  for (const line of recording.lines) {
+    const [, oldValue, newValue = ''] = /: (.*) → (.*)/.exec(line) ?? []
+    assert.equal(oldValue, previousValue, `a change is missing or reported twice: ${recording.lines}`)
+    previousValue = newValue
   }
-  assert.equal(before, String(last))
+  assert.equal(previousValue, String(last))
 }
 
-/** A tracking with the changes that it has reported, one line for each key: `a.b: 1 → 2`. */
-interface Notes {
+/** A tracking's initial entries, and the changes that it has reported so far. */
+interface Recording {
   readonly entries: readonly CmapEntry[]
   readonly lines: readonly string[]
   stop(): void
 }
 
-const shown = (value: CmapDifference['value']): string => (value === undefined ? '-' : `${value.value}`)
+const formatValue = (value: CmapDifference['value']): string => (value === undefined ? '-' : `${value.value}`)
 
-function note({ differences }: CmapChanges): string[] {
-  return differences.map(({ key, value, oldValue }) => `${key}: ${shown(oldValue)} → ${shown(value)}`)
+function formatChanges({ differences }: CmapChanges): string[] {
+  return differences.map(
+    ({ key, value, oldValue }) => `${key}: ${formatValue(oldValue)} → ${formatValue(value)}`,
+  )
 }
 
-/** Starts a tracking that records its changes, and calls `react` after each set of them. */
-async function takeNotes(
+/** Starts a tracking that records its changes, and calls `onChanges` after each set of them. */
+async function startRecording(
   map: ConfigMap,
   keys: CmapKeys,
-  react: (notes: Notes) => void = () => undefined,
-): Promise<Notes> {
+  onChanges: (recording: Recording) => void = () => undefined,
+): Promise<Recording> {
   const lines: string[] = []
   const tracking = await map.track(keys, (changes) => {
-    lines.push(...note(changes))
-    react(notes)
+    lines.push(...formatChanges(changes))
+    onChanges(recording)
   })
-  const notes: Notes = { entries: tracking.entries, lines, stop: () => tracking.stop() }
-  return notes
+
+  const recording: Recording = { entries: tracking.entries, lines, stop: () => tracking.stop() }
+  return recording
 }
 
-async function expectReported(notes: Notes, ...lines: string[]): Promise<void> {
-  await waitUntil(() => notes.lines.length >= lines.length)
-  assert.deepEqual(notes.lines, lines)
+async function expectReported(recording: Recording, ...lines: string[]): Promise<void> {
+  await waitUntil(() => recording.lines.length >= lines.length)
+  assert.deepEqual(recording.lines, lines)
 }
 
-const quiet = (): Promise<void> => sleep(300)
+/** Gives a report that should not be sent the time to arrive. */
+const waitForStrayReports = (): Promise<void> => sleep(300)
 
-/** Checks that `failing` fails with this code, and that its message contains `name`. */
-function rejects(failing: Promise<unknown>, code: string, name = ''): Promise<void> {
-  return assert.rejects(failing, (error: Error & { code?: string }) => {
+/** Checks that `call` fails with this code, and that its message contains `name`. */
+function expectFailure(call: Promise<unknown>, code: string, name = ''): Promise<void> {
+  return assert.rejects(call, (error: Error & { code?: string }) => {
     assert.equal(error.code, code)
     assert.ok(error.message.includes(name), `${JSON.stringify(error.message)} does not name ${name}`)
     return true

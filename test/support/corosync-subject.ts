@@ -1,4 +1,5 @@
-// Lets the contract tests of `Transport` use real Corosync. Each member is a process on a node of a cluster.
+// Runs the `Transport` contract tests against real Corosync. Each group member is a separate process
+// (programs/transport.ts) on a cluster node.
 
 import type { Member } from '@quorate/core'
 import type { ContractCluster, ContractMember, TransportContractSubject } from '@quorate/core/contracts'
@@ -9,25 +10,27 @@ import { Remote } from './remote.ts'
 import { hangLimitMs } from './wait-until.ts'
 
 /**
- * Processes without a membership, by node. They are reused, because starting one takes longer than most
- * tests.
+ * Processes that are not in any group, by node id. They are reused because starting one takes longer than
+ * most tests.
  */
-type Idle = Map<number, Remote<TransportEvent>[]>
+type IdleProcesses = Map<number, Remote<TransportEvent>[]>
 
-/** A member in a process of its own. */
+/** A group member that runs in a separate process. */
 class RemoteMember implements ContractMember {
   readonly self: Member
   readonly messageBytesMax: number
   readonly remote: Remote<TransportEvent>
-  /** Number of events that the process had reported before this membership. */
-  readonly #begin: number
+
+  /** Earlier events in `remote.events` belong to previous uses of the process. */
+  readonly #firstEventIndex: number
+
   #closed: Promise<void> | undefined
 
-  constructor(remote: Remote<TransportEvent>, joined: Joined, begin: number) {
+  constructor(remote: Remote<TransportEvent>, joined: JoinResult, firstEventIndex: number) {
     this.remote = remote
     this.self = joined.self
     this.messageBytesMax = joined.messageBytesMax
-    this.#begin = begin
+    this.#firstEventIndex = firstEventIndex
   }
 
   send(messages: readonly Uint8Array[]): Promise<number> {
@@ -39,7 +42,7 @@ class RemoteMember implements ContractMember {
   }
 
   async events(from: number): Promise<readonly TransportEvent[]> {
-    return this.remote.events.slice(this.#begin + from)
+    return this.remote.events.slice(this.#firstEventIndex + from)
   }
 
   close(): Promise<void> {
@@ -48,7 +51,7 @@ class RemoteMember implements ContractMember {
   }
 }
 
-interface Joined {
+interface JoinResult {
   readonly self: Member
   readonly messageBytesMax: number
 }
@@ -60,28 +63,35 @@ export function corosyncSubject(
   cluster: () => CorosyncCluster,
   options: CpgTransportOptions = {},
 ): TransportContractSubject & { close(): Promise<void> } {
-  const idle: Idle = new Map(allNodes.map((nodeid) => [nodeid, []]))
+  const idle: IdleProcesses = new Map(allNodes.map((nodeid) => [nodeid, []]))
+
   return {
     abilities: ['partition', 'kill', 'restart'],
     waitMs: hangLimitMs,
-    open: async (count) => new Stage(cluster(), count, idle, options),
-    /** Ends all processes that were started. */
+    open: async (nodeCount) => new CaseCluster(cluster(), nodeCount, idle, options),
+    /** Kills the processes that were kept for reuse. */
     async close() {
-      await Promise.all([...idle.values()].flat().map((remote) => remote.kill()))
+      const remotes = [...idle.values()].flat()
+      await Promise.all(remotes.map((remote) => remote.kill()))
     },
   }
 }
 
 /** The cluster during one case of the contract. */
-class Stage implements ContractCluster {
+class CaseCluster implements ContractCluster {
   readonly nodes: readonly number[]
   readonly #cluster: CorosyncCluster
-  readonly #idle: Idle
+  readonly #idle: IdleProcesses
   readonly #options: CpgTransportOptions
   readonly #members = new Set<RemoteMember>()
 
-  constructor(cluster: CorosyncCluster, count: number, idle: Idle, options: CpgTransportOptions) {
-    this.nodes = allNodes.slice(0, count)
+  constructor(
+    cluster: CorosyncCluster,
+    nodeCount: number,
+    idle: IdleProcesses,
+    options: CpgTransportOptions,
+  ) {
+    this.nodes = allNodes.slice(0, nodeCount)
     this.#cluster = cluster
     this.#idle = idle
     this.#options = options
@@ -91,9 +101,11 @@ class Stage implements ContractCluster {
     const idle = this.#idle.get(nodeid)
     const remote =
       idle?.pop() ?? (await Remote.start<TransportEvent>(this.#cluster.node(nodeid), 'transport'))
-    const begin = remote.events.length
+    const firstEventIndex = remote.events.length
+
     try {
-      const member = new RemoteMember(remote, await remote.call<Joined>('join', group, this.#options), begin)
+      const joined = await remote.call<JoinResult>('join', group, this.#options)
+      const member = new RemoteMember(remote, joined, firstEventIndex)
       this.#members.add(member)
       return member
     } catch (error) {
@@ -103,8 +115,8 @@ class Stage implements ContractCluster {
   }
 
   partition(components: readonly (readonly number[])[]): Promise<void> {
-    const others = allNodes.slice(this.nodes.length).map((nodeid) => [nodeid])
-    return this.#cluster.partition([...components, ...others])
+    const unusedNodes = allNodes.slice(this.nodes.length).map((nodeid) => [nodeid])
+    return this.#cluster.partition([...components, ...unusedNodes])
   }
 
   heal(): Promise<void> {
@@ -130,8 +142,11 @@ class Stage implements ContractCluster {
       await member.close()
       this.#idle.get(member.self.nodeid)?.push(member.remote)
     }
+
     await this.#cluster.heal()
-    for (const node of this.#cluster.nodes) if (!node.daemon.running) await node.daemon.start()
+    for (const node of this.#cluster.nodes) {
+      if (!node.daemon.running) await node.daemon.start()
+    }
     await this.#cluster.waitForRing(allNodes)
   }
 }

@@ -1,4 +1,5 @@
-// Replicas whose disks survive a crash. Each replica is a process of programs/disk-replica.ts.
+// Replicas whose disks survive a crash. Each replica is a separate process that runs
+// programs/disk-replica.ts.
 
 import type { Obstacle, QuorumPolicy, Role, Warning } from '@quorate/core'
 import type { ClusterNode, CorosyncCluster } from '@quorate/testkit'
@@ -15,10 +16,11 @@ export interface StatusSummary {
 }
 
 /**
- * Deadline of a write that must fail, because the replica must not form a group. The deadline is so long that
- * the write would succeed if the replica wrongly formed a group, even if several coordinators had to try.
+ * Deadline of a write that must fail, because the replica must not form a group. The deadline is long enough
+ * that the write would succeed if the replica wrongly formed a group, even if several coordinators had to
+ * try.
  */
-const refusalMs = 1500
+const failingWriteDeadlineMs = 1500
 
 export class DiskReplica {
   readonly remote: Remote<Warning>
@@ -32,7 +34,8 @@ export class DiskReplica {
   }
 
   static async start(node: ClusterNode, policy: QuorumPolicy): Promise<DiskReplica> {
-    const replica = new DiskReplica(await Remote.start<Warning>(node, 'disk-replica'), node, policy)
+    const remote = await Remote.start<Warning>(node, 'disk-replica')
+    const replica = new DiskReplica(remote, node, policy)
     await replica.open()
     return replica
   }
@@ -41,17 +44,17 @@ export class DiskReplica {
     return this.#node.id
   }
 
-  /** Opens the replica with what is on its disk. */
+  /** Opens the replica from the current contents of its disk. */
   open(): Promise<void> {
     return this.remote.call('open', 'words', this.#policy)
   }
 
-  /** Ends the replica as a power failure does, while its daemon continues. */
+  /** Crashes the replica as a power failure would, but leaves its daemon running. */
   crash(): Promise<void> {
     return this.remote.call('crash')
   }
 
-  /** Ends the replica and its daemon at once, as a fencing device does. */
+  /** Kills both the replica and its daemon, as a fencing device would. */
   async powerOff(): Promise<void> {
     await this.#node.daemon.kill('SIGKILL')
     await this.crash()
@@ -81,29 +84,33 @@ export class DiskReplica {
   /** Waits for a view of these members. Returns the error codes with which a write and a read then fail. */
   async refusalsIn(members: readonly number[]): Promise<(string | undefined)[]> {
     await this.until(`in a view of ${members}`, (status) => status.members.join() === members.join())
-    const calls = [this.add('refused', refusalMs), this.remote.call('read', hangLimitMs)]
+
+    const calls = [this.add('refused', failingWriteDeadlineMs), this.remote.call('read', hangLimitMs)]
     const failures = await Promise.all(calls.map(failureOf))
     return failures.map(({ code }) => code)
   }
 
   /** Waits until the replica takes part in a group of exactly these members. */
   waitForGroup(members: readonly number[]): Promise<StatusSummary> {
-    const what = `primary with ${members}`
-    return this.until(what, (status) => status.primary && status.members.join() === members.join())
+    const description = `primary with ${members}`
+    return this.until(description, (status) => status.primary && status.members.join() === members.join())
   }
 
-  async until(what: string, holds: (status: StatusSummary) => boolean): Promise<StatusSummary> {
+  /**
+   * Waits for a status that meets `condition`. `description` completes the error message "Node 1 is not …".
+   */
+  async until(description: string, condition: (status: StatusSummary) => boolean): Promise<StatusSummary> {
     return waitUntil(
       async () => {
         const status = await this.status()
-        return holds(status) && status
+        return condition(status) && status
       },
-      async () => `Node ${this.nodeid} is not ${what}: ${JSON.stringify(await this.status())}`,
+      async () => `Node ${this.nodeid} is not ${description}: ${JSON.stringify(await this.status())}`,
     )
   }
 }
 
-/** Waits until corosync on the node reports exactly these members and this value of `quorate`. */
+/** Waits until Corosync on the node reports exactly these members and this value of `quorate`. */
 export async function untilQuorate(
   cluster: CorosyncCluster,
   nodeid: number,

@@ -1,4 +1,4 @@
-// A real Corosync that an ordinary user runs, to pose as the daemon of its host.
+// The impostor is a real Corosync that an unprivileged user runs in order to pose as the host's daemon.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,10 +9,10 @@ import { run } from './tools.ts'
 export const impostorUid = 65_534
 
 /**
- * Lets Corosync run without root, share its memory with all users, and wait until the names of its sockets
- * are free.
+ * C source of an LD_PRELOAD library that lets Corosync run without root, share its memory with all users, and
+ * wait until the names of its sockets are free.
  */
-const preload = `
+const preloadSource = `
   #include <errno.h>
   #include <fcntl.h>
   #include <string.h>
@@ -62,18 +62,22 @@ logging {
 }
 `
 
-/** Returns the files of the impostor, by name. Needs a C compiler. */
+/** Returns the contents of the impostor's files, by file name. Needs a C compiler. */
 export async function buildImpostor(): Promise<Readonly<Record<string, string | Uint8Array>>> {
   const folder = temporaryFolder('impostor')
-  writeFileSync(join(folder, 'preload.c'), preload)
+  writeFileSync(join(folder, 'preload.c'), preloadSource)
   await run('cc', ['-shared', '-fPIC', '-o', 'preload.so', 'preload.c'], folder)
+
   return { 'preload.so': readFileSync(join(folder, 'preload.so')), conf }
 }
 
 /**
- * Returns a shell script for root that turns into the impostor. `folder` contains the files of
- * `buildImpostor`.
+ * Returns a shell script, to be run as root, that drops its privileges and executes the impostor.
+ *
+ * @param folder contains the files from `buildImpostor`
  */
-export const runImpostor = (folder: string): string =>
-  `cd ${folder}; chown ${impostorUid} .; exec setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-groups ` +
-  `env LD_PRELOAD=${folder}/preload.so /usr/sbin/corosync -f -c conf`
+export function runImpostor(folder: string): string {
+  const dropPrivileges = `setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-groups`
+  const corosync = `env LD_PRELOAD=${folder}/preload.so /usr/sbin/corosync -f -c conf`
+  return `cd ${folder}; chown ${impostorUid} .; exec ${dropPrivileges} ${corosync}`
+}

@@ -1,5 +1,5 @@
 // The test machine `ledger` stores words in an array, a Map and a Table. `TestFolder` runs its replicas with
-// real storages.
+// real data directories.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -49,7 +49,7 @@ export const ledger = defineMachine({
   timers: { addWord },
   reducers: {
     note: addWord,
-    /** Adds a word after `afterMs`, by a timer. */
+    /** Schedules a timer that adds a word after `afterMs`. */
     later(_state, { word, afterMs }: { readonly word: string; readonly afterMs: number }, ctx) {
       ctx.schedule('later', { afterMs }, 'addWord', word)
     },
@@ -58,10 +58,14 @@ export const ledger = defineMachine({
 
 export type LedgerReplica = Replica<typeof ledger>
 
+const defaultVoters: readonly number[] = [1, 2, 3]
+
 export interface GroupOptions {
   readonly voters?: readonly number[]
-  /** Voters that are opened. Default: all. */
+
+  /** Nodes on which to open a replica. Default: all voters. */
   readonly nodeids?: readonly number[]
+
   readonly policy?: QuorumPolicy
   readonly limits?: Partial<ReplicaLimits>
 }
@@ -74,15 +78,16 @@ export const smallLog: Partial<ReplicaLimits> = {
 }
 
 /**
- * A temporary folder for files and storages. A storage's name contains its node and the `suffix` of its
- * group. A group that runs again with the same suffix continues from its storages.
+ * A temporary folder for files and data directories. Each data directory is named after its node and its
+ * group's `suffix`, so a group that runs again with the same suffix resumes from the data that it stored.
  */
 export class TestFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), 'quorate-tools-'))
+
   /** Warnings of all replicas. */
   readonly warnings: Warning[] = []
 
-  /** Returns the directory of a node's storage. */
+  /** Returns the path of a node's data directory. */
   storage(nodeid: number, suffix = ''): string {
     return join(this.path, `node-${nodeid}${suffix}`)
   }
@@ -96,10 +101,11 @@ export class TestFolder {
     nodeid: number,
     network: MemoryNetwork,
     suffix: string,
-    { voters = [1, 2, 3], policy = 'majority', limits = {} }: GroupOptions,
+    { voters = defaultVoters, policy = 'majority', limits = {} }: GroupOptions,
   ): Promise<LedgerReplica> {
     const storage = await openStorage({ path: this.storage(nodeid, suffix) })
     const transport = network.node(nodeid)
+
     const replica = await openReplica({
       machine: ledger,
       group: 'ledger',
@@ -121,9 +127,10 @@ export class TestFolder {
     options: GroupOptions,
     use: (replicas: LedgerReplica[]) => Promise<T>,
   ): Promise<T> {
-    const { voters = [1, 2, 3], nodeids = voters } = options
+    const { voters = defaultVoters, nodeids = voters } = options
     const network = new MemoryNetwork({ nodes: [...voters] })
     const replicas = await Promise.all(nodeids.map((nodeid) => this.open(nodeid, network, suffix, options)))
+
     try {
       await Promise.all(replicas.map((replica) => replica.ready()))
       return await use(replicas)
@@ -137,7 +144,7 @@ export class TestFolder {
   }
 }
 
-/** Content of a stopped replica's storage. Close it before a replica opens the storage. */
+/** The contents of a stopped replica's data directory. Close it before a replica reopens the directory. */
 export interface OpenStored {
   readonly stored: Stored
   close(): Promise<void>
@@ -147,12 +154,16 @@ export async function openStored(path: string): Promise<OpenStored> {
   const reader = await readStorage(path)
   const stored = await reader.load()
   if (stored === null) throw new Error(`${path} is empty`)
+
   return { stored, close: () => reader.close() }
 }
 
 /** Submits `count` words, such as `a0` and `a1` for the prefix `a`. The replicas take turns. */
 export async function note(replicas: readonly LedgerReplica[], prefix: string, count: number): Promise<void> {
-  for (let i = 0; i < count; i++) await replicas[i % replicas.length]?.submit.note(`${prefix}${i}`)
+  for (let i = 0; i < count; i++) {
+    const replica = replicas[i % replicas.length]
+    await replica?.submit.note(`${prefix}${i}`)
+  }
 }
 
 /** Returns the words that `note` submits. */

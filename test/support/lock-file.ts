@@ -9,7 +9,9 @@ import { type FileHandle, open } from 'node:fs/promises'
 export async function lockFile(path: string): Promise<FileHandle> {
   const file = await open(path, 'a', 0o600)
 
-  const [code] = await once(spawn('flock', ['0'], { stdio: [file.fd, 'inherit', 'inherit'] }), 'exit')
+  // flock locks its stdin. The lock belongs to the open file, which we share, so it outlives the child.
+  const flock = spawn('flock', ['0'], { stdio: [file.fd, 'inherit', 'inherit'] })
+  const [code] = await once(flock, 'exit')
   if (code !== 0) throw new Error(`flock exited with ${code}`)
 
   return file

@@ -1,4 +1,4 @@
-// A real nginx in front of a node. It buffers and compresses answers, and replaces the Host header.
+// A real nginx in front of a node. It buffers and compresses responses, and replaces the Host header.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,30 +13,35 @@ import { root } from './workspace.ts'
 export const hasNginx = spawnSync('nginx', ['-v']).error === undefined
 if (!hasNginx) console.error('Tests with nginx are skipped. Install it: apt-get install nginx-light.')
 
-/** The lines of docs/internals/websocket.md that let nginx pass upgrades on. */
-export const upgradeDirectives: string = (
-  readFileSync(join(root, 'docs/internals/websocket.md'), 'utf8').match(
-    /proxy_(http_version|set_header) .*/g,
-  ) ?? []
-).join(' ')
+/** The directives that docs/internals/websocket.md recommends for forwarding WebSocket upgrades. */
+export const upgradeDirectives: string = readUpgradeDirectives()
+
+function readUpgradeDirectives(): string {
+  const page = readFileSync(join(root, 'docs/internals/websocket.md'), 'utf8')
+  const directives = page.match(/proxy_(http_version|set_header) .*/g) ?? []
+  return directives.join(' ')
+}
 
 /**
- * Writes a configuration with these directives for HTTP. Returns the arguments with which nginx stays within
- * `folder`.
+ * Writes a configuration with `directives` in its `http` block. Returns the command-line arguments that make
+ * nginx use it and keep all its files in `folder`.
  */
 export function configureNginx(folder: string, directives: string): string[] {
-  const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
+  const tempKinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
+  const tempPaths = tempKinds.map((kind) => `${kind}_temp_path ${folder}/${kind};`)
+  const confPath = join(folder, 'conf')
+
   writeFileSync(
-    join(folder, 'conf'),
+    confPath,
     `daemon off; master_process off; pid ${folder}/pid; error_log stderr;
      events {}
      http {
        access_log off;
-       ${kinds.map((kind) => `${kind}_temp_path ${folder}/${kind};`).join(' ')}
+       ${tempPaths.join(' ')}
        ${directives}
      }`,
   )
-  return ['-p', folder, '-e', 'stderr', '-c', join(folder, 'conf')]
+  return ['-p', folder, '-e', 'stderr', '-c', confPath]
 }
 
 export class Nginx implements AsyncDisposable {
@@ -46,19 +51,22 @@ export class Nginx implements AsyncDisposable {
 
   private constructor(port: number, target: string, location: string, directives: string) {
     this.url = `http://127.0.0.1:${port}${location.slice(0, -1)}`
-    const options = configureNginx(
+
+    const args = configureNginx(
       this.#folder,
       `gzip on; gzip_proxied any; gzip_min_length 1; gzip_types *;
        server { listen 127.0.0.1:${port}; location ${location} { proxy_pass ${target}; ${directives} } }`,
     )
-    this.#process = spawn('nginx', options, { stdio: 'inherit' })
+    this.#process = spawn('nginx', args, { stdio: 'inherit' })
   }
 
   /** Starts an nginx that forwards all requests below the path `location` to `target`. */
   static async open(target: string, location = '/', directives = ''): Promise<Nginx> {
-    const free = createServer()
-    const port = await listen(free, 0)
-    await new Promise((resolve) => free.close(resolve))
+    // Let the kernel pick a free port, then release it for nginx.
+    const placeholder = createServer()
+    const port = await listen(placeholder, 0)
+    await new Promise((resolve) => placeholder.close(resolve))
+
     const nginx = new Nginx(port, target, location, directives)
     await waitUntil(() => fetch(nginx.url).then(Boolean, () => false))
     return nginx

@@ -2,7 +2,7 @@
 
 import { MemoryMap } from '@quorate/cmap-config'
 
-/** Returns a function that gives each node its own map, and the same one at each call. */
+/** Returns a function that looks up a node's map, creating it on first use. */
 export function createNodeMaps(): (nodeid: number) => MemoryMap {
   const maps = new Map<number, MemoryMap>()
   return (nodeid) => {
@@ -12,13 +12,17 @@ export function createNodeMaps(): (nodeid: number) => MemoryMap {
   }
 }
 
-/** Makes a map contain exactly these nested values, in one reload. Lists become keys with positions. */
+/** Replaces the contents of a map with these nested values, in a single reload. */
 export async function reloadMap(map: MemoryMap, values: object): Promise<void> {
   const deletions = (await map.entries()).map(({ key }) => [key, undefined])
   map.change(Object.fromEntries([...deletions, ...flatten(values, '')]), 'reload')
 }
 
-const flatten = (values: object, prefix: string): (readonly [string, string])[] =>
-  Object.entries(values).flatMap(([name, value]) =>
-    typeof value === 'object' ? flatten(value, `${prefix}${name}.`) : [[prefix + name, `${value}`] as const],
-  )
+/** Converts nested values to entries with dotted keys. For example, `{ a: [5] }` becomes `[['a.0', '5']]`. */
+function flatten(values: object, prefix: string): (readonly [key: string, value: string])[] {
+  return Object.entries(values).flatMap(([name, value]) => {
+    const key = prefix + name
+    if (typeof value === 'object') return flatten(value, `${key}.`)
+    return [[key, `${value}`] as const]
+  })
+}

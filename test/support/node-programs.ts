@@ -1,16 +1,17 @@
-// Runs programs of test/support/programs, and measures the network between two nodes with them.
+// Runs the scripts in test/support/programs, and uses them to probe the network between two nodes.
 
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { ClusterNode } from '@quorate/testkit'
 
-/** Returns the arguments with which Node.js runs a program of test/support/programs from its source. */
+/** Returns the arguments with which Node.js runs a script in test/support/programs from its source. */
 export function programArgs(name: string, ...args: string[]): string[] {
-  return [...process.execArgv, fileURLToPath(new URL(`./programs/${name}.ts`, import.meta.url)), ...args]
+  const path = fileURLToPath(new URL(`./programs/${name}.ts`, import.meta.url))
+  return [...process.execArgv, path, ...args]
 }
 
-/** The program `udp-lines`, running in a node. */
+/** Sends and receives UDP messages on a node, through programs/udp-lines.ts. */
 export class UdpLines {
   readonly #child: ChildProcessWithoutNullStreams
   readonly #lines: AsyncIterator<string>
@@ -21,7 +22,7 @@ export class UdpLines {
     child.stderr.pipe(process.stderr)
   }
 
-  /** Starts the program. Resolves when it can receive. */
+  /** Starts the process and waits for its first line, which says that it is ready to receive. */
   static async start(node: ClusterNode): Promise<UdpLines> {
     const program = new UdpLines(node.spawn(process.execPath, programArgs('udp-lines')))
     await program.received()
@@ -32,7 +33,7 @@ export class UdpLines {
     this.#child.stdin.write(`${to.address} ${text}\n`)
   }
 
-  /** Returns the next text that arrives. */
+  /** Returns the next message that arrives, or `ended` if the process has exited. */
   async received(): Promise<string> {
     const next = await this.#lines.next()
     return next.done === true ? 'ended' : next.value
@@ -40,8 +41,8 @@ export class UdpLines {
 }
 
 /**
- * If no answer arrives for this time, the missing packets are lost. Even on a busy host, answers take much
- * less.
+ * After this long without a reply, the missing packets count as lost. Replies are much faster, even on a busy
+ * host.
  */
 const lostAfterMs = 10_000
 
@@ -49,8 +50,10 @@ const lostAfterMs = 10_000
 export interface RoundTrips {
   /** Ratio of packets that did not come back. */
   readonly lostRatio: number
+
   /** Shortest round trip of the packets that came back. */
   readonly minMs: number
+
   readonly medianMs: number
 }
 
@@ -62,9 +65,13 @@ export async function measureRoundTrips(
 ): Promise<RoundTrips> {
   const args = programArgs('round-trips', to.address, String(count), String(lostAfterMs))
   const { stdout, stderr, code } = await from.exec(process.execPath, args)
-  if (code !== 0) throw new Error(`round-trips ended with ${code}: ${stderr}`)
-  const all = JSON.parse(stdout) as (number | null)[]
-  const back = all.filter((ms) => ms !== null).sort((a, b) => a - b)
-  const at = (index: number): number => back[index] ?? Number.NaN
-  return { lostRatio: 1 - back.length / all.length, minMs: at(0), medianMs: at(back.length >> 1) }
+  if (code !== 0) throw new Error(`round-trips exited with ${code}: ${stderr}`)
+
+  const roundTripsMs = JSON.parse(stdout) as (number | null)[]
+  const sortedMs = roundTripsMs.filter((ms) => ms !== null).sort((a, b) => a - b)
+  return {
+    lostRatio: 1 - sortedMs.length / roundTripsMs.length,
+    minMs: sortedMs[0] ?? Number.NaN,
+    medianMs: sortedMs[Math.floor(sortedMs.length / 2)] ?? Number.NaN,
+  }
 }

@@ -1,8 +1,8 @@
-// Looks at the processes that the tests start.
+// Inspects the processes that tests start, through /proc.
 
 import { readFileSync } from 'node:fs'
 
-/** Returns the content of a file of `/proc`; empty if its process has ended. */
+/** Returns the contents of a file in /proc, or an empty string if its process is gone. */
 export function read(path: string): string {
   try {
     return readFileSync(path, 'latin1')
@@ -11,5 +11,9 @@ export function read(path: string): string {
   }
 }
 
-/** Returns whether a process has ended, even if its parent has not collected its exit code. */
-export const hasEnded = (pid: number): boolean => /^$|\) Z /.test(read(`/proc/${pid}/stat`))
+/** Returns whether a process has exited, even if its parent has not reaped it yet. */
+export function hasEnded(pid: number): boolean {
+  const stat = read(`/proc/${pid}/stat`)
+  const isZombie = stat.includes(') Z ')
+  return stat === '' || isZombie
+}

@@ -1,4 +1,5 @@
-// A logger that keeps its lines, for the sweeps of the audit.
+// A logger that keeps its lines in memory, for tests of the audit log. An audited action logs two lines: one
+// without a status when it starts, and one with its outcome.
 
 import type { DevOptions } from '@quorate/server'
 import { equal, is, ok } from 'uvu/assert'
@@ -8,16 +9,23 @@ interface Line {
   readonly event?: object
 }
 
+const lineLengthMax = 3_000
+
+/**
+ * Rejections log up to 11 lines per minute for each identity, and on a slow host a flood spans two minutes.
+ */
+const rejectionLinesMax = 22
+
 export class RecordingLog {
   readonly lines: Line[] = []
 
   get logger(): DevOptions['log'] {
-    const note = (facts: unknown, message?: string) => this.lines.push({ ...Object(facts), message })
+    const record = (fields: unknown, message?: string) => this.lines.push({ ...Object(fields), message })
     const logger = {
-      fatal: note,
-      error: note,
-      warn: note,
-      info: note,
+      fatal: record,
+      error: record,
+      warn: record,
+      info: record,
       debug() {},
       trace() {},
       child: (): object => logger,
@@ -26,35 +34,36 @@ export class RecordingLog {
   }
 
   /**
-   * Empties the log. Returns the status of each line of the audit, or `start` for a line that precedes an
+   * Empties the log. Returns the status of each audit line, or `start` for a line that precedes an
    * action.
    */
   takeOutcomes(): (number | 'start')[] {
-    return this.lines.splice(0).flatMap(({ audit }) => (audit ? [audit.status ?? 'start'] : []))
+    const audits = this.lines.splice(0).flatMap(({ audit }) => audit ?? [])
+    return audits.map(({ status }) => status ?? 'start')
   }
 
   /**
-   * Checks that a flood has left only short lines, and few rejections. Only `actors` may have started an
-   * action.
+   * Checks that a flood of requests logged only short lines and few rejections. Only `actors` may have
+   * started an action.
    */
   assertBounded(actors: readonly string[]): void {
-    // The timeline limits its events itself.
-    equal(
-      this.lines.find(({ audit, event }) => audit === undefined && event === undefined),
-      undefined,
-    )
-    is(
-      this.lines.find((line) => JSON.stringify(line).length > 3_000),
-      undefined,
-    )
+    // Events are allowed because the timeline applies its own limit to them.
+    const unexpectedLine = this.lines.find(({ audit, event }) => audit === undefined && event === undefined)
+    equal(unexpectedLine, undefined)
+
+    const overlongLine = this.lines.find((line) => JSON.stringify(line).length > lineLengthMax)
+    is(overlongLine, undefined)
+
     const audits = this.lines.flatMap(({ audit }) => audit ?? [])
     ok(audits.length > 0)
+
     for (const name of new Set(audits.map(({ identity }) => identity))) {
-      const own = audits.filter(({ identity }) => identity === name)
-      const actions = own.filter(({ from, status }) => from !== undefined && status === undefined)
+      const lines = audits.filter(({ identity }) => identity === name)
+      const actions = lines.filter(({ from, status }) => from !== undefined && status === undefined)
       if (!actors.includes(name)) equal(actions, [])
-      // A minute has eleven lines, and on a slow host, the flood spans two minutes.
-      ok(own.length - 2 * actions.length <= 22, `${name} has ${own.length} lines`)
+
+      const rejectionLines = lines.length - 2 * actions.length
+      ok(rejectionLines <= rejectionLinesMax, `${name} has ${lines.length} lines`)
     }
   }
 }

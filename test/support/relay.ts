@@ -1,40 +1,61 @@
-// A relay between a client and a node. It can hang and later continue, as a node can.
+// A TCP proxy between clients and a node, which can delay responses, break connections, or hang and resume.
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 
-type Breaks = Record<'before' | 'during' | 'after', number>
+/** A connection can break before the node receives a request, while it handles it, or after it responds. */
+const moments = ['before', 'during', 'after'] as const
+type Moment = (typeof moments)[number]
+
+/** Number of connections that were broken at each moment. */
+type Breaks = Record<Moment, number>
+
+/** Returns a random moment with the given probability, and otherwise `undefined`. */
+function drawMoment(probability: number): Moment | undefined {
+  const index = Math.floor((moments.length * Math.random()) / probability)
+  return moments[index]
+}
 
 /**
- * Returns the function that forwards a client's bytes to a node. At random, it breaks the connection: before
- * the node has the bytes, while it handles them, or after it has responded.
+ * Returns a listener that forwards a client's bytes to a node. For each chunk, it breaks the connection with
+ * a probability of `ratio()`, and counts that in `breaks`.
  */
-export const breakSometimes =
-  (client: Duplex, node: Duplex, ratio: () => number, breaks: Breaks) =>
-  (bytes: Buffer): void => {
-    const moment = (['before', 'during', 'after'] as const)[Math.floor((3 * Math.random()) / ratio())]
-    const cut = (): void => {
-      client.destroy()
-      node.end()
-    }
+export function breakSometimes(
+  client: Duplex,
+  node: Duplex,
+  ratio: () => number,
+  breaks: Breaks,
+): (bytes: Buffer) => void {
+  const disconnect = (): void => {
+    client.destroy()
+    node.end()
+  }
+
+  return (bytes) => {
+    const moment = drawMoment(ratio())
     if (moment !== 'before') node.write(bytes)
     if (moment === undefined) return
+
     breaks[moment] += 1
-    if (moment === 'after') node.prependOnceListener('data', cut)
-    else cut()
+    if (moment === 'after') node.prependOnceListener('data', disconnect)
+    else disconnect()
   }
+}
 
 export class Relay {
   readonly #server = createServer((client) => this.#connect(client))
   readonly #target: URL
   readonly #sockets = new Set<Socket>()
-  /** Delay of each answer, in milliseconds. */
+
+  /** Delay of each response, in milliseconds. */
   delayMs = 0
+
   /** Probability that a connection breaks when the client sends something. See `breakSometimes`. */
   breakRatio = 0
+
   readonly breaks: Breaks = { before: 0, during: 0, after: 0 }
-  #hangs = false
+  #isHanging = false
 
   private constructor(target: string) {
     this.#target = new URL(target)
@@ -53,13 +74,16 @@ export class Relay {
 
   /** Accepts data, but forwards nothing. */
   hang(): void {
-    this.#hangs = true
+    this.#isHanging = true
     for (const socket of this.#sockets) socket.pause()
   }
 
-  /** Forwards what has arrived meanwhile, even from clients that have disconnected. */
+  /**
+   * Resumes after `hang`. Forwards the data that arrived in the meantime, even from clients that have
+   * disconnected.
+   */
   goOn(): void {
-    this.#hangs = false
+    this.#isHanging = false
     for (const socket of this.#sockets) socket.resume()
   }
 
@@ -76,17 +100,20 @@ export class Relay {
   #connect(client: Socket): void {
     const { hostname, port } = this.#target
     const node = connect({ host: hostname, port: Number(port) })
-    client.on(
-      'data',
-      breakSometimes(client, node, () => this.breakRatio, this.breaks),
-    )
-    node.on('data', (bytes) => setTimeout(() => client.writable && client.write(bytes), this.delayMs))
+
+    const forwardToNode = breakSometimes(client, node, () => this.breakRatio, this.breaks)
+    const forwardToClient = (bytes: string | Buffer): void => {
+      if (client.writable) client.write(bytes)
+    }
+    client.on('data', forwardToNode)
+    node.on('data', (bytes) => setTimeout(() => forwardToClient(bytes), this.delayMs))
     node.on('close', () => setTimeout(() => client.destroySoon(), this.delayMs))
+
     for (const socket of [client, node]) {
       this.#sockets.add(socket)
       socket.on('error', () => socket.destroy())
       socket.on('close', () => this.#sockets.delete(socket))
-      if (this.#hangs) socket.pause()
+      if (this.#isHanging) socket.pause()
     }
   }
 }

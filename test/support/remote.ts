@@ -1,5 +1,8 @@
-// Runs a program of test/support/programs on a node of a cluster. The test calls the program's operations and
-// receives its events over Node's IPC channel, which can carry bigints and bytes.
+// Lets a test control a child process that runs a script from test/support/programs on a cluster node.
+//
+// The child offers named operations with `serve`, and emits events with `report`. The test calls the
+// operations and collects the events through a `Remote`. They talk over Node's IPC channel, which can carry
+// bigints and bytes.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,7 +11,7 @@ import type { ClusterNode } from '@quorate/testkit'
 import { becomeNobody } from './switch-user.ts'
 import { waitUntil } from './wait-until.ts'
 
-/** An error that the program threw, as the test receives it. */
+/** An error that the child threw, as the test receives it. */
 interface RemoteError {
   readonly name: string
   readonly message: string
@@ -18,43 +21,51 @@ interface RemoteError {
 
 type Reply = { id: number; value?: unknown; error?: RemoteError } | { events: unknown[] }
 
-/** A program that runs on a node. `Event` is the type of the events that it reports. */
+/** Number of recent events to show when a wait times out. */
+const shownEventsMax = 30
+
+/** The test's handle on a child process. `Event` is the type of the events that it reports. */
 export class Remote<Event> {
   readonly child: ChildProcess
+
   /** All events so far, in order. */
   readonly events: Event[] = []
-  /** Everything that the program has written to stderr, including uncaught exceptions. */
-  stderr = ''
-  readonly #calls = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>()
-  readonly #where: string
-  #ids = 0
 
-  private constructor(child: ChildProcess, where: string) {
+  /** Everything that the child has written to stderr, including uncaught exceptions. */
+  stderr = ''
+
+  readonly #pendingCalls = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>()
+  readonly #label: string
+  #lastCallId = 0
+
+  private constructor(child: ChildProcess, label: string) {
     this.child = child
-    this.#where = where
+    this.#label = label
+
     child.on('message', (response: Reply) => this.#receive(response))
     child.stderr?.on('data', (text: Buffer) => {
       this.stderr += text.toString()
     })
     // Unlike 'exit', 'close' comes after all output.
-    child.on('close', (code, signal) => this.#failCalls(`ended with ${code ?? signal}: ${this.stderr}`))
+    child.on('close', (code, signal) => this.#failCalls(`exited with ${code ?? signal}: ${this.stderr}`))
   }
 
   /**
-   * Starts test/support/programs/NAME.ts on a node, and waits until it answers calls.
+   * Starts test/support/programs/NAME.ts on a node, and waits until it responds to calls.
    *
-   * @param options command-line options of Node.js
+   * @param nodeOptions command-line options for Node.js
    */
   static async start<Event>(
     node: ClusterNode,
     name: string,
-    options: readonly string[] = [],
+    nodeOptions: readonly string[] = [],
   ): Promise<Remote<Event>> {
     const file = fileURLToPath(new URL(`./programs/${name}.ts`, import.meta.url))
-    const child = node.spawn(process.execPath, [...process.execArgv, ...options, file], {
+    const child = node.spawn(process.execPath, [...process.execArgv, ...nodeOptions, file], {
       stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
       serialization: 'advanced',
     })
+
     const remote = new Remote<Event>(child, `${name} on node ${node.id}`)
     await remote.call('ready')
     return remote
@@ -69,14 +80,16 @@ export class Remote<Event> {
   }
 
   /**
-   * Calls an operation of the program. If it fails, the error has the name, code and message of the original.
+   * Calls an operation of the child. If it fails, the error has the name, code and message of the original.
    */
   call<T>(operation: string, ...args: unknown[]): Promise<T> {
-    const id = ++this.#ids
+    this.#lastCallId += 1
+    const id = this.#lastCallId
+
     return new Promise<T>((resolve, reject) => {
-      this.#calls.set(id, { resolve: resolve as (value: unknown) => void, reject })
+      this.#pendingCalls.set(id, { resolve: resolve as (value: unknown) => void, reject })
       this.child.send({ id, operation, args }, (error) => {
-        if (error !== null) reject(new Error(`${this.#where}: ${error.message}`))
+        if (error !== null) reject(new Error(`${this.#label}: ${error.message}`))
       })
     })
   }
@@ -85,14 +98,14 @@ export class Remote<Event> {
    * Waits until the events meet `condition`. If that takes too long, throws an error that shows the last
    * events.
    */
-  async waitFor(what: string, condition: (events: readonly Event[]) => boolean): Promise<void> {
+  async waitFor(description: string, condition: (events: readonly Event[]) => boolean): Promise<void> {
     await waitUntil(
       () => condition(this.events),
-      () => `${this.#where}: waited for ${what}. The last events are:\n${this.#lastEvents()}`,
+      () => `${this.#label}: waited for ${description}. The last events are:\n${this.#formatLastEvents()}`,
     )
   }
 
-  /** Sends a signal to the program. After SIGKILL, also waits until the program has ended. */
+  /** Sends a signal to the child. After SIGKILL, also waits until the child has exited. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     this.child.kill(signal)
     if (signal === 'SIGKILL' && this.running) {
@@ -105,83 +118,93 @@ export class Remote<Event> {
       this.events.push(...(response.events as Event[]))
       return
     }
-    const call = this.#calls.get(response.id)
-    this.#calls.delete(response.id)
+
+    const call = this.#pendingCalls.get(response.id)
+    this.#pendingCalls.delete(response.id)
     if (response.error === undefined) call?.resolve(response.value)
     else call?.reject(Object.assign(new Error(response.error.message), response.error))
   }
 
-  #failCalls(why: string): void {
-    for (const { reject } of this.#calls.values()) reject(new Error(`${this.#where} ${why}`))
-    this.#calls.clear()
+  #failCalls(reason: string): void {
+    for (const { reject } of this.#pendingCalls.values()) reject(new Error(`${this.#label} ${reason}`))
+    this.#pendingCalls.clear()
   }
 
-  #lastEvents(): string {
-    const text = (_key: string, value: unknown): unknown => {
+  #formatLastEvents(): string {
+    const replacer = (_key: string, value: unknown): unknown => {
       if (typeof value === 'bigint') return `${value}n`
       return value instanceof Uint8Array ? `<${value.length} bytes>` : value
     }
+
     return this.events
-      .slice(-30)
-      .map((event) => JSON.stringify(event, text))
+      .slice(-shownEventsMax)
+      .map((event) => JSON.stringify(event, replacer))
       .join('\n')
   }
 }
 
-// The program's side. It answers calls, reports events in batches, and exits when the test's process ends.
+// Everything below runs in the child process.
 
 type Operations = Record<string, (...args: never[]) => unknown>
 type Call = { id: number; operation: string; args: never[] }
 
-let pending: unknown[] = []
+let unsentEvents: unknown[] = []
 
 /** Sends an event to the test on the next turn of the event loop. Events arrive in order. */
 export function report(event: unknown): void {
-  if (pending.push(event) > 1) return
+  const isFlushScheduled = unsentEvents.length > 0
+  unsentEvents.push(event)
+  if (isFlushScheduled) return
+
   setImmediate(() => {
-    const events = pending
-    pending = []
+    const events = unsentEvents
+    unsentEvents = []
     process.send?.({ events })
   })
 }
 
-function describe(error: unknown): Record<string, unknown> {
+function serializeError(error: unknown): Record<string, unknown> {
   if (!(error instanceof Error)) return { name: 'unknown', message: String(error) }
+
   const { name, message, stack } = error
   return { ...error, name, message, stack }
 }
 
-/** Operations of every program. */
-const common: Operations = {
+/** Operations that every child offers. */
+const commonOperations: Operations = {
   ready: () => true,
+
   reportUncaught() {
     process.on('uncaughtException', ({ message }) => report({ type: 'uncaught', message }))
   },
+
   becomeNobody,
 }
 
-/**
- * Answers calls to `operations` until the test ends. An answer arrives after the events reported before it.
- */
+/** Serves calls to `operations`, and exits when the test's process does. */
 export function serve(operations: Operations): void {
-  const all: Operations = { ...common, ...operations }
+  const allOperations: Operations = { ...commonOperations, ...operations }
+
   process.on('message', async ({ id, operation, args }: Call) => {
     let response: Record<string, unknown>
     try {
-      const run = all[operation]
+      const run = allOperations[operation]
       if (run === undefined) throw new Error(`The program has no operation '${operation}'`)
       response = { id, value: await run(...args) }
     } catch (error) {
-      response = { id, error: describe(error) }
+      response = { id, error: serializeError(error) }
     }
+
+    // Defer the response, so that it arrives after the events that were reported before it.
     setImmediate(() => process.send?.(response))
   })
+
   process.on('disconnect', () => process.exit())
 }
 
-/** Returns what the program keeps under this name, such as an open handle. */
-export function named<T>(all: ReadonlyMap<string, T>, name: string): T {
-  const found = all.get(name)
+/** Looks up an item that the test refers to by name, such as an open handle. Throws if there is none. */
+export function named<T>(items: ReadonlyMap<string, T>, name: string): T {
+  const found = items.get(name)
   if (found === undefined) throw new Error(`The test has opened nothing with the name '${name}'`)
   return found
 }

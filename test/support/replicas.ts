@@ -8,11 +8,11 @@ import { ReplicaProcess, type ReplicaSettings } from '@quorate/testkit/internal/
 import { equal, ok } from 'uvu/assert'
 import { hangLimitMs, waitUntil } from './wait-until.ts'
 
-const program = fileURLToPath(new URL('./programs/replica.ts', import.meta.url))
+const defaultProgram = fileURLToPath(new URL('./programs/replica.ts', import.meta.url))
 const voters = [1, 2, 3]
 
 export interface StartOptions extends Partial<ReplicaSettings> {
-  /** Program to run instead of the usual one. It must call `serveReplica`. */
+  /** Script to run instead of programs/replica.ts. It must call `serveReplica`. */
   readonly program?: string
 }
 
@@ -20,21 +20,25 @@ export interface StartOptions extends Partial<ReplicaSettings> {
 export function startReplica(
   cluster: CorosyncCluster,
   nodeid: number,
-  { program: own = program, ...settings }: StartOptions = {},
+  { program = defaultProgram, ...settings }: StartOptions = {},
 ): ReplicaProcess {
   return new ReplicaProcess(cluster.node(nodeid), {
-    program: own,
+    program,
     settings: { group: 'registers', voters, ...settings },
   })
 }
 
-/** Waits until these replicas are up to date, in a group without any others. */
+/** Waits until these replicas are up to date, in a group with no other members. */
 export async function allUpToDate(replicas: readonly ReplicaProcess[]): Promise<void> {
   const members = replicas.map(({ nodeid }) => nodeid).sort((a, b) => a - b)
-  const what = `up to date with ${members}`
+  const description = `up to date with ${members}`
+
   await Promise.all(
     replicas.map((replica) =>
-      replica.waitForStatus(what, (s) => s.primary && s.members.join() === members.join()),
+      replica.waitForStatus(
+        description,
+        (status) => status.primary && status.members.join() === members.join(),
+      ),
     ),
   )
 }
@@ -44,11 +48,12 @@ export async function allUpToDate(replicas: readonly ReplicaProcess[]): Promise<
  * agree.
  */
 export async function digests(replicas: readonly ReplicaProcess[]): Promise<string[]> {
-  return [...new Set(await Promise.all(replicas.map(digestOf)))]
+  const allDigests = await Promise.all(replicas.map(fetchDigest))
+  return [...new Set(allDigests)]
 }
 
 /** Retries while the replica has no quorum. On a busy host, this can last for seconds after a fault. */
-async function digestOf(replica: ReplicaProcess): Promise<string> {
+async function fetchDigest(replica: ReplicaProcess): Promise<string> {
   return waitUntil(() =>
     replica.order('digest', { deadlineMs: hangLimitMs }).catch((error: Error) => {
       if (!error.message.includes('No quorum')) throw error
@@ -58,30 +63,33 @@ async function digestOf(replica: ReplicaProcess): Promise<string> {
 }
 
 const inFlightMax = 4
-/** Pause between two writes. Without it, the clients would take processor time from the replicas. */
+
+/** Pause between two writes. Without it, the clients would take CPU time from the replicas. */
 const pauseMs = 100
 
-let lastClient = 0
+let lastClientId = 0
 
 /**
- * A client that keeps a replica busy. It writes numbers to a register of its own, several at a time, and
+ * A client that keeps a replica busy. It writes numbers to its own register, several at a time, and
  * remembers which were confirmed. The register keeps all numbers that were applied, so `assertKept` can
  * compare them.
  */
 export class Writer {
-  readonly #name: string = `client ${++lastClient}`
+  readonly #name: string
   readonly #key: string
   readonly #replica: ReplicaProcess
   readonly #confirmed: number[] = []
-  readonly #lanes: readonly Promise<void>[]
+  readonly #writeLoops: readonly Promise<void>[]
   #lastId = 0
   #ended = false
 
-  /** Starts writing at once. Each command has at least `commandBytes` bytes. */
+  /** Starts writing immediately. Each command has at least `commandBytes` bytes. */
   constructor(replica: ReplicaProcess, { commandBytes = 0 } = {}) {
-    this.#key = `clients/${String(lastClient).padStart(commandBytes, '0')}`
+    lastClientId += 1
+    this.#name = `client ${lastClientId}`
+    this.#key = `clients/${String(lastClientId).padStart(commandBytes, '0')}`
     this.#replica = replica
-    this.#lanes = Array.from({ length: inFlightMax }, () => this.#write())
+    this.#writeLoops = Array.from({ length: inFlightMax }, () => this.#runWriteLoop())
   }
 
   /** Waits until `count` more writes are confirmed. */
@@ -93,36 +101,37 @@ export class Writer {
     )
   }
 
-  /** Stops writing, and waits for the last answers. */
+  /** Stops writing, and waits for the outstanding responses. */
   async end(): Promise<void> {
     this.#ended = true
-    await Promise.all(this.#lanes)
+    await Promise.all(this.#writeLoops)
   }
 
   /** Checks that a replica has every confirmed write, each of them once and in order. */
-  async assertKept(by: ReplicaProcess): Promise<void> {
-    const { applied = [] } = (await by.order('contents', { deadlineMs: hangLimitMs }))[this.#key] ?? {}
-    equal(
-      applied,
-      [...new Set(applied)].sort((a, b) => a - b),
-      `${this.#name}: a write was applied twice or out of order`,
-    )
-    const kept = new Set(applied)
-    equal(
-      this.#confirmed.filter((id) => !kept.has(id)),
-      [],
-      `${this.#name}: confirmed writes are lost`,
-    )
+  async assertKept(replica: ReplicaProcess): Promise<void> {
+    const registers = await replica.order('contents', { deadlineMs: hangLimitMs })
+    const { applied = [] } = registers[this.#key] ?? {}
+    const appliedIds = new Set(applied)
+
+    const sortedIds = [...appliedIds].sort((a, b) => a - b)
+    equal(applied, sortedIds, `${this.#name}: a write was applied twice or out of order`)
+
+    const lostIds = this.#confirmed.filter((id) => !appliedIds.has(id))
+    equal(lostIds, [], `${this.#name}: confirmed writes are lost`)
+
     ok(applied.every((id) => id <= this.#lastId))
   }
 
   /** Writes one value after the other until `end` is called or a write fails. */
-  async #write(): Promise<void> {
+  async #runWriteLoop(): Promise<void> {
     while (!this.#ended) {
-      const id = ++this.#lastId
+      this.#lastId += 1
+      const id = this.#lastId
+
       const { became } = await this.#replica.perform({ type: 'write', key: this.#key, id }, hangLimitMs)
       if (became === 'ok') this.#confirmed.push(id)
       else this.#ended = true
+
       await sleep(pauseMs)
     }
   }

@@ -1,12 +1,15 @@
-// Tests the scheduler's effect by counts, which do not depend on the speed of the host.
+// Lets tests check the scheduler by counting instead of timing, so that the host's speed does not matter.
+// A *step* is a unit of work that the test reports, and a *turn* is one iteration of the event loop.
 
 import type { FairScheduler } from '@quorate/server/internal'
 
-/** Lets the nodes of this process act as if each step took a whole turn. */
+/** Until it is disposed, makes all schedulers in this process act as if one step used up a whole turn. */
 export class ScarceTurns implements Disposable {
   steps = 0
-  /** Maximum number of steps in one turn of the event loop. */
+
+  /** The most steps seen in a single turn so far. */
   stepsPerTurnMax = 0
+
   #stepsInTurn = 0
   readonly #restore: () => void
 
@@ -16,17 +19,20 @@ export class ScarceTurns implements Disposable {
    */
   constructor(scheduler: typeof FairScheduler) {
     const { hasTime } = scheduler.prototype
-    const isUnused = (): boolean => this.#stepsInTurn === 0
+    const isTurnUnused = (): boolean => this.#stepsInTurn === 0
+
     scheduler.prototype.hasTime = function () {
-      return hasTime.call(this) && isUnused()
+      return hasTime.call(this) && isTurnUnused()
     }
     this.#restore = () => Object.assign(scheduler.prototype, { hasTime })
   }
 
+  /** Records a step. It is bound to the instance, so that it can be passed as a callback. */
   readonly step = (): void => {
     this.steps += 1
     this.#stepsInTurn += 1
     this.stepsPerTurnMax = Math.max(this.stepsPerTurnMax, this.#stepsInTurn)
+
     if (this.#stepsInTurn === 1) {
       setImmediate(() => {
         this.#stepsInTurn = 0

@@ -1,5 +1,5 @@
-// Runs `quorate serve` on a node, and restarts it when it ends, as a service manager does. The service ends,
-// for example, if it starts while Corosync is down.
+// Runs `quorate serve` on a node, and restarts it when it exits, as a service manager would. The service
+// exits, for example, if it starts while Corosync is down.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -12,18 +12,23 @@ export const program: string = fileURLToPath(new URL('../../services/quorate/src
 const restartDelayMs = 200
 
 export interface ServiceOptions {
-  /** Storage folder, which outlives the process. */
+  /** Data directory, which outlives the process. */
   readonly storage: string
-  /** Further options of `quorate serve`. */
+
+  /** Additional options for `quorate serve`. */
   readonly options?: readonly string[]
-  /** Modules that are loaded before the program. */
+
+  /** Modules to import before the CLI starts. */
   readonly preloaded?: readonly URL[]
+
   /** Additional environment variables. */
   readonly env?: NodeJS.ProcessEnv
+
   /** Receives the output, line by line. */
   readonly note: (line: string) => void
-  /** Called when the service ends by itself after it has served clients. */
-  readonly onCrash: (how: string) => void
+
+  /** Called when the service exits unexpectedly after it started listening. */
+  readonly onCrash: (cause: string) => void
 }
 
 /** Returns the options with which a service writes its output and its crashes into a journal. */
@@ -32,16 +37,17 @@ export const reportTo = (
   { id }: ClusterNode,
 ): Pick<ServiceOptions, 'note' | 'onCrash'> => ({
   note: (line) => void journal.note(`service ${id}: ${line}`),
-  onCrash: (how) => journal.addViolation(`The service on node ${id} ended by itself: ${how}`),
+  onCrash: (cause) => journal.addViolation(`The service on node ${id} ended by itself: ${cause}`),
 })
 
 export class ServiceProcess implements ControlledProcess {
   readonly #node: ClusterNode
   readonly #options: ServiceOptions
   #child: ChildProcess
-  #timer: NodeJS.Timeout | undefined
-  /** The last process that `restart` has asked to end. */
-  #stopped: ChildProcess | undefined
+  #restartTimer: NodeJS.Timeout | undefined
+
+  /** The last process that `restart` asked to stop. Its clean exit does not count as a crash. */
+  #stoppedChild: ChildProcess | undefined
 
   constructor(node: ClusterNode, options: ServiceOptions) {
     this.#node = node
@@ -51,7 +57,7 @@ export class ServiceProcess implements ControlledProcess {
 
   /** Also true while the service waits to be restarted. */
   get running(): boolean {
-    return this.#timer !== undefined || (this.#child.exitCode === null && this.#child.signalCode === null)
+    return this.#restartTimer !== undefined || isAlive(this.#child)
   }
 
   get pid(): number | undefined {
@@ -61,26 +67,30 @@ export class ServiceProcess implements ControlledProcess {
   /** Returns whether the service is up to date, and part of a majority. */
   async isReady(): Promise<boolean> {
     const url = `http://127.0.0.1:${port}/readyz`
-    return (await this.#node.exec('curl', ['--fail', '--silent', '--max-time', '5', url])).code === 0
+    const { code } = await this.#node.exec('curl', ['--fail', '--silent', '--max-time', '5', url])
+    return code === 0
   }
 
   async start(): Promise<void> {
     this.#child = this.#spawn()
   }
 
-  /** Asks the service to end, as a service manager does. It drains, and starts again with another `pid`. */
+  /** Asks the service to stop, as a service manager would. It drains, and starts again with another `pid`. */
   restart(): void {
-    this.#stopped = this.#child
+    this.#stoppedChild = this.#child
     this.#child.kill('SIGTERM')
   }
 
+  /**
+   * Sends a signal. After SIGKILL, waits for the exit, and the service stays down until `start` is called.
+   */
   async kill(signal: NodeJS.Signals): Promise<void> {
     if (signal === 'SIGKILL') {
-      clearTimeout(this.#timer)
-      this.#timer = undefined
+      clearTimeout(this.#restartTimer)
+      this.#restartTimer = undefined
     }
-    const { exitCode, signalCode } = this.#child
-    if (exitCode !== null || signalCode !== null) return
+    if (!isAlive(this.#child)) return
+
     this.#child.kill(signal)
     if (signal === 'SIGKILL') await once(this.#child, 'exit')
   }
@@ -95,6 +105,7 @@ export class ServiceProcess implements ControlledProcess {
       ...options,
     ]
     const child = this.#node.spawn(process.execPath, args, { env: { ...process.env, ...env } })
+
     let hasServed = false
     for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on('line', (line) => {
@@ -102,14 +113,25 @@ export class ServiceProcess implements ControlledProcess {
         note(line)
       })
     }
+
     child.on('exit', (code, signal) => {
       if (signal === 'SIGKILL') return
-      if (hasServed && !(child === this.#stopped && code === 0)) onCrash(signal ?? `exit code ${code}`)
-      this.#timer = setTimeout(() => {
-        this.#timer = undefined
-        this.#child = this.#spawn()
-      }, restartDelayMs)
+
+      const wasRequested = child === this.#stoppedChild && code === 0
+      if (hasServed && !wasRequested) onCrash(signal ?? `exit code ${code}`)
+      this.#scheduleRestart()
     })
     return child
   }
+
+  #scheduleRestart(): void {
+    this.#restartTimer = setTimeout(() => {
+      this.#restartTimer = undefined
+      this.#child = this.#spawn()
+    }, restartDelayMs)
+  }
+}
+
+function isAlive({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode === null && signalCode === null
 }

@@ -5,11 +5,17 @@ import { createServer, type Server as HttpServer, type RequestListener } from 'n
 import type { AddressInfo, Server } from 'node:net'
 
 /** Returns a server whose responses have the header by which clients recognize a node. */
-export const createStandIn = (respond: RequestListener): HttpServer =>
-  createServer((request, response) => respond(request, response.setHeader('quorate-node', 1)))
+export function createStandIn(respond: RequestListener): HttpServer {
+  return createServer((request, response) => {
+    response.setHeader('quorate-node', 1)
+    respond(request, response)
+  })
+}
 
-/** Listens at a free port, and returns the server's URL. */
+/** Listens on a free port, and returns the server's URL. */
 export async function listen(server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+
+  const { port } = server.address() as AddressInfo
+  return `http://127.0.0.1:${port}`
 }

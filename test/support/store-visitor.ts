@@ -11,15 +11,19 @@ interface Body {
   readonly error?: { readonly code: string; readonly message: string }
 }
 
+type Health = 'healthy' | 'unhealthy'
+
 const timeoutMs = 60_000
 
-interface Question {
+interface RequestOptions {
+  /** The request body. */
   readonly value?: string
+
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** Returns the question that sends the input of an operation. */
-export const asJson = (input: object): Required<Question> => ({
+/** Returns the request options that send `input` as a JSON body. */
+export const asJson = (input: object): Required<RequestOptions> => ({
   value: JSON.stringify(input),
   headers: { 'content-type': 'application/json' },
 })
@@ -32,7 +36,7 @@ export class Visitor {
   }
 
   /** Sends a request, such as `GET /keys/a`. */
-  async ask(node: number, request: string, { value, headers = {} }: Question = {}) {
+  async ask(node: number, request: string, { value, headers = {} }: RequestOptions = {}) {
     const [method = '', path = ''] = request.split(' ')
     const response = await this.#fetch(node, path, { method, headers, body: value ?? null })
     return { status: response.status, body: (await response.json()) as Body }
@@ -45,19 +49,19 @@ export class Visitor {
 
   /** Waits until all of `nodes` are part of a majority. */
   untilHealthy(nodes: readonly number[]): Promise<void> {
-    return this.#until(nodes, true)
+    return this.#waitForHealth(nodes, 'healthy')
   }
 
   /** Waits until `node` has no majority. */
   untilUnhealthy(node: number): Promise<void> {
-    return this.#until([node], false)
+    return this.#waitForHealth([node], 'unhealthy')
   }
 
-  async #until(nodes: readonly number[], healthy: boolean): Promise<void> {
+  async #waitForHealth(nodes: readonly number[], expected: Health): Promise<void> {
     for (const node of nodes) {
       await waitUntil(
-        async () => (await this.#isHealthy(node)) === healthy,
-        () => this.#describe(node, healthy),
+        async () => (await this.#readHealth(node)) === expected,
+        () => this.#describeTimeout(node, expected),
       )
     }
   }
@@ -66,25 +70,24 @@ export class Visitor {
     return fetch(`${this.#group.url(node)}${path}`, { ...init, signal: AbortSignal.timeout(timeoutMs) })
   }
 
-  /** Returns `undefined` if the node does not answer, for example while it starts. */
-  async #isHealthy(node: number): Promise<boolean | undefined> {
+  /** Returns `undefined` if the node does not respond, for example while it starts. */
+  async #readHealth(node: number): Promise<Health | undefined> {
     return this.#fetch(node, '/healthz').then(
-      ({ ok }) => ok,
+      ({ ok }): Health => (ok ? 'healthy' : 'unhealthy'),
       () => undefined,
     )
   }
 
-  async #describe(node: number, healthy: boolean): Promise<string> {
-    const found = await this.#fetch(node, '/queries/admin/status').then(
+  async #describeTimeout(node: number, expected: Health): Promise<string> {
+    const status = await this.#fetch(node, '/queries/admin/status').then(
       (response) => response.text(),
-      (error: Error) => `no answer (${(error.cause as Error | undefined)?.message ?? error.message})`,
+      (error: Error) => `no response (${(error.cause as Error | undefined)?.message ?? error.message})`,
     )
-    const expected = healthy ? 'healthy' : 'unhealthy'
-    return `Node ${node} did not become ${expected}: ${found}`
+    return `Node ${node} did not become ${expected}: ${status}`
   }
 }
 
-/** A change from the watch `changes`, or the event `no-quorum`. */
+/** A change from the `changes` watch, or the event `no-quorum`. */
 export interface WatchedChange {
   readonly change: string
   readonly data: {
@@ -94,7 +97,7 @@ export interface WatchedChange {
   }
 }
 
-/** Follows the watch `changes` at the node with this URL. Disconnects when the reader stops. */
+/** Follows the `changes` watch at the node with this URL. Disconnects when the reader stops. */
 export async function* changes(
   url: string,
   input: object,
@@ -108,16 +111,21 @@ export async function* changes(
     signal,
   })
   if (body === null) throw new Error(`${url} did not return a stream`)
-  let text = ''
-  for await (const part of body.pipeThrough(new TextDecoderStream())) {
-    const blocks = (text + part).split('\n\n')
-    text = blocks.pop() ?? ''
-    yield* blocks.flatMap(parse)
+
+  // Server-sent events are separated by blank lines, and a chunk may stop in the middle of an event.
+  let incomplete = ''
+  for await (const chunk of body.pipeThrough(new TextDecoderStream())) {
+    const blocks = (incomplete + chunk).split('\n\n')
+    incomplete = blocks.pop() ?? ''
+    yield* blocks.flatMap(parseEvent)
   }
 }
 
-function parse(block: string): WatchedChange[] {
+function parseEvent(block: string): WatchedChange[] {
   const [, event, json = ''] = /^event: (.*)\ndata: (.*)$/.exec(block) ?? []
-  if (event !== 'item') return event === undefined ? [] : [{ change: event, data: {} }]
-  return (JSON.parse(json) as KeyChange[]).map(({ type, ...data }) => ({ change: type, data }))
+  if (event === undefined) return []
+  if (event !== 'item') return [{ change: event, data: {} }]
+
+  const keyChanges = JSON.parse(json) as KeyChange[]
+  return keyChanges.map(({ type, ...data }) => ({ change: type, data }))
 }

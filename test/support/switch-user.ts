@@ -1,7 +1,7 @@
 // Lets a test that runs as root continue as another user, who may not be able to load the sources.
 //
-// The Node.js of Debian 13 disables `process.setuid` and its relatives, because io_uring would keep root's
-// rights. No test depends on that, so these functions call the C library.
+// Debian 13's Node.js disables `process.setuid` and its relatives, because io_uring would keep root's
+// privileges. No test depends on that, so these functions call the C library.
 
 import { Library } from '@quorate/corosync-ffi'
 
@@ -19,19 +19,20 @@ const libc = new Library({
   ],
 })
 
-function call(name: string, ...args: (number | Uint32Array)[]): void {
-  if (libc.native(name)(...args) !== 0) throw new Error(`${name}(${args}) has failed. It needs root.`)
+function callLibc(name: string, ...args: (number | Uint32Array)[]): void {
+  const result = libc.native(name)(...args)
+  if (result !== 0) throw new Error(`${name}(${args}) failed. It needs root.`)
 }
 
-/** `setEffectiveUser(0)` undoes it. */
-export const setEffectiveUser = (uid: number): void => call('seteuid', uid)
+/** Switches the user temporarily. `setEffectiveUser(0)` switches back to root. */
+export const setEffectiveUser = (uid: number): void => callLibc('seteuid', uid)
 
 export const setGroups = (gids: readonly number[]): void =>
-  call('setgroups', gids.length, Uint32Array.from(gids))
+  callLibc('setgroups', gids.length, Uint32Array.from(gids))
 
-/** This cannot be undone. */
+/** Permanently drops root's privileges. */
 export function becomeNobody(): void {
   setGroups([])
-  call('setgid', nobodyId)
-  call('setuid', nobodyId)
+  callLibc('setgid', nobodyId)
+  callLibc('setuid', nobodyId)
 }

@@ -1,4 +1,4 @@
-// Temporary folders outside of the repository. Each is removed when its process ends, even by SIGKILL.
+// Temporary folders outside of the repository. Each is removed when its process exits, even if it is killed.
 
 import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -6,17 +6,20 @@ import type { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-/** Runs a shell script with these arguments after this process has ended, even by SIGKILL. */
+/** Runs a shell script with these arguments after this process exits, even if it is killed with SIGKILL. */
 export function afterDeath(script: string, ...args: readonly string[]): void {
   // `read` returns when its stdin closes, and that happens when this process exits.
-  const keeper = spawn('sh', ['-c', `read -r _; ${script}`, 'sh', ...args], {
-    detached: true, // Otherwise a signal to this process's group would end the keeper as well.
+  const watcher = spawn('sh', ['-c', `read -r _; ${script}`, 'sh', ...args], {
+    detached: true, // Otherwise a signal to this process's group would kill the watcher as well.
     stdio: ['pipe', 'ignore', 'ignore'],
-    // The keeper does not inherit QUORATE_TEST_RUN. A test run ends all processes that have this variable.
+    // The watcher must not inherit QUORATE_TEST_RUN, because the test runner kills all processes that have
+    // it.
     env: { PATH: process.env['PATH'] },
   })
-  keeper.unref()
-  const stdin = keeper.stdin as unknown as Socket
+
+  // Neither the watcher nor the pipe to it may keep this process alive.
+  watcher.unref()
+  const stdin = watcher.stdin as unknown as Socket
   stdin.unref()
 }
 
@@ -30,6 +33,8 @@ function removeFolders(): void {
 export function temporaryFolder(name: string): string {
   const folder = mkdtempSync(join(tmpdir(), `quorate-${name}-`))
   afterDeath('rm -rf "$1"', folder)
-  if (folders.push(folder) === 1) process.on('exit', removeFolders)
+
+  if (folders.length === 0) process.on('exit', removeFolders)
+  folders.push(folder)
   return folder
 }

@@ -20,7 +20,7 @@ import { afterDeath, temporaryFolder } from './temporary-folder.ts'
 import { run } from './tools.ts'
 import { root } from './workspace.ts'
 
-const cache = join(root, 'node_modules/.cache/quorate-corosync')
+const cacheFolder = join(root, 'node_modules/.cache/quorate-corosync')
 
 /** An ordinary user's PATH lacks these. */
 const systemDirectories = ['/usr/sbin', '/sbin']
@@ -41,34 +41,40 @@ export type Header = keyof typeof headerPackages
 
 interface Packages {
   readonly binaries: readonly string[]
+
   /** These come without their dependencies, which only a compiler needs. */
   readonly headers: readonly string[]
 }
 
 /**
  * Lets this process's future children run Corosync and read its headers. Downloads what the host lacks, once.
- * Without apt it downloads nothing, and `clusterUnavailable` of the testkit says what is missing.
+ * Without apt it downloads nothing, and the testkit's `clusterUnavailable` says what is missing.
  *
- * @throws {Error} the packages cannot be downloaded
+ * @throws {Error} if the packages cannot be downloaded
  */
 export async function unpackCorosync(): Promise<void> {
-  extendVariable('PATH', systemDirectories)
+  extendSearchPath('PATH', systemDirectories)
+
   const missing = {
     binaries: listMissing(binaryPackages, findBinary),
     headers: listMissing(headerPackages, findHeader),
   }
-  if (missing.binaries.length + missing.headers.length === 0 || findBinary('apt-get') === undefined) return
-  // apt leaves out the dependencies that the host has. So a folder is good only for one set of installed
-  // packages.
+  const hasEverything = missing.binaries.length === 0 && missing.headers.length === 0
+  if (hasEverything || findBinary('apt-get') === undefined) return
+
+  // apt leaves out the dependencies that the host already has, so a cached folder is only valid for one set
+  // of installed packages.
   const key = JSON.stringify([readdirSync('/var/lib/dpkg/info').sort(), missing])
-  const folder = join(cache, createHash('sha256').update(key).digest('hex').slice(0, 12))
+  const hash = createHash('sha256').update(key).digest('hex').slice(0, 12)
+  const folder = join(cacheFolder, hash)
+
   if (!existsSync(folder)) await extract(await download(missing), folder)
   addToEnvironment(folder)
 }
 
 /** Returns the path of one of Corosync's C headers, whether it is installed or unpacked. */
 export function findHeader(name: Header): string | undefined {
-  return findFile(['/usr/include', ...readVariable('C_INCLUDE_PATH')], `corosync/${name}`)
+  return findFile(['/usr/include', ...readSearchPath('C_INCLUDE_PATH')], `corosync/${name}`)
 }
 
 /** Returns the line that says why a test of this header is skipped. */
@@ -76,12 +82,13 @@ export function explainMissingHeader(name: Header): string {
   return `The comparison with ${name} is skipped. It needs: apt-get install ${headerPackages[name]}.`
 }
 
-const findBinary = (name: string): string | undefined => findFile(readVariable('PATH'), name)
+const findBinary = (name: string): string | undefined => findFile(readSearchPath('PATH'), name)
 
 function findFile(directories: readonly string[], name: string): string | undefined {
   return directories.map((directory) => join(directory, name)).find(existsSync)
 }
 
+/** Returns the packages whose file `find` cannot locate. */
 function listMissing<File extends string>(
   packages: Readonly<Record<File, string>>,
   find: (file: File) => string | undefined,
@@ -95,12 +102,14 @@ function listMissing<File extends string>(
 async function download({ binaries, headers }: Packages): Promise<string[]> {
   const names = [...binaries, ...headers].join(' ')
   console.error(`Unpacking ${names} into node_modules/.cache. This installs nothing on the host ...`)
+
   const folder = temporaryFolder('apt')
   mkdirSync(join(folder, 'lists'))
   writeFileSync(join(folder, 'apt.conf'), formatAptConf(folder))
   const aptGet = (...args: string[]) =>
     run('apt-get', ['--config-file=apt.conf', '--yes', '-qq', ...args], folder)
-  // The update also fails if a source that we do not need is unreachable. So its error matters only if a
+
+  // The update also fails if a source that we do not need is unreachable, so its error matters only if a
   // download fails.
   const updateOutput = await aptGet('update', '--error-on=any').catch(({ message }: Error) => message)
   try {
@@ -112,14 +121,15 @@ async function download({ binaries, headers }: Packages): Promise<string[]> {
     const advice = `Check the network and apt's sources, or install the packages: apt-get install ${names}`
     throw new Error(`Corosync could not be downloaded.\n${updateOutput}${(error as Error).message}${advice}`)
   }
+
   return readdirSync(folder)
     .filter((name) => name.endsWith('.deb'))
     .map((name) => join(folder, name))
 }
 
 /**
- * Returns an apt.conf(5) with which apt writes only into `folder`. The host's hooks would update the host's
- * caches.
+ * Returns an apt.conf(5) with which apt writes only into `folder`. It clears the host's hooks, which would
+ * update the host's caches.
  */
 function formatAptConf(folder: string): string {
   return `
@@ -136,15 +146,17 @@ Acquire::Languages "none";
 `
 }
 
-/** Creates `folder` in one step, so that no run finds half of it. */
+/** Extracts packages into `folder`, which appears atomically so that no other run sees it half filled. */
 async function extract(packages: readonly string[], folder: string): Promise<void> {
   mkdirSync(dirname(folder), { recursive: true })
-  const unfinished = mkdtempSync(`${folder}-`)
-  afterDeath('rm -rf "$1"', unfinished)
-  for (const path of packages) await run('dpkg-deb', ['--extract', path, unfinished])
-  for (const directory of listLibraryDirectories(unfinished)) relocateKnet(directory)
+  const stagingFolder = mkdtempSync(`${folder}-`)
+  afterDeath('rm -rf "$1"', stagingFolder)
+
+  for (const path of packages) await run('dpkg-deb', ['--extract', path, stagingFolder])
+  for (const directory of listLibraryDirectories(stagingFolder)) relocateKnet(directory)
+
   try {
-    renameSync(unfinished, folder)
+    renameSync(stagingFolder, folder)
   } catch (error) {
     // Another run may have been faster.
     if (!existsSync(folder)) throw error
@@ -161,32 +173,33 @@ function listLibraryDirectories(folder: string): string[] {
 
 /**
  * Lets an unpacked libknet find its plugins, which encrypt and compress. Their directory is compiled into the
- * library, and no setting overrides it. So this overwrites that string with a shorter one, in which dlopen(3)
+ * library, and no setting overrides it, so we overwrite that string with a shorter one, in which dlopen(3)
  * expands `$ORIGIN` to the directory of the library.
  */
 function relocateKnet(directory: string): void {
   const library = join(directory, 'libknet.so.1')
   if (!existsSync(library)) return
+
   const bytes = readFileSync(library)
   const offset = bytes.indexOf(`/usr/lib/${basename(directory)}/kronosnet\0`)
   if (offset === -1) throw new Error('This libknet works only if it is installed: apt-get install corosync')
+
   bytes.write('$ORIGIN/kronosnet\0', offset)
   writeFileSync(library, bytes)
 }
 
 function addToEnvironment(folder: string): void {
-  extendVariable('LD_LIBRARY_PATH', listLibraryDirectories(folder))
-  extendVariable(
-    'PATH',
-    ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((path) => join(folder, path)),
-  )
-  extendVariable('C_INCLUDE_PATH', [join(folder, 'usr/include')])
+  const binaryDirectories = ['usr/bin', 'bin', 'usr/sbin', 'sbin'].map((path) => join(folder, path))
+
+  extendSearchPath('LD_LIBRARY_PATH', listLibraryDirectories(folder))
+  extendSearchPath('PATH', binaryDirectories)
+  extendSearchPath('C_INCLUDE_PATH', [join(folder, 'usr/include')])
 }
 
-const readVariable = (name: string): string[] => (process.env[name] ?? '').split(delimiter).filter(Boolean)
+const readSearchPath = (name: string): string[] => (process.env[name] ?? '').split(delimiter).filter(Boolean)
 
-/** Appends those of `directories` that exist to a search path in the environment. */
-function extendVariable(name: string, directories: readonly string[]): void {
-  const all = new Set([...readVariable(name), ...directories.filter(existsSync)])
-  if (all.size > 0) process.env[name] = [...all].join(delimiter)
+/** Appends directories to an environment variable such as PATH, skipping any that do not exist. */
+function extendSearchPath(name: string, directories: readonly string[]): void {
+  const searchPath = new Set([...readSearchPath(name), ...directories.filter(existsSync)])
+  if (searchPath.size > 0) process.env[name] = [...searchPath].join(delimiter)
 }

@@ -8,6 +8,8 @@ const nodes = [1, 2, 3]
 export class VirtualGroup<M extends Machine> {
   readonly #machine: M
   readonly #open: typeof openReplica
+
+  /** Set by `run`. The cluster and its replicas are only available inside the test that it runs. */
   #cluster!: VirtualCluster<Replica<M>>
 
   /** @param open `openReplica`, or a copy of it with a seeded fault */
@@ -17,14 +19,15 @@ export class VirtualGroup<M extends Machine> {
   }
 
   /** Opens the replicas, runs a test, and closes them. */
-  async run(play: (group: this) => Promise<void>): Promise<void> {
+  async run(test: (group: this) => Promise<void>): Promise<void> {
     const machine = this.#machine
     this.#cluster = await VirtualCluster.start({
       nodes,
       start: (ports) => this.#open({ ...ports, machine, group: 'test', voters: nodes }),
     })
+
     try {
-      await play(this)
+      await test(this)
     } finally {
       await this.#cluster.close()
     }

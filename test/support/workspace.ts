@@ -14,13 +14,16 @@ export const packageFolders: readonly string[] = ['packages', 'services'].flatMa
     .map(({ name }) => `${parent}/${name}`),
 )
 
-const notSearched = new Set(['node_modules', 'dist', 'coverage', '.git', '.build'])
+const skippedFolders = new Set(['node_modules', 'dist', 'coverage', '.git', '.build'])
 
-/** Returns the paths of all files with this ending. Works without git, in an unpacked archive. */
-export function pathsBelow(folder: string, ending: string): string[] {
+/**
+ * Recursively lists the files in `folder` whose names end with `suffix`. All paths are relative to `root`. It
+ * does not use git, so that it also works in an unpacked archive.
+ */
+export function pathsBelow(folder: string, suffix: string): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name)
-    if (entry.isDirectory()) return notSearched.has(entry.name) ? [] : pathsBelow(path, ending)
-    return entry.name.endsWith(ending) ? [path] : []
+    if (entry.isDirectory()) return skippedFolders.has(entry.name) ? [] : pathsBelow(path, suffix)
+    return entry.name.endsWith(suffix) ? [path] : []
   })
 }

@@ -248,7 +248,7 @@ async function sweep<T>(
     for (const [field] of [...plain.fields].filter(([, fieldKind]) => fieldKind === kind)) {
       for (const value of values) {
         const { rejection } = await attempt(clients, call, field, value)
-        faults.judge(`${title} ${field} at ${url}`, field.split(' '), value, rejection, isExact(value, field))
+        faults.check(`${title} ${field} at ${url}`, field.split(' '), value, rejection, isExact(value, field))
       }
     }
   }
@@ -304,7 +304,7 @@ test('a missing name or value is not sent as a string', async () => {
       const { rejection } = await attempt(clients, call, field, undefined)
       const isExact =
         !stage.received.includes('undefined') && (title !== 'StoreClient.put' || rejection !== null)
-      faults.judge(`${title} ${field}`, field.split(' '), undefined, rejection, isExact)
+      faults.check(`${title} ${field}`, field.split(' '), undefined, rejection, isExact)
     }
   }
 

@@ -95,7 +95,7 @@ test('each field accepts a plain value, so the other sweeps send requests that a
     const rejection = readRejection(
       await send(stage.url, testCase.route, buildRequest(testCase, value, name)),
     )
-    faults.judge(testCase.title, [], value, rejection, true)
+    faults.check(testCase.title, [], value, rejection, true)
   }
 
   faults.assertNone(100)
@@ -124,7 +124,7 @@ async function sendOddStrings(
     const isExact = stage.received.some((value) =>
       Buffer.isBuffer(value) ? value.equals(bytesOf(text)) : value === text,
     )
-    faults.judge(`${testCase.title}, ${via}, names in the ${namesIn},`, names, text, rejection, isExact)
+    faults.check(`${testCase.title}, ${via}, names in the ${namesIn},`, names, text, rejection, isExact)
   }
 }
 
@@ -226,7 +226,7 @@ test('a number or duration is used exactly as given, or is rejected', async () =
 
       // JSON has no NaN, so such a body has no fields.
       const names = field.place[0] === 'body' && Number.isNaN(value) ? ['JSON'] : testCase.names
-      faults.judge(testCase.title, names, value, readRejection(response), isExact)
+      faults.check(testCase.title, names, value, readRejection(response), isExact)
     }
   }
 

@@ -123,7 +123,7 @@ test('a stored string comes back unchanged, or is rejected', async () => {
     for (const [title, trip] of Object.entries(trips)) {
       for (const text of oddTexts) {
         const record = (rejection: string | null, found: readonly unknown[]): void =>
-          faults.judge(
+          faults.check(
             `${title}, ${via},`,
             title.split(/\W/, 1),
             text,

@@ -195,7 +195,7 @@ test('a string reaches its route unchanged, or is rejected', async () => {
         const name = field.title === 'config set <value>' ? 'locks.ttlMsMax' : stage.newName()
         const rejection = await runForRejection(buildArgs(field, text, name), text)
         const names = field.title === 'config set <value>' ? [name, ...field.names] : field.names
-        faults.judge(`${field.title}, ${via},`, names, text, rejection, stage.received.includes(text))
+        faults.check(`${field.title}, ${via},`, names, text, rejection, stage.received.includes(text))
       }
     }
   }
@@ -238,7 +238,7 @@ async function tryNumber(faults: Faults, field: Field, number: number): Promise<
     kind === 'duration' ||
     rejection !== null ||
     [own.parseArg?.(text, undefined as never)].flat()[0] === value
-  faults.judge(title, field.names, text, rejection, isSensible && isParsed)
+  faults.check(title, field.names, text, rejection, isSensible && isParsed)
 }
 
 test('a number or duration is used exactly as given, or is rejected', async () => {
@@ -277,7 +277,7 @@ test('an empty argument or option, as from an unset variable, is rejected', asyn
     if (['prefix', 'value', 'words'].includes(field.own.name())) continue
 
     const rejection = await runForRejection(buildArgs(field, '', stage.newName()), '')
-    faults.judge(field.title, field.names, '', rejection, false)
+    faults.check(field.title, field.names, '', rejection, false)
   }
 
   faults.assertNone(150)
@@ -301,7 +301,7 @@ test('a command whose input is empty, as in a failed pipeline, fails and changes
 
       const args = buildArgs(field, '-', name)
       const rejection = await runForRejection(isFile ? args : args.slice(0, -1), '', input)
-      faults.judge(field.title, ['standard input'], input, rejection, false)
+      faults.check(field.title, ['standard input'], input, rejection, false)
       if ((await readAll(clients, name)) !== before) faults.add(`${field.title} has made a change for`, input)
     }
   }
