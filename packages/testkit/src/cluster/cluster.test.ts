@@ -1,14 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { isRingOf } from './cluster.ts'
-import { corosyncConf, hardwareAddressOf, isQuorum } from './corosync-files.ts'
-import { completeChecksum, targetOf } from './frame.ts'
+import { createCorosyncConf, hardwareAddressOf, isQuorateAfterColdStart } from './corosync-files.ts'
+import { completeChecksum, readTargetId } from './frame.ts'
 import { completeImpairment } from './impairment.ts'
 import { parseRingStatus } from './node.ts'
 import { waitFor, within } from './wait.ts'
 
 test('corosync.conf names every node, and votes that differ from 1', () => {
-  const conf = corosyncConf([1, 2], { tokenMs: 500, quorum: { votes: { 2: 3 } } })
+  const conf = createCorosyncConf([1, 2], { tokenMs: 500, quorum: { votes: { 2: 3 } } })
   assert.is(conf.get('nodelist.node.1.nodeid'), '2')
   assert.is(conf.get('nodelist.node.1.ring0_addr'), '10.0.0.2')
   assert.is(conf.get('nodelist.node.0.quorum_votes'), undefined)
@@ -16,28 +16,28 @@ test('corosync.conf names every node, and votes that differ from 1', () => {
 })
 
 test('the token timeout does not depend on the number of nodes', () => {
-  const conf = corosyncConf([1, 2, 3], { tokenMs: 500 })
+  const conf = createCorosyncConf([1, 2, 3], { tokenMs: 500 })
   assert.is(conf.get('totem.token'), '500')
   assert.is(conf.get('totem.token_coefficient'), '0')
 })
 
 test('corosync.conf has the given options of votequorum, and no others', () => {
-  const conf = corosyncConf([1, 2], { tokenMs: 500, quorum: { twoNode: true, waitForAll: false } })
+  const conf = createCorosyncConf([1, 2], { tokenMs: 500, quorum: { twoNode: true, waitForAll: false } })
   assert.is(conf.get('quorum.two_node'), '1')
   assert.is(conf.get('quorum.wait_for_all'), '0')
   assert.is(conf.get('quorum.last_man_standing'), undefined)
 })
 
 test('after a cold start, nodes with a majority of the votes are quorate, and nodes with half are not', () => {
-  assert.ok(isQuorum([1, 2], [1, 2, 3]))
-  assert.not(isQuorum([1, 2], [1, 2, 3, 4]))
-  assert.ok(isQuorum([1], [1, 2, 3], { votes: { 1: 3 } }))
-  assert.not(isQuorum([1, 2, 3], [1, 2, 3], { expectedVotes: 7 }))
+  assert.ok(isQuorateAfterColdStart([1, 2], [1, 2, 3]))
+  assert.not(isQuorateAfterColdStart([1, 2], [1, 2, 3, 4]))
+  assert.ok(isQuorateAfterColdStart([1], [1, 2, 3], { votes: { 1: 3 } }))
+  assert.not(isQuorateAfterColdStart([1, 2, 3], [1, 2, 3], { expectedVotes: 7 }))
 })
 
 test('with two_node and without wait_for_all, one of two nodes is quorate', () => {
-  assert.ok(isQuorum([1], [1, 2], { twoNode: true, waitForAll: false }))
-  assert.not(isQuorum([1], [1, 2], { twoNode: true }))
+  assert.ok(isQuorateAfterColdStart([1], [1, 2], { twoNode: true, waitForAll: false }))
+  assert.not(isQuorateAfterColdStart([1], [1, 2], { twoNode: true }))
 })
 
 /**
@@ -106,13 +106,13 @@ test('fragments, other protocols and truncated packets are not changed', () => {
 })
 
 test('the target of a frame is the node that has the destination address', () => {
-  assert.is(targetOf(packet(17, Buffer.alloc(8))), 2)
+  assert.is(readTargetId(packet(17, Buffer.alloc(8))), 2)
 })
 
 test('multicast frames, and frames to an address that nobody has, have no target', () => {
-  assert.is(targetOf(packet(17, Buffer.alloc(8), { to: hardwareAddressOf(255) })), undefined)
-  assert.is(targetOf(packet(17, Buffer.alloc(8), { to: '33:33:00:00:00:02' })), undefined)
-  assert.is(targetOf(Buffer.alloc(10)), undefined)
+  assert.is(readTargetId(packet(17, Buffer.alloc(8), { to: hardwareAddressOf(255) })), undefined)
+  assert.is(readTargetId(packet(17, Buffer.alloc(8), { to: '33:33:00:00:00:02' })), undefined)
+  assert.is(readTargetId(Buffer.alloc(10)), undefined)
 })
 
 test('fields that an impairment omits are 0', () => {

@@ -11,10 +11,16 @@ import { detach, ended, isAlive, waitFor, within } from './wait.ts'
 
 const readyPattern = /Completed service synchronization, ready to provide service/
 
+/** Matches the names of libqb's shared memory files, and captures the daemon's pid. */
+const sharedMemoryPattern = /^qb-(?:corosync-)?(\d+)-/
+
+/** Starts, stops and signals a node's Corosync daemon. */
 export class Daemon {
   readonly #node: ClusterNode
   readonly #name: string
   readonly #namespace: Namespace
+
+  /** The most recently started process, which may have exited since. */
   #process: ChildProcess | undefined
 
   constructor(node: ClusterNode, namespace: Namespace) {
@@ -34,31 +40,34 @@ export class Daemon {
   }
 
   /**
-   * Starts Corosync. Resolves when Corosync serves its clients, even if it has not found the other nodes yet.
+   * Starts Corosync. Resolves once it serves clients, even if it has not found the other nodes yet.
    *
-   * @throws {Error} the daemon is already running, or does not become ready, for example because of its
-   * configuration
+   * @throws {Error} if the daemon is already running or does not become ready, for example because its
+   *   configuration is invalid
    */
   async start(): Promise<void> {
     if (this.running) throw new Error(`The ${this.#name} is running already.`)
-    const before = this.#node.log().length
+
+    // The log is kept across restarts, so skip what earlier daemons wrote.
+    const logOffset = this.#node.log().length
     const child = this.#spawn()
     this.#process = child
+
     await waitFor({
       what: `the ${this.#name} to be ready`,
-      look: () => this.#isReady(child, before),
+      look: () => this.#checkStartup(child, logOffset),
       seen: () => `The last lines of its log:\n${this.#node.logTail()}`,
     })
   }
 
   /**
-   * Stops Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one
-   * leaves. Does nothing if the daemon is not running.
+   * Stops Corosync with SIGTERM, as a service manager does. The other nodes are notified that this node
+   * is leaving. Does nothing if the daemon is not running.
    *
-   * @throws {Error} the daemon does not exit, for example after SIGSTOP
+   * @throws {Error} if the daemon does not exit, for example after SIGSTOP
    */
   async stop(): Promise<void> {
-    await this.#end('SIGTERM')
+    await this.#terminate('SIGTERM')
   }
 
   async restart(): Promise<void> {
@@ -67,54 +76,61 @@ export class Daemon {
   }
 
   /**
-   * Sends a signal. SIGKILL simulates a crash, SIGSTOP a hang, and SIGCONT ends the hang. After SIGKILL,
+   * Sends a signal. SIGKILL simulates a crash, and SIGSTOP a hang that lasts until SIGCONT. After SIGKILL,
    * waits until the process has exited.
    *
-   * @throws {Error} the daemon is not running
+   * @throws {Error} if the daemon is not running
    */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (!this.running) throw new Error(`The ${this.#name} is not running, so it cannot receive ${signal}.`)
-    if (signal === 'SIGKILL') await this.#end(signal)
-    else this.#process?.kill(signal)
-  }
 
-  /**
-   * Deletes the shared memory that killed daemons have left: 8 MiB of each, and 3 MiB of each client that
-   * died, too.
-   */
-  removeLeftovers(): void {
-    const folder = this.#node.path('/dev/shm')
-    for (const name of readdirSync(folder)) {
-      const pid = /^qb-(?:corosync-)?(\d+)-/.exec(name)?.[1]
-      if (pid !== undefined && Number(pid) !== this.pid) {
-        rmSync(join(folder, name), { recursive: true, force: true })
-      }
+    if (signal === 'SIGKILL') {
+      await this.#terminate(signal)
+    } else {
+      this.#process?.kill(signal)
     }
   }
 
-  async #end(signal: NodeJS.Signals): Promise<void> {
+  /**
+   * Deletes the shared memory that killed daemons left behind: 8 MiB per daemon, plus 3 MiB for each client
+   * that also died.
+   */
+  removeLeftovers(): void {
+    const directory = this.#node.path('/dev/shm')
+
+    for (const name of readdirSync(directory)) {
+      const ownerPid = sharedMemoryPattern.exec(name)?.[1]
+      const isLeftover = ownerPid !== undefined && Number(ownerPid) !== this.pid
+      if (isLeftover) rmSync(join(directory, name), { recursive: true, force: true })
+    }
+  }
+
+  async #terminate(signal: NodeJS.Signals): Promise<void> {
     if (this.#process === undefined) return
+
     this.#process.kill(signal)
     await within(ended(this.#process), `the ${this.#name} to exit after ${signal}`)
   }
 
   #spawn(): ChildProcess {
     // The daemon logs to a file, because it would block on a pipe that nobody reads.
-    const log = openSync(this.#node.path(logFile), 'a')
+    const logFd = openSync(this.#node.path(logFile), 'a')
     try {
-      const options: ProcessOptions = { cwd: '/', stdio: ['ignore', log, log], detached: true }
+      const options: ProcessOptions = { cwd: '/', stdio: ['ignore', logFd, logFd], detached: true }
       const child = this.#namespace.spawn('corosync', ['-f', '-c', confFile], options)
       detach(child)
       return child
     } finally {
-      closeSync(log)
+      closeSync(logFd)
     }
   }
 
-  #isReady(child: ChildProcess, from: number): true | undefined {
-    if (readyPattern.test(this.#node.log().slice(from))) return true
+  /** Returns true once the daemon is ready, and `undefined` while it is starting. Throws if it has exited. */
+  #checkStartup(child: ChildProcess, logOffset: number): true | undefined {
+    if (readyPattern.test(this.#node.log().slice(logOffset))) return true
     if (isAlive(child)) return undefined
-    const how = child.signalCode ?? `exit code ${child.exitCode}`
-    throw new Error(`The ${this.#name} exited while starting (${how}):\n${this.#node.logTail()}`)
+
+    const exitReason = child.signalCode ?? `exit code ${child.exitCode}`
+    throw new Error(`The ${this.#name} exited while starting (${exitReason}):\n${this.#node.logTail()}`)
   }
 }

@@ -1,73 +1,119 @@
-// VXLAN packets as the relay receives them (RFC 7348): 8 bytes of VXLAN, 14 of Ethernet, then IPv4.
+// Inspects and patches the VXLAN packets (RFC 7348) that the relay receives. Each one consists of an 8-byte
+// VXLAN header, a 14-byte Ethernet header and an IPv4 packet, which may carry a TCP or UDP segment.
 
-const ethernetAt = 8
-const ipAt = 22
-const tcp = { protocol: 6, checksumAt: 16 } as const
-const udp = { protocol: 17, checksumAt: 6 } as const
+export const vxlanPort = 4789
 
 /**
- * Returns the id of the node to which a packet is sent. Returns `undefined` for multicast and unknown
- * addresses.
- */
-export function targetOf(packet: Buffer): number | undefined {
-  if (
-    packet.length < ipAt ||
-    packet.readUInt32BE(ethernetAt) !== 0x02000000 ||
-    packet[ethernetAt + 4] !== 0
-  ) {
-    return
-  }
-  const id = packet[ethernetAt + 5]
-  return id === 0xff ? undefined : id
-}
-
-/**
- * The direct channel is recognized by its ports. Both ends use that of `quorate serve`, or an ephemeral port
- * of Linux.
+ * The ports by which we recognize the replicas' direct channel. Each end of it uses either the port of
+ * `quorate serve` or one of Linux's ephemeral ports.
  */
 export const directPorts = [
   { min: 5405, max: 5405 },
   { min: 32_768, max: 60_999 },
 ] as const
 
+const ethernetStart = 8
+const ipStart = ethernetStart + 14
+
+/** Offsets of the header fields from the start of the packet. */
+const offsets = {
+  destinationMac: ethernetStart,
+  etherType: ethernetStart + 12,
+  ipTotalLength: ipStart + 2,
+  ipFragment: ipStart + 6,
+  ipProtocol: ipStart + 9,
+  ipAddresses: ipStart + 12,
+  ipOptions: ipStart + 20,
+}
+
+/** A node's MAC address is this prefix followed by its id (see `hardwareAddressOf`). */
+const macPrefix = 0x02_00_00_00_00
+const macPrefixBytes = 5
+
+/** The last byte of the unassigned MAC address to which blocked packets are sent. */
+const blackHoleId = 0xff
+
+const ipv4EtherType = 0x0800
+
+/** Selects the "more fragments" flag and the fragment offset. */
+const fragmentMask = 0x3fff
+
+const tcp = { protocol: 6, checksumOffset: 16 } as const
+const udp = { protocol: 17, checksumOffset: 6 } as const
+const portBytes = 2
+const checksumBytes = 2
+
+/**
+ * Returns the id of the node that a packet is sent to, or `undefined` for multicast and unknown addresses.
+ */
+export function readTargetId(packet: Buffer): number | undefined {
+  if (packet.length < ipStart) return undefined
+  if (packet.readUIntBE(offsets.destinationMac, macPrefixBytes) !== macPrefix) return undefined
+
+  const id = packet[offsets.destinationMac + macPrefixBytes]
+  return id === blackHoleId ? undefined : id
+}
+
+/** Returns whether a packet belongs to the replicas' direct channel. */
 export function isDirect(packet: Buffer): boolean {
-  if (!isWholeIpv4(packet) || packet[ipAt + 9] !== tcp.protocol) return false
-  const ports = [0, 2].map((offset) => packet.readUInt16BE(payloadAt(packet) + offset))
-  return ports.every((port) => directPorts.some(({ min, max }) => port >= min && port <= max))
+  if (!isUnfragmentedIpv4(packet) || packet[offsets.ipProtocol] !== tcp.protocol) return false
+
+  const segmentStart = findSegmentStart(packet)
+  const sourcePort = packet.readUInt16BE(segmentStart)
+  const destinationPort = packet.readUInt16BE(segmentStart + portBytes)
+  return isDirectPort(sourcePort) && isDirectPort(destinationPort)
+}
+
+function isDirectPort(port: number): boolean {
+  return directPorts.some(({ min, max }) => port >= min && port <= max)
 }
 
 /**
- * Computes the checksum of the inner TCP or UDP packet. The kernel leaves this to the network card, but
- * virtual devices do not do it. Receivers drop packets with a wrong checksum.
+ * Fills in the checksum of the inner TCP or UDP segment, without which the receiver would drop it. The kernel
+ * leaves this job to the network card, but virtual devices do not do it.
  */
 export function completeChecksum(packet: Buffer): void {
-  if (!isWholeIpv4(packet)) return
-  const transport = [tcp, udp].find(({ protocol }) => protocol === packet[ipAt + 9])
+  // Fragments need no help, because the kernel computes the checksum before it splits a packet.
+  if (!isUnfragmentedIpv4(packet)) return
+
+  const transport = [tcp, udp].find(({ protocol }) => protocol === packet[offsets.ipProtocol])
   if (transport === undefined) return
-  const start = payloadAt(packet)
-  const end = ipAt + packet.readUInt16BE(ipAt + 2)
-  const at = start + transport.checksumAt
-  if (end > packet.length || at + 2 > end) return
-  packet.writeUInt16BE(0, at)
-  const addresses = sum(packet, ipAt + 12, ipAt + 20)
-  const total = addresses + transport.protocol + (end - start) + sum(packet, start, end)
-  // The result is never 0, which means "no checksum" in UDP.
-  packet.writeUInt16BE(0xffff - (total % 0xffff), at)
+
+  const segmentStart = findSegmentStart(packet)
+  const segmentEnd = ipStart + packet.readUInt16BE(offsets.ipTotalLength)
+  const checksumStart = segmentStart + transport.checksumOffset
+  const isTruncated = segmentEnd > packet.length || checksumStart + checksumBytes > segmentEnd
+  if (isTruncated) return
+
+  packet.writeUInt16BE(0, checksumStart)
+  const addressSum = sumWords(packet, offsets.ipAddresses, offsets.ipOptions)
+  const pseudoHeaderSum = addressSum + transport.protocol + (segmentEnd - segmentStart)
+  const sum = pseudoHeaderSum + sumWords(packet, segmentStart, segmentEnd)
+
+  // This form of the ones' complement never yields 0, which would mean "no checksum" in UDP.
+  packet.writeUInt16BE(0xffff - (sum % 0xffff), checksumStart)
 }
 
-function payloadAt(packet: Buffer): number {
-  return ipAt + 4 * ((packet[ipAt] ?? 0) & 0x0f)
+function findSegmentStart(packet: Buffer): number {
+  // The low four bits of the first byte hold the length of the IP header, in units of four bytes.
+  const headerBytes = 4 * (packet.readUInt8(ipStart) & 0x0f)
+  return ipStart + headerBytes
 }
 
-/** Returns false for fragments: the kernel computed their checksum before it split the packet. */
-function isWholeIpv4(packet: Buffer): boolean {
-  if (packet.length < ipAt + 20 || packet.readUInt16BE(ipAt - 2) !== 0x0800) return false
-  return (packet.readUInt16BE(ipAt + 6) & 0x3fff) === 0
+function isUnfragmentedIpv4(packet: Buffer): boolean {
+  const isIpv4 =
+    packet.length >= offsets.ipOptions && packet.readUInt16BE(offsets.etherType) === ipv4EtherType
+  return isIpv4 && (packet.readUInt16BE(offsets.ipFragment) & fragmentMask) === 0
 }
 
-/** Adds the 16-bit words. If the number of bytes is odd, a zero byte follows the last one. */
-function sum(packet: Buffer, start: number, end: number): number {
-  let total = 0
-  for (let at = start; at + 1 < end; at += 2) total += packet.readUInt16BE(at)
-  return (end - start) % 2 === 0 ? total : total + (packet[end - 1] ?? 0) * 256
+/** Adds up the 16-bit words in a range. An odd number of bytes is padded with a zero byte. */
+function sumWords(packet: Buffer, start: number, end: number): number {
+  let sum = 0
+  for (let offset = start; offset + 1 < end; offset += 2) {
+    sum += packet.readUInt16BE(offset)
+  }
+
+  const hasOddLength = (end - start) % 2 === 1
+  if (hasOddLength) sum += packet.readUInt8(end - 1) << 8
+  return sum
 }

@@ -1,20 +1,21 @@
 // Adds directories to a mount namespace without changing the host.
 //
-// A node mounts its own /etc/corosync. A host on which Corosync is not installed lacks this mount point, and
-// an ordinary user cannot create it. So the namespace gets another /etc: a directory in a tmpfs, into which
-// each entry of the real /etc is bound, and which also has the new directory. An overlay would be shorter,
-// but a user namespace may not lay one over a directory with mounts below it, such as a container's
-// /etc/hosts.
+// Each node mounts its own /etc/corosync, but that mount point is missing if Corosync is not installed on the
+// host, and an ordinary user cannot create it. We therefore build a mirror of /etc in a tmpfs, bind every
+// entry of the real /etc into it, add the new directory, and mount the mirror over the original.
+//
+// An overlay would be simpler, but a user namespace may not put one over a directory that has mounts below
+// it, such as a container's /etc/hosts.
 
 import { existsSync, mkdirSync, readdirSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Namespace } from './namespace.ts'
 
 /**
- * Creates those of `directories` that the host lacks. Namespaces that are later derived from `namespace` have
- * them, too.
+ * Creates any of `directories` that the host lacks. Namespaces that are later derived from `namespace`
+ * inherit them.
  *
- * @param scratch a tmpfs that only `namespace` has
+ * @param scratch a tmpfs that is private to `namespace`
  */
 export async function addMountPoints(
   namespace: Namespace,
@@ -23,26 +24,48 @@ export async function addMountPoints(
 ): Promise<void> {
   const missing = directories.filter((directory) => !existsSync(directory))
   if (missing.length === 0) return
-  for (const directory of missing) mkdirSync(namespace.path(join(scratch, directory)), { recursive: true })
+
+  for (const directory of missing) {
+    mkdirSync(namespace.path(join(scratch, directory)), { recursive: true })
+  }
+
   const mounts: string[] = []
   for (const parent of new Set(missing.map(dirname))) {
-    for (const entry of readdirSync(parent, { withFileTypes: true })) {
-      const original = join(parent, entry.name)
-      const copy = join(scratch, original)
-      if (entry.isSymbolicLink()) {
-        symlinkSync(readlinkSync(original), namespace.path(copy))
-        continue
-      }
-      if (entry.isDirectory()) mkdirSync(namespace.path(copy))
-      else writeFileSync(namespace.path(copy), '')
-      // With `nofail`, the host may delete the entry meanwhile.
-      mounts.push(formatMount(original, copy, 'rbind,nofail'))
-    }
-    mounts.push(formatMount(join(scratch, parent), parent, 'rbind'))
+    mounts.push(...prepareMirror(namespace, parent, join(scratch, parent)))
   }
-  const table = join(scratch, 'fstab')
-  writeFileSync(namespace.path(table), mounts.join(''))
-  await namespace.run('mount', ['--no-mtab', '--all', '--fstab', table])
+
+  const fstab = join(scratch, 'fstab')
+  writeFileSync(namespace.path(fstab), mounts.join(''))
+  await namespace.run('mount', ['--no-mtab', '--all', '--fstab', fstab])
+}
+
+/**
+ * Creates a placeholder in `mirror` for each entry of `directory`. Returns the fstab lines that bind the
+ * entries to their placeholders and then mount the mirror over `directory`.
+ */
+function prepareMirror(namespace: Namespace, directory: string, mirror: string): string[] {
+  const mounts: string[] = []
+
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    const original = join(directory, entry.name)
+    const placeholder = join(mirror, entry.name)
+
+    if (entry.isSymbolicLink()) {
+      symlinkSync(readlinkSync(original), namespace.path(placeholder))
+      continue
+    }
+
+    if (entry.isDirectory()) {
+      mkdirSync(namespace.path(placeholder))
+    } else {
+      writeFileSync(namespace.path(placeholder), '')
+    }
+    // Use `nofail` because the host may delete the entry before we mount it.
+    mounts.push(formatMount(original, placeholder, 'rbind,nofail'))
+  }
+
+  mounts.push(formatMount(mirror, directory, 'rbind'))
+  return mounts
 }
 
 /** Returns a line of fstab(5). */
@@ -50,5 +73,10 @@ function formatMount(source: string, target: string, options: string): string {
   return `${escapePath(source)} ${escapePath(target)} none ${options}\n`
 }
 
-const escapePath = (path: string): string =>
-  path.replace(/[ \t\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`)
+/** Replaces whitespace and backslashes with the octal escapes that fstab requires. */
+function escapePath(path: string): string {
+  return path.replace(/[ \t\n\\]/g, (character) => {
+    const octal = character.charCodeAt(0).toString(8).padStart(3, '0')
+    return `\\${octal}`
+  })
+}

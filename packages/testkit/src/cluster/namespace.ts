@@ -1,11 +1,13 @@
-// Namespaces for the network, mounts and host name of a node. One process, the holder, keeps them alive. When
-// the test process ends, the holder's stdin closes. The holder then kills all other processes in the
-// namespaces, and exits. After that, the kernel removes the namespaces with their devices and file systems.
+// Gives a node its own network, mounts and host name by means of Linux namespaces.
 //
-// Without root, the first holder of a cluster also creates a user namespace, in which the caller's user is
-// root. All other processes of the cluster join it, so that the switch may put a device into a node. The
-// caller stays outside, and keeps the host's network. Root gets no user namespace, because that would leave
-// it with one user and no real-time priority.
+// A shell process, the holder, keeps the namespaces alive. When the test process exits, the holder's stdin
+// closes, whereupon it kills all other processes in the namespaces and exits too. The kernel then removes the
+// namespaces along with their devices and file systems.
+//
+// Without root, a cluster's first holder also creates a user namespace in which the caller is root. All other
+// processes in the cluster join it, which allows the switch to move a network device into a node. The test
+// process itself stays outside and keeps the host's network. Root does not get a user namespace, because that
+// would restrict it to a single user and rule out real-time priority.
 
 import {
   type ChildProcess,
@@ -15,18 +17,25 @@ import {
 } from 'node:child_process'
 import { once } from 'node:events'
 import { extname } from 'node:path'
-import { needsUserNamespace, newUserNamespace, searchPath } from './availability.ts'
-import { detach, ended, isAlive, output, within } from './wait.ts'
+import { needsUserNamespace, searchPath, userNamespaceFlags } from './availability.ts'
+import { collectOutput, detach, ended, isAlive, within } from './wait.ts'
 
-// With rp_filter, the kernel would drop packets that arrive on one device if their response leaves through
-// another. IPv6 is off, because its neighbour discovery would cause traffic that no test asked for.
+/**
+ * Takes the host name and the private directories as arguments. The script sets up the namespaces, reports
+ * that it is ready, waits for stdin to close, and then kills every process that shares its network.
+ *
+ * It disables rp_filter, which would drop a packet whose response leaves through a different device, and
+ * IPv6, whose neighbour discovery would cause traffic that no test asked for.
+ */
 const holderScript = `
   hostname "$1"; shift
   for directory do mount --no-mtab -t tmpfs tmpfs "$directory"; done
   for scope in all default; do echo 0 >/proc/sys/net/ipv4/conf/$scope/rp_filter; done
   if [ -e /proc/sys/net/ipv6/conf/default ]; then echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6; fi
+
   echo ready
   while read -r _; do :; done
+
   for attempt in 1 2 3 4 5; do
     left=
     for process in /proc/[0-9]*; do
@@ -40,20 +49,22 @@ const holderScript = `
   done`
 
 /**
- * Options of `child_process.spawn`. Processes run as the user of this process, who is root within the
- * cluster.
+ * Options for `child_process.spawn`. The child always runs as the current user, who appears as root inside
+ * the cluster.
  */
 export interface ProcessOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gid' | 'argv0'> {
   /** Working directory; by default that of this process. */
   readonly cwd?: string
+
   /** Environment; by default that of this process, with the system directories in PATH. */
   readonly env?: NodeJS.ProcessEnv
 }
 
+/** The network, mount and UTS namespaces of one node, or of the switch. */
 export class Namespace {
   readonly #holder: ChildProcess
   readonly #hasUserNamespace: boolean
-  readonly #programs = new Set<ChildProcess>()
+  readonly #children = new Set<ChildProcess>()
 
   private constructor(holder: ChildProcess, hasUserNamespace: boolean) {
     this.#holder = holder
@@ -61,92 +72,96 @@ export class Namespace {
   }
 
   /**
-   * Creates the first namespaces of a cluster. Each of `directories` is an empty tmpfs in them.
+   * Creates a cluster's first set of namespaces, and mounts an empty tmpfs on each of `directories`.
    *
-   * @throws {Error} the kernel or a security policy denies it; the message contains the output of the
-   * processes
+   * @throws {Error} if the kernel or a security policy denies it. The message includes the holder's stderr
    */
   static async create(hostname: string, directories: readonly string[]): Promise<Namespace> {
     const hasUserNamespace = needsUserNamespace()
-    const unshare = ['unshare', ...(hasUserNamespace ? newUserNamespace : [])]
-    return new Namespace(await startHolder(unshare, hostname, directories), hasUserNamespace)
+    const unshare = hasUserNamespace ? ['unshare', ...userNamespaceFlags] : ['unshare']
+
+    const holder = await startHolder(unshare, hostname, directories)
+    return new Namespace(holder, hasUserNamespace)
   }
 
-  /**
-   * Creates further namespaces, as `create` does. They share this user namespace, and start with a copy of
-   * these mounts.
-   */
+  /** Like `create`, but the new set shares this user namespace and starts with a copy of these mounts. */
   async derive(hostname: string, directories: readonly string[]): Promise<Namespace> {
-    const unshare = this.command(['unshare'], '/')
-    return new Namespace(await startHolder(unshare, hostname, directories), this.#hasUserNamespace)
+    const unshare = this.wrapCommand(['unshare'], '/')
+    const holder = await startHolder(unshare, hostname, directories)
+    return new Namespace(holder, this.#hasUserNamespace)
   }
 
+  /** The holder's pid, by which tools such as ip(8) identify the namespaces. */
   get pid(): number {
     return this.#holder.pid ?? 0
   }
 
-  /** Returns the path under which this process finds a file of the namespace. */
+  /** Translates a path inside the namespaces into one that the test process can open. */
   path(file: string): string {
     return `/proc/${this.pid}/root${file}`
   }
 
-  /** Returns a command line that enters the namespaces, and then becomes `command` in the same process. */
-  command(command: readonly string[], cwd: string): string[] {
-    const enter = Object.entries({ net: 'net', mount: 'mnt', uts: 'uts' }).map(
-      ([flag, name]) => `--${flag}=/proc/${this.pid}/ns/${name}`,
-    )
-    if (this.#hasUserNamespace) enter.push(`--user=/proc/${this.pid}/ns/user`, '--preserve-credentials')
+  /** Returns a command line that enters the namespaces and then executes `command` without forking. */
+  wrapCommand(command: readonly string[], cwd: string): string[] {
+    const directory = `/proc/${this.pid}/ns`
+    const flags = [`--net=${directory}/net`, `--mount=${directory}/mnt`, `--uts=${directory}/uts`]
+    if (this.#hasUserNamespace) flags.push(`--user=${directory}/user`, '--preserve-credentials')
+
     // Entering a mount namespace changes to its root directory, so the working directory has to be set again.
-    return ['nsenter', ...enter, 'env', `--chdir=${cwd}`, ...command]
+    return ['nsenter', ...flags, 'env', `--chdir=${cwd}`, ...command]
   }
 
-  /** Starts a process, which is killed when this process exits. The child's `pid` is that of the process. */
+  /**
+   * Starts a command in the namespaces. It is killed when the test process exits. None of the wrappers fork,
+   * so the child's `pid` is that of the command itself.
+   */
   spawn(command: string, args: readonly string[], options: ProcessOptions = {}): ChildProcess {
-    const { cwd = process.cwd(), env = environment(), ...rest } = options
-    const entered = this.command([command, ...args], cwd)
-    const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...entered], { env, ...rest })
-    this.#programs.add(child)
-    child.once('exit', () => this.#programs.delete(child))
+    const { cwd = process.cwd(), env = defaultEnvironment(), ...spawnOptions } = options
+    const commandLine = this.wrapCommand([command, ...args], cwd)
+    const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...commandLine], { env, ...spawnOptions })
+
+    this.#children.add(child)
+    child.once('exit', () => this.#children.delete(child))
     return child
   }
 
   /**
-   * Runs a command that sets the namespaces up.
+   * Runs a setup command to completion.
    *
-   * @throws {Error} it fails; the message contains its output and its input
+   * @throws {Error} if the command fails. The message includes its stderr and its input
    */
   async run(command: string, args: readonly string[], input = ''): Promise<void> {
     const child = this.spawn(command, args, { cwd: '/' })
-    const result = output(child)
-    // If the command exits without reading its input, its exit code tells why.
+    const result = collectOutput(child)
+
+    // Ignore write errors. If the command exits without reading its input, the exit code tells us more.
     child.stdin?.on('error', () => undefined).end(input)
+
     const { code, stderr } = await result
     if (code !== 0) throw new Error(`${command} failed: ${stderr.trim()}\n${input}`)
   }
 
-  /** Runs `ip` once with many commands. Throws as `run` does. */
+  /** Runs a batch of ip(8) commands. Throws as `run` does. */
   ip(commands: readonly string[]): Promise<void> {
     return this.run('ip', ['-batch', '-'], commands.map((command) => `${command}\n`).join(''))
   }
 
   /** Kills every process in the namespaces, and then the holder. */
   async close(): Promise<void> {
-    for (const child of this.#programs) child.kill('SIGKILL')
+    for (const child of this.#children) child.kill('SIGKILL')
     this.#holder.stdin?.end()
+
     await within(ended(this.#holder), 'the processes of a node to exit')
-    await within(Promise.all([...this.#programs].map(ended)), 'the processes of a node to exit')
+    await within(Promise.all([...this.#children].map(ended)), 'the processes of a node to exit')
   }
 }
 
-/**
- * Returns the arguments of Node.js for a script. A script in TypeScript needs the same loader as this
- * process.
- */
-export function nodeArguments(program: string): string[] {
-  return [...(extname(program) === '.ts' ? process.execArgv : []), program]
+/** Returns the arguments that make Node.js run `script`. TypeScript needs this process's loader flags. */
+export function nodeArguments(script: string): string[] {
+  return extname(script) === '.ts' ? [...process.execArgv, script] : [script]
 }
 
-function environment(): NodeJS.ProcessEnv {
+function defaultEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, PATH: searchPath() }
 }
 
@@ -157,23 +172,27 @@ async function startHolder(
   directories: readonly string[],
 ): Promise<ChildProcess> {
   const [command = '', ...args] = [...unshare, '--net', '--mount', '--uts', '--propagation', 'private']
-  const sh = ['sh', '-ec', holderScript, 'holder', hostname, ...directories]
+  const shellCommand = ['sh', '-ec', holderScript, 'holder', hostname, ...directories]
+
   // The holder has a separate session, so that Ctrl-C reaches only the tests, which then close the cluster.
-  const holder = spawn(command, [...args, ...sh], { env: environment(), detached: true })
+  const holder = spawn(command, [...args, ...shellCommand], { env: defaultEnvironment(), detached: true })
   try {
-    await within(ready(holder), `the namespaces of ${hostname}`)
+    await within(waitUntilReady(holder), `the namespaces of ${hostname}`)
   } catch (error) {
     holder.kill('SIGKILL')
     throw error
   }
+
   detach(holder)
   return holder
 }
 
-async function ready(holder: ChildProcessWithoutNullStreams): Promise<void> {
-  const result = output(holder)
+async function waitUntilReady(holder: ChildProcessWithoutNullStreams): Promise<void> {
+  const result = collectOutput(holder)
   await Promise.race([once(holder.stdout, 'data'), result])
+
   if (!isAlive(holder)) {
-    throw new Error(`The namespaces of a node could not be made: ${(await result).stderr.trim()}`)
+    const { stderr } = await result
+    throw new Error(`Failed to create a node's namespaces: ${stderr.trim()}`)
   }
 }

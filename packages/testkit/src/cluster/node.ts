@@ -1,5 +1,5 @@
-// A node of the cluster. It has its own network, host name, shared memory and Corosync, and shares everything
-// else with this host.
+// One node of a test cluster. It has its own network, host name, shared memory and Corosync daemon, and
+// shares everything else with this host.
 
 import type { ChildProcess, ChildProcessWithoutNullStreams, StdioOptions } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -8,13 +8,17 @@ import { type CorosyncConf, formatCorosyncConf, parseCorosyncConf } from './coro
 import { addressOf, confFile, hostnameOf, logFile } from './corosync-files.ts'
 import { Daemon } from './daemon.ts'
 import type { Namespace, ProcessOptions } from './namespace.ts'
-import { hangLimitMs, type Output, output, waitFor } from './wait.ts'
+import { collectOutput, hangLimitMs, type Output, waitFor } from './wait.ts'
 
-/** Timeout in ms for asking a daemon, which may hang. */
+/** How long to wait for the status of a daemon, which may be hung. */
 const statusTimeoutMs = 10_000
 
+const logTailLines = 8
+
 export interface ExecOptions extends Pick<ProcessOptions, 'cwd' | 'env'> {
+  /** Data to write to the process's stdin. */
   readonly input?: string | Uint8Array
+
   /** Time in ms after which the process is killed; 300,000 by default. */
   readonly timeoutMs?: number
 }
@@ -24,10 +28,13 @@ export interface ExecOutput extends Output {
   readonly timedOut: boolean
 }
 
+/** Runs commands on one node, and gives access to its daemon, configuration and log. */
 export class ClusterNode {
   readonly id: number
+
   /** The IPv4 address of its only network device, `eth0`. */
   readonly address: string
+
   readonly daemon: Daemon
   readonly #namespace: Namespace
 
@@ -37,13 +44,14 @@ export class ClusterNode {
     this.address = addressOf(id)
     this.#namespace = namespace
     this.daemon = new Daemon(this, namespace)
+
     writeFileSync(this.path(logFile), '')
   }
 
   /**
-   * Starts a process in the node, as a normal child process: `pid` is the process's, and signals reach it.
-   * The cluster's `close` kills the process, and so does the end of this process. If the command does not
-   * exist, the exit code is 127.
+   * Starts a command on the node. It behaves like any child process: `pid` is the command's own, and signals
+   * reach it directly. It is killed when the cluster closes or the test process exits. If the command does
+   * not exist, the exit code is 127.
    */
   spawn(
     command: string,
@@ -59,34 +67,37 @@ export class ClusterNode {
     return this.#namespace.spawn(command, args, options)
   }
 
-  /**
-   * Runs a process in the node, and waits for its end or its timeout. Never rejects because of an exit code.
-   */
+  /** Runs a command on the node until it exits or times out. A non-zero exit code is not an error. */
   async exec(command: string, args: readonly string[] = [], options: ExecOptions = {}): Promise<ExecOutput> {
-    const { input = '', timeoutMs = hangLimitMs, ...rest } = options
-    const child = this.spawn(command, args, rest)
+    const { input = '', timeoutMs = hangLimitMs, ...processOptions } = options
+    const child = this.spawn(command, args, processOptions)
+
     let timedOut = false
-    const limit = setTimeout(() => {
+    const timer = setTimeout(() => {
       timedOut = true
       child.kill('SIGKILL')
-      // Children of the process may still run, and would keep these streams open.
-      for (const stream of [child.stdout, child.stderr]) stream.destroy()
+      // The process's own children may still be running, and would keep these streams open.
+      child.stdout.destroy()
+      child.stderr.destroy()
     }, timeoutMs)
-    const result = output(child).finally(() => clearTimeout(limit))
-    // A process may exit without reading its input.
+    const result = collectOutput(child).finally(() => clearTimeout(timer))
+
+    // Ignore write errors, because a process may exit without reading its input.
     child.stdin.on('error', () => undefined)
     child.stdin.end(input)
-    return { ...(await result), timedOut }
+
+    const output = await result
+    return { ...output, timedOut }
   }
 
-  /** Command that opens a shell in the node. Run it as the user who has started the cluster. */
+  /** A command line that opens a shell on the node. Run it as the user who started the cluster. */
   get enterCommand(): string {
-    return this.#namespace.command(['sh'], '/').join(' ')
+    return this.#namespace.wrapCommand(['sh'], '/').join(' ')
   }
 
   /**
-   * Returns the path under which this process finds a file of the node, such as
-   * `/etc/corosync/corosync.conf`.
+   * Translates a path on the node, such as `/etc/corosync/corosync.conf`, into one that the test process can
+   * open.
    */
   path(file: string): string {
     return this.#namespace.path(file)
@@ -98,32 +109,34 @@ export class ClusterNode {
   }
 
   /**
-   * Waits for a match of `pattern` in the log, and returns it. To ignore what was already logged, give the
+   * Waits for a match of `pattern` in the log, and returns it. To ignore what was already logged, pass the
    * length of an earlier `log()` as `from`.
    *
-   * @throws {Error} there is no match within `timeoutMs` (300,000 by default)
+   * @throws {Error} if there is no match within `timeoutMs` (300,000 by default)
    */
   waitForLog(
     pattern: RegExp,
     { from = 0, ...options }: WaitOptions & { readonly from?: number } = {},
   ): Promise<RegExpExecArray> {
     // A global or sticky pattern would continue where its last search ended.
-    const search = new RegExp(pattern.source, pattern.flags.replace(/[gy]/g, ''))
+    const statelessPattern = new RegExp(pattern.source, pattern.flags.replace(/[gy]/g, ''))
     const name = hostnameOf(this.id)
+
     return waitFor({
       ...options,
       what: `${pattern} in the log of ${name}`,
-      look: () => search.exec(this.log().slice(from)) ?? undefined,
+      look: () => statelessPattern.exec(this.log().slice(from)) ?? undefined,
       seen: () => `The last lines of the log of ${name}:\n${this.logTail()}`,
     })
   }
 
+  /** Returns the last few lines of the daemon's log, for use in error messages. */
   logTail(): string {
-    return this.log().trimEnd().split('\n').slice(-8).join('\n')
+    return this.log().trimEnd().split('\n').slice(-logTailLines).join('\n')
   }
 
   /**
-   * Edits corosync.conf, without raising `totem.config_version`. The daemon reads it at its next start or
+   * Edits corosync.conf without incrementing `totem.config_version`. The daemon reads it at its next start or
    * `reload`.
    */
   configure(edit: (conf: CorosyncConf) => void): void {
@@ -135,7 +148,7 @@ export class ClusterNode {
   /**
    * Reloads the configuration. Corosync reloads it on **all** nodes of the ring.
    *
-   * @throws {Error} a daemon rejects it; the message contains the output of corosync-cfgtool
+   * @throws {Error} if a daemon rejects it. The message contains the output of corosync-cfgtool
    */
   async reload(): Promise<void> {
     const { code, stdout, stderr } = await this.exec('corosync-cfgtool', ['-R'])
@@ -147,29 +160,36 @@ export class ClusterNode {
   /** Returns the daemon's view of ring and quorum, or `undefined` if it does not respond within 10 s. */
   async status(): Promise<RingStatus | undefined> {
     if (!this.daemon.running) return undefined
-    // `-i` prints addresses instead of names, because no name server responds in a node.
+
+    // `-i` prints addresses instead of names, because a node cannot reach a name server.
     const { stdout } = await this.exec('corosync-quorumtool', ['-s', '-i'], { timeoutMs: statusTimeoutMs })
     return parseRingStatus(stdout)
   }
 }
 
+/** One daemon's view of its ring, which is the set of nodes that it currently shares a membership with. */
 export interface RingStatus {
   /**
-   * Identifies the membership, such as `1.2c`: nodeid of the representative, and a sequence number in
-   * hexadecimal.
+   * Identifies the membership, for example `1.2c`. It consists of the nodeid of the ring's representative
+   * and a hexadecimal sequence number.
    */
   readonly ringId: string
+
   /** Nodeids in ascending order. */
   readonly members: readonly number[]
+
   readonly quorate: boolean
 }
 
-/** Parses the output of corosync-quorumtool. Returns `undefined` if it contains no response. */
+/** Parses the output of corosync-quorumtool. Returns `undefined` if the daemon did not respond. */
 export function parseRingStatus(stdout: string): RingStatus | undefined {
   const ringId = /^Ring ID:\s+(\S+)$/m.exec(stdout)?.[1]
   const quorate = /^Quorate:\s+(Yes|No)$/m.exec(stdout)?.[1]
   const table = stdout.split('Membership information')[1]
   if (ringId === undefined || quorate === undefined || table === undefined) return undefined
-  const rows = [...table.matchAll(/^ *(\d+) +\d+ /gm)].map((row) => Number(row[1]))
-  return { ringId, members: rows.sort((a, b) => a - b), quorate: quorate === 'Yes' }
+
+  // Each row of the table starts with a nodeid and that node's votes.
+  const rows = [...table.matchAll(/^ *(\d+) +\d+ /gm)]
+  const members = rows.map(([, nodeid]) => Number(nodeid)).sort((a, b) => a - b)
+  return { ringId, members, quorate: quorate === 'Yes' }
 }

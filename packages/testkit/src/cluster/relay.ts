@@ -1,67 +1,90 @@
-// The relay process. It runs in the namespace of the switch that connects the nodes (network.ts). It receives
-// the packets of impaired nodes through VXLAN tunnels, drops some, and forwards the others to their targets
-// after a delay. It ends with its parent process.
+// The relay is a separate process that runs on the switch between the nodes (see network.ts). Impaired nodes
+// send it their packets through VXLAN tunnels, and it either drops each packet or forwards it after a delay.
+// It takes its rules from the parent process, and exits when the parent does.
 
 import { createSocket } from 'node:dgram'
 import { addressOf, idOf } from './corosync-files.ts'
-import { completeChecksum, isDirect, targetOf } from './frame.ts'
+import { completeChecksum, isDirect, readTargetId, vxlanPort } from './frame.ts'
 import type { Impairment, Traffic } from './impairment.ts'
 
-/** Message from the parent process. It replaces the previous order with the same `from` and `traffic`. */
-export interface RelayOrder {
+/** A message from the parent process. It replaces the previous rule with the same `from` and `traffic`. */
+export interface RelayRule {
   readonly from: number
   readonly to: readonly number[]
   readonly traffic: Traffic
   readonly impairment: Required<Impairment>
 }
 
-/** Port of VXLAN (RFC 7348). */
-const port = 4789
 /**
- * Large enough for bursts, so only the impairment loses packets. The kernel may allow less
- * (net.core.rmem_max).
+ * Large enough to absorb bursts, so that packets are only lost on purpose. The kernel may grant less (see
+ * net.core.rmem_max).
  */
 const receiveBufferBytes = 8 * 1024 * 1024
 
-const orders = { all: new Map<number, RelayOrder>(), direct: new Map<number, RelayOrder>() }
+/** The shortest delay that `setTimeout` supports. */
+const timerResolutionMs = 1
+
+/** To time shorter delays, the relay blocks in steps of this length and receives packets in between. */
+const pollIntervalMs = 0.05
+
+/** Nothing ever notifies this cell, so waiting on it simply sleeps until the timeout. */
+const sleepCell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+
+const rulesBySender = { all: new Map<number, RelayRule>(), direct: new Map<number, RelayRule>() }
 const socket = createSocket({ type: 'udp4', recvBufferSize: receiveBufferBytes })
 
-function relay(packet: Buffer, from: number): void {
-  const target = targetOf(packet)
+/** Packets whose delay is too short for a timer. A poll is scheduled whenever this list is not empty. */
+let shortDelays: { readonly dueMs: number; forward(): void }[] = []
+
+function relay(packet: Buffer, sender: number): void {
+  const target = readTargetId(packet)
   if (target === undefined) return
+
+  const generalRule = rulesBySender.all.get(sender)
+  const directRule = isDirect(packet) ? rulesBySender.direct.get(sender) : undefined
+
   let delayMs = 0
-  for (const order of [orders.all.get(from), isDirect(packet) ? orders.direct.get(from) : undefined]) {
-    if (order === undefined || !order.to.includes(target)) continue
-    const { impairment } = order
-    if (Math.random() < impairment.lossRatio) return
-    delayMs += impairment.delayMs + (2 * Math.random() - 1) * impairment.jitterMs
+  for (const rule of [generalRule, directRule]) {
+    if (rule === undefined || !rule.to.includes(target)) continue
+
+    const isLost = Math.random() < rule.impairment.lossRatio
+    if (isLost) return
+    delayMs += drawDelayMs(rule.impairment)
   }
+
   completeChecksum(packet)
-  const forward = (): void => socket.send(packet, port, addressOf(target))
-  if (delayMs <= 0) forward()
-  else if (delayMs < 1) forwardSoon(performance.now() + delayMs, forward)
-  else setTimeout(forward, Math.round(delayMs))
+  schedule(delayMs, () => socket.send(packet, vxlanPort, addressOf(target)))
 }
 
-/** Packets that wait for less than a millisecond, which timers cannot count. */
-let soon: { readonly dueMs: number; forward(): void }[] = []
-const unchanging = new Int32Array(new SharedArrayBuffer(4))
-/** The relay sleeps in steps of this length, and receives packets between them. */
-const stepMs = 0.05
-
-function forwardSoon(dueMs: number, forward: () => void): void {
-  if (soon.push({ dueMs, forward }) === 1) setImmediate(step)
+function drawDelayMs({ delayMs, jitterMs }: Required<Impairment>): number {
+  return delayMs + (2 * Math.random() - 1) * jitterMs
 }
 
-function step(): void {
-  Atomics.wait(unchanging, 0, 0, stepMs)
+function schedule(delayMs: number, forward: () => void): void {
+  if (delayMs <= 0) {
+    forward()
+  } else if (delayMs < timerResolutionMs) {
+    shortDelays.push({ dueMs: performance.now() + delayMs, forward })
+    if (shortDelays.length === 1) setImmediate(pollShortDelays)
+  } else {
+    setTimeout(forward, Math.round(delayMs))
+  }
+}
+
+function pollShortDelays(): void {
+  Atomics.wait(sleepCell, 0, 0, pollIntervalMs)
+
   const nowMs = performance.now()
-  for (const { dueMs, forward } of soon) if (dueMs <= nowMs) forward()
-  soon = soon.filter(({ dueMs }) => dueMs > nowMs)
-  if (soon.length > 0) setImmediate(step)
+  for (const { dueMs, forward } of shortDelays) {
+    if (dueMs <= nowMs) forward()
+  }
+
+  shortDelays = shortDelays.filter(({ dueMs }) => dueMs > nowMs)
+  if (shortDelays.length > 0) setImmediate(pollShortDelays)
 }
 
 socket.on('message', (packet, { address }) => relay(packet, idOf(address)))
-socket.bind(port, () => process.send?.('listening'))
-process.on('message', (order: RelayOrder) => orders[order.traffic].set(order.from, order))
+socket.bind(vxlanPort, () => process.send?.('listening'))
+
+process.on('message', (rule: RelayRule) => rulesBySender[rule.traffic].set(rule.from, rule))
 process.on('disconnect', () => process.exit())
