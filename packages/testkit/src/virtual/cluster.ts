@@ -1,26 +1,42 @@
+// An in-memory cluster on virtual time. Each node has a disk, which survives restarts, and at most one
+// instance of the service under test, which runs in a simulated process that can be paused or killed.
+
 import { type Clock, MemoryDisk, MemoryNetwork, type Storage, type Transport } from '@quorate/core'
 import { Random } from '../simulate/world/random.ts'
 import { VirtualClock } from './clock.ts'
 import { type ClusterClock, VirtualProcess } from './process.ts'
 
-/** Virtual time in ms within which services must start or close. */
+/** How much virtual time the services may take to start or to close. */
 const waitMsMax = 600_000
 
-/** The ports of a replica. Pass them on to `openReplica`. */
+const pollIntervalMs = 100
+
+/** Each call of `disturb` repairs an existing fault with a chance of one in this number. */
+const repairOneIn = 3
+
+/** A clock's drift is drawn from this many evenly spaced steps on either side of zero. */
+const driftSteps = 100
+
+/** A replica's simulated network, disk and clock. Pass them to `openReplica`. */
 export interface VirtualPorts {
   readonly transport: Transport
+
   /** Keeps its content when the service is closed or killed. */
   readonly storage: Storage
-  /** The clock of the process. Use it for the service's own timers, too. */
+
+  /** The process's clock. Use it for the service's own timers, too. */
   readonly clock: Clock
 }
 
 export interface VirtualClusterOptions<Service> {
   readonly nodes: readonly number[]
-  /** Starts the service in a process, as its binary does. */
+
+  /** Starts the service in a simulated process. Called again on every restart. */
   readonly start: (ports: VirtualPorts, process: VirtualProcess) => Promise<Service>
-  /** Determines the faults of `disturb`. Default: 1 */
+
+  /** Determines which faults `disturb` injects. Default: 1 */
   readonly seed?: number
+
   /**
    * A process's clock runs up to this much faster or slower than the cluster's clock: 0.01 means 1 %.
    * Default: 0
@@ -28,23 +44,27 @@ export interface VirtualClusterOptions<Service> {
   readonly driftMax?: number
 }
 
-interface Running<Service> {
+/** One run of the service on a node, from the start of its process until that process is killed. */
+interface Instance<Service> {
   readonly process: VirtualProcess
-  /** `null` while the service starts. */
+
+  /** `null` while the service is starting. */
   service: Service | null
+
   isClosing: boolean
 }
 
 interface Node<Service> {
   readonly nodeid: number
   disk: MemoryDisk
-  /** `null` while no process runs. */
-  running: Running<Service> | null
+
+  /** `null` while the node is down. */
+  instance: Instance<Service> | null
 }
 
 /**
- * Runs a service on several nodes within this process: real replicas with their disks, and your code around
- * them. Time passes only with `clock.advance`, so an hour takes a moment. `disturb` causes random faults.
+ * Runs a service on several simulated nodes, using real replicas and your own code around them. Time passes
+ * only when you call `clock.advance`, so an hour takes a moment. Use `disturb` to inject random faults.
  *
  * @example
  * const cluster = await VirtualCluster.start({
@@ -68,17 +88,19 @@ export class VirtualCluster<
   readonly #nodes: readonly Node<Service>[]
   readonly #options: Required<VirtualClusterOptions<Service>>
   readonly #random: Random
-  /** Errors of services that did not start. `repair` and `close` throw the first one, and clear the list. */
-  readonly #errors: unknown[] = []
 
+  /**
+   * Errors from services that failed to start. `repair` and `close` throw the first one and clear the list.
+   */
+  readonly #startErrors: unknown[] = []
+
+  /** Creates a cluster, and resolves once the service has started on every node. */
   static async start<Service extends { close(): Promise<void> }>(
     options: VirtualClusterOptions<Service>,
   ): Promise<VirtualCluster<Service>> {
-    const cluster = new VirtualCluster(
-      options,
-      new VirtualClock(),
-      new MemoryNetwork({ nodes: options.nodes }),
-    )
+    const network = new MemoryNetwork({ nodes: options.nodes })
+    const cluster = new VirtualCluster(options, new VirtualClock(), network)
+
     await cluster.repair()
     return cluster
   }
@@ -87,22 +109,24 @@ export class VirtualCluster<
     this.#options = { seed: 1, driftMax: 0, ...options }
     this.clock = clock
     this.network = network
-    this.#nodes = options.nodes.map((nodeid) => ({ nodeid, disk: new MemoryDisk(), running: null }))
+    this.#nodes = options.nodes.map((nodeid) => ({ nodeid, disk: new MemoryDisk(), instance: null }))
     this.#random = new Random(this.#options.seed)
   }
 
-  /** The services that can respond now, by node. Leaves out services that are starting, closing or paused. */
+  /**
+   * The services that can currently respond, by nodeid. Excludes any that are starting, closing or paused.
+   */
   get services(): ReadonlyMap<number, Service> {
     const services = new Map<number, Service>()
-    for (const { nodeid, running } of this.#nodes) {
-      if (running?.service && !running.isClosing && running.process.isRunning) {
-        services.set(nodeid, running.service)
+    for (const { nodeid, instance } of this.#nodes) {
+      if (instance?.service && !instance.isClosing && instance.process.isRunning) {
+        services.set(nodeid, instance.service)
       }
     }
     return services
   }
 
-  /** @throws {Error} no service on this node can respond now */
+  /** @throws {Error} if the node has no service that can currently respond */
   service(nodeid: number): Service {
     const service = this.services.get(nodeid)
     if (service === undefined) throw new Error(`No service runs on node ${nodeid} now.`)
@@ -113,129 +137,169 @@ export class VirtualCluster<
   async closeService(nodeid: number): Promise<void> {
     const service = this.service(nodeid)
     const node = this.#node(nodeid)
-    const running = node.running as Running<Service>
-    running.isClosing = true
+    const instance = node.instance as Instance<Service>
+
+    instance.isClosing = true
     await service.close()
-    if (node.running === running) this.kill(nodeid)
+
+    // The process may have been killed, and even replaced, while the service was closing.
+    if (node.instance === instance) this.kill(nodeid)
   }
 
-  /** Kills the process of a node, as SIGKILL does. Its disk loses writes that were not complete. */
+  /** Kills a node's process, as SIGKILL does. Its disk loses any unfinished writes. */
   kill(nodeid: number): void {
     const node = this.#node(nodeid)
-    node.running?.process.kill()
-    node.running = null
+    node.instance?.process.kill()
+    node.instance = null
     node.disk.crash()
   }
 
-  /** Kills the process of a node, and gives the node another disk, which is empty by default. */
+  /** Kills a node's process and replaces its disk, by default with an empty one. */
   loseDisk(nodeid: number, replacement: MemoryDisk = new MemoryDisk()): void {
     this.kill(nodeid)
     this.#node(nodeid).disk = replacement
   }
 
-  /** Pauses the process of a node until `continue`, as SIGSTOP does. */
+  /** Pauses a node's process until `continue`, as SIGSTOP does. */
   pause(nodeid: number): void {
-    this.#node(nodeid).running?.process.pause()
+    this.#node(nodeid).instance?.process.pause()
   }
 
+  /** Resumes a paused process, as SIGCONT does. */
   continue(nodeid: number): void {
-    this.#node(nodeid).running?.process.continue(this.#random)
+    this.#node(nodeid).instance?.process.continue(this.#random)
   }
 
-  /** Puts the monotonic clock of a process forward, as can happen when a virtual machine is moved. */
+  /** Makes a process's monotonic clock jump forward, as can happen when a virtual machine is migrated. */
   leapClock(nodeid: number, ms: number): void {
-    this.#node(nodeid).running?.process.leap(ms)
+    this.#node(nodeid).instance?.process.leap(ms)
   }
 
-  /** Repairs some of the current faults, and then usually causes a random new fault. */
+  /** Repairs some of the current faults, and then usually injects a new one at random. */
   disturb(): void {
-    const random = this.#random
-    if (random.oneIn(3)) this.network.heal()
-    for (const node of this.#nodes) {
-      if (random.oneIn(3)) this.#start(node)
-      if (random.oneIn(3)) this.continue(node.nodeid)
-    }
-    const { nodeid } = random.pick(this.#nodes)
-    const others = this.#options.nodes.filter((other) => other !== nodeid)
-    const faults = [
-      () => {},
-      () => this.network.partition([[nodeid], others]),
-      () => this.pause(nodeid),
-      () => this.kill(nodeid),
-      () => {
-        if (this.services.has(nodeid)) void this.closeService(nodeid)
-      },
-    ]
-    random.pick(faults)()
+    this.#repairAtRandom()
+    this.#injectRandomFault()
   }
 
   /**
-   * Connects all nodes, continues paused processes, and starts the service where it does not run. Time passes
-   * until it runs everywhere.
+   * Heals the network, resumes paused processes and restarts dead ones. Advances the clock until the service
+   * is running on every node.
    *
-   * @throws {unknown} the error of a service that did not start
+   * @throws {unknown} the error from a service that failed to start
    */
   async repair(): Promise<void> {
     this.network.heal()
     for (const { nodeid } of this.#nodes) this.continue(nodeid)
-    await this.#until('services do not start', () => {
-      this.#throwStartError()
-      for (const node of this.#nodes) this.#start(node)
-      return this.services.size === this.#nodes.length
-    })
+
+    await this.#retryUntilDone('the services have still not started', () => this.#tryStartAll())
   }
 
   /**
    * Closes all services that can respond, and kills the other processes.
    *
-   * @throws {unknown} the error of a service that did not start, unless `repair` has already thrown it
+   * @throws {unknown} the error from a service that failed to start, unless `repair` already threw it
    */
   async close(): Promise<void> {
     for (const nodeid of this.services.keys()) void this.closeService(nodeid)
-    await this.#until(
-      'services do not close',
-      () => !this.#nodes.some(({ running }) => running?.isClosing && running.process.isRunning),
-    )
+    await this.#retryUntilDone('the services have still not closed', () => !this.#isAnyServiceClosing())
+
     for (const { nodeid } of this.#nodes) this.kill(nodeid)
-    this.#throwStartError()
+    this.#throwIfStartFailed()
   }
 
-  #throwStartError(): void {
-    if (this.#errors.length > 0) throw this.#errors.splice(0)[0]
+  #repairAtRandom(): void {
+    const random = this.#random
+    if (random.oneIn(repairOneIn)) this.network.heal()
+
+    for (const node of this.#nodes) {
+      if (random.oneIn(repairOneIn)) this.#startIfDown(node)
+      if (random.oneIn(repairOneIn)) this.continue(node.nodeid)
+    }
   }
 
-  #start(node: Node<Service>): void {
-    if (node.running !== null) return
-    const { driftMax } = this.#options
-    const rate = 1 + driftMax * (this.#random.below(201) / 100 - 1)
+  #injectRandomFault(): void {
+    const { nodeid } = this.#random.pick(this.#nodes)
+    const otherIds = this.#options.nodes.filter((other) => other !== nodeid)
+    const fault = this.#random.pick(['none', 'isolate', 'pause', 'kill', 'close'] as const)
+
+    switch (fault) {
+      case 'none':
+        break
+      case 'isolate':
+        this.network.partition([[nodeid], otherIds])
+        break
+      case 'pause':
+        this.pause(nodeid)
+        break
+      case 'kill':
+        this.kill(nodeid)
+        break
+      case 'close':
+        if (this.services.has(nodeid)) void this.closeService(nodeid)
+        break
+    }
+  }
+
+  #isAnyServiceClosing(): boolean {
+    return this.#nodes.some(({ instance }) => instance?.isClosing && instance.process.isRunning)
+  }
+
+  #throwIfStartFailed(): void {
+    const errors = this.#startErrors.splice(0)
+    if (errors.length > 0) throw errors[0]
+  }
+
+  /** Starts every node that is down. Returns whether all services can respond by now. */
+  #tryStartAll(): boolean {
+    this.#throwIfStartFailed()
+
+    for (const node of this.#nodes) this.#startIfDown(node)
+    return this.services.size === this.#nodes.length
+  }
+
+  #startIfDown(node: Node<Service>): void {
+    if (node.instance !== null) return
+
     const { nodeid, disk } = node
+    const rate = this.#drawClockRate()
     const process = new VirtualProcess(nodeid, this.clock, rate, ({ self }) => this.network.killProcess(self))
-    const running: Running<Service> = { process, service: null, isClosing: false }
-    node.running = running
+    const instance: Instance<Service> = { process, service: null, isClosing: false }
+    node.instance = instance
+
     const transport = process.transport(this.network.node(nodeid))
     this.#options.start({ transport, storage: disk.open(), clock: process }, process).then(
       (service) => {
-        running.service = service
+        instance.service = service
       },
       (error) => {
-        // Ignore the error if the process was killed meanwhile.
-        if (node.running !== running) return
-        this.#errors.push(error)
-        // The service's process would exit now. `repair` can then start it again.
+        const wasKilled = node.instance !== instance
+        if (wasKilled) return
+
+        // A real process would exit at this point. Killing ours allows `repair` to start it again.
+        this.#startErrors.push(error)
         this.kill(nodeid)
       },
     )
   }
 
-  async #until(problem: string, isDone: () => boolean): Promise<void> {
-    for (let passedMs = 0; !isDone(); passedMs += 100) {
-      if (passedMs >= waitMsMax) throw new Error(`After ten minutes of virtual time, ${problem}.`)
-      await this.clock.advance(100)
+  #drawClockRate(): number {
+    const signedFraction = this.#random.below(2 * driftSteps + 1) / driftSteps - 1
+    return 1 + this.#options.driftMax * signedFraction
+  }
+
+  /** Calls `attempt` until it returns true, advancing the clock between calls. */
+  async #retryUntilDone(timeoutMessage: string, attempt: () => boolean): Promise<void> {
+    for (let elapsedMs = 0; ; elapsedMs += pollIntervalMs) {
+      const isDone = attempt()
+      if (isDone) return
+      if (elapsedMs >= waitMsMax) throw new Error(`After ten minutes of virtual time, ${timeoutMessage}.`)
+
+      await this.clock.advance(pollIntervalMs)
     }
   }
 
   #node(nodeid: number): Node<Service> {
-    const node = this.#nodes.find((each) => each.nodeid === nodeid)
+    const node = this.#nodes.find((candidate) => candidate.nodeid === nodeid)
     if (node === undefined) {
       throw new Error(`This cluster has the nodes ${this.#options.nodes}, not ${nodeid}.`)
     }

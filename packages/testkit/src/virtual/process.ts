@@ -1,59 +1,74 @@
-// A process on virtual time, which a test can pause and kill, as SIGSTOP and SIGKILL do.
+// Simulates an operating system process that a test can pause and kill, as with SIGSTOP and SIGKILL.
+//
+// Code in the process only ever runs in response to an event, such as a timer or a message. Every event goes
+// through `deliver`, which runs it, holds it back while the process is paused, or drops it if it is dead.
 
 import type { Clock, Transport, VoteLock } from '@quorate/core'
 import type { CancelTimer, Channel, HeldVote } from '@quorate/core/ports'
 import type { Random } from '../simulate/world/random.ts'
 
-/** The clock of a cluster. */
+/** When a process resumes, its next event is drawn from this many of the oldest ones in the backlog. */
+const reorderWindow = 3
+
+/** The clock that all processes in a cluster share. */
 export interface ClusterClock extends Clock {
   /** Resolves when this much virtual time has passed. */
   advance(ms: number): Promise<void>
-  /** Gives an event of a process its own turn of the event loop. Without it, events run immediately. */
+
+  /** Schedules an event in its own turn of the event loop. If this is omitted, events run immediately. */
   runIn?(process: VirtualProcess, event: () => void): void
 }
 
 /**
- * The clock and transport of one process. While it is paused, time goes on, but no timers and messages reach
+ * The clock and transport of one process. While it is paused, time goes on, but no timers or messages reach
  * it.
  */
 export class VirtualProcess implements Clock {
   readonly nodeid: number
-  /** As in `Clock`. Only the process of a simulated service has it. */
+
+  /** See `Clock`. Only defined when a whole service is simulated. */
   readonly stopwatchMs?: () => number
-  /** All events of the transport arrive this late, in milliseconds. */
+
+  /** Delay that is added to every transport event. */
   lagMs = 0
+
   readonly #clock: ClusterClock
   readonly #rate: number
-  readonly #killed: (channel: Channel) => void
+
+  /** The sum of all jumps of this process's monotonic clock. */
+  #clockOffsetMs = 0
+
   readonly #channels = new Set<Channel>()
-  /** Free what the process holds when it is killed. */
-  readonly #releases: (() => unknown)[] = []
-  /** Timers and events that wait while the process is paused. `null` while it runs. */
-  #waiting: (() => void)[] | null = null
-  /** The events of the transport that wait while its daemon is paused. `null` while that runs. */
-  #unheard: (() => void)[] | null = null
-  #leapsMs = 0
+  readonly #killChannel: (channel: Channel) => void
+  readonly #killListeners: (() => unknown)[] = []
   #isDead = false
 
+  /** Events held back by `pause`; `null` unless the process is paused. */
+  #backlog: (() => void)[] | null = null
+
+  /** Events held back by `pauseTransport`; `null` unless the transport is paused. */
+  #transportBacklog: (() => void)[] | null = null
+
   /**
-   * @param rate how fast the clock of this process runs: 1.01 is 1 % too fast
+   * @param rate the speed of this process's clock, where 1.01 is 1 % too fast
    * @param killed called for each open channel when the process is killed
    */
   constructor(nodeid: number, clock: ClusterClock, rate: number, killed: (channel: Channel) => void) {
     this.nodeid = nodeid
     this.#clock = clock
     this.#rate = rate
-    this.#killed = killed
+    this.#killChannel = killed
+
     if (clock.runIn !== undefined) this.stopwatchMs = () => this.monotonicMs()
   }
 
   /** True while the process is neither paused nor dead. */
   get isRunning(): boolean {
-    return this.#waiting === null && !this.#isDead
+    return this.#backlog === null && !this.#isDead
   }
 
   monotonicMs(): number {
-    return this.#clock.monotonicMs() * this.#rate + this.#leapsMs
+    return this.#clock.monotonicMs() * this.#rate + this.#clockOffsetMs
   }
 
   wallMs(): number {
@@ -61,129 +76,172 @@ export class VirtualProcess implements Clock {
   }
 
   setTimer(delayMs: number, fire: () => void, keepsAlive?: boolean): CancelTimer {
+    // A timer that is already due may still be waiting for delivery, where the clock can no longer cancel it.
     let isCancelled = false
-    const deliver = () =>
+    const onDue = (): void => {
       this.deliver(() => {
         if (!isCancelled) fire()
       })
-    const cancel = this.#clock.setTimer(delayMs / this.#rate, deliver, keepsAlive)
+    }
+
+    const cancel = this.#clock.setTimer(delayMs / this.#rate, onDue, keepsAlive)
     return () => {
       isCancelled = true
       cancel()
     }
   }
 
+  /** Makes the monotonic clock jump, without affecting timers. */
   leap(ms: number): void {
-    this.#leapsMs += ms
+    this.#clockOffsetMs += ms
   }
 
+  /** Holds back all events until `continue` is called. */
   pause(): void {
-    this.#waiting ??= []
+    this.#backlog ??= []
   }
 
-  /**
-   * Continues a paused process. Waiting timers and events run in slightly random order, as in an event loop.
-   */
+  /** Resumes a paused process. Its pending events run in slightly random order, as in a real event loop. */
   continue(random: Random): void {
-    const waiting = this.#waiting ?? []
-    this.#waiting = null
-    // Each of them can pause or kill the process again.
-    while (waiting.length > 0) {
-      for (const act of waiting.splice(random.below(Math.min(3, waiting.length)), 1)) this.deliver(act)
+    const backlog = this.#backlog ?? []
+    this.#backlog = null
+
+    // Go through `deliver` each time, because any event can pause the process again or kill it.
+    while (backlog.length > 0) {
+      const index = random.below(Math.min(reorderWindow, backlog.length))
+      const [event] = backlog.splice(index, 1)
+      if (event !== undefined) this.deliver(event)
     }
   }
 
-  /** Holds back all events of the transport, as a daemon that hangs does. The process itself continues. */
+  /** Holds back all transport events, as if Corosync had hung. The process itself keeps running. */
   pauseTransport(): void {
-    this.#unheard ??= []
+    this.#transportBacklog ??= []
   }
 
-  /** Delivers the events that `pauseTransport` has held back. */
+  /** Delivers the events that `pauseTransport` held back. */
   continueTransport(): void {
-    for (const hear of this.#unheard ?? []) hear()
-    this.#unheard = null
+    for (const forward of this.#transportBacklog ?? []) forward()
+    this.#transportBacklog = null
   }
 
-  /** Stops the process, and releases its votes and memberships, as the operating system does. */
+  /** Stops the process and releases its votes and memberships, as the operating system would. */
   kill(): void {
     this.#isDead = true
-    this.#waiting = null
-    for (const release of this.#releases.splice(0)) release()
-    for (const channel of this.#channels) this.#killed(channel)
+    this.#backlog = null
+
+    for (const listener of this.#killListeners.splice(0)) listener()
+    for (const channel of this.#channels) this.#killChannel(channel)
   }
 
-  /** Calls `release` when the process is killed, or immediately if it is dead. */
+  /** Calls `release` when the process is killed, or immediately if it is already dead. */
   onKill(release: () => unknown): void {
-    if (this.#isDead) release()
-    else this.#releases.push(release)
-  }
-
-  /** Returns a function that delivers events as `deliver` does, but always in order. */
-  openQueue(): (event: () => void, delayMs?: number) => void {
-    const events: (() => void)[] = []
-    const runOldest = (): void => events.shift()?.()
-    return (event, delayMs = 0) => {
-      events.push(event)
-      if (delayMs === 0) this.deliver(runOldest)
-      else this.setTimer(delayMs, runOldest)
+    if (this.#isDead) {
+      release()
+    } else {
+      this.#killListeners.push(release)
     }
   }
 
-  /** Wraps `transport`, so that its events, channels and votes follow the state of this process. */
+  /** Runs `event` in this process as soon as it is not paused. A dead process drops the event. */
+  deliver(event: () => void): void {
+    if (this.#clock.runIn === undefined) {
+      this.#runOrHold(event)
+    } else {
+      this.#clock.runIn(this, () => this.#runOrHold(event))
+    }
+  }
+
+  /** Returns a function that works like `deliver`, but never reorders the events passed to it. */
+  openQueue(): (event: () => void, delayMs?: number) => void {
+    // Deliveries can overtake each other, so each one runs the oldest event rather than its own.
+    const events: (() => void)[] = []
+    const runOldest = (): void => events.shift()?.()
+
+    return (event, delayMs = 0) => {
+      events.push(event)
+      if (delayMs === 0) {
+        this.deliver(runOldest)
+      } else {
+        this.setTimer(delayMs, runOldest)
+      }
+    }
+  }
+
+  /** Wraps `transport` so that pausing or killing this process affects its events, channels and votes. */
   transport(transport: Transport): Transport {
     const { voteLock } = transport
     return {
       ...transport,
       join: (group, listener) => this.#join(transport, group, listener),
-      ...(voteLock && { voteLock: { take: (name, wait) => this.#take(voteLock, name, wait) } }),
+      ...(voteLock && { voteLock: this.#wrapVoteLock(voteLock) }),
     }
   }
 
   async #join(transport: Transport, ...[group, listener]: Parameters<Transport['join']>): Promise<Channel> {
-    const deliver = this.openQueue()
+    const enqueue = this.openQueue()
     const channel = await transport.join(group, (event) => {
-      const hear = (): void => deliver(() => listener(event), this.lagMs)
-      if (this.#unheard === null) hear()
-      else this.#unheard.push(hear)
+      const forward = (): void => enqueue(() => listener(event), this.lagMs)
+      if (this.#transportBacklog === null) {
+        forward()
+      } else {
+        this.#transportBacklog.push(forward)
+      }
     })
+
     this.#channels.add(channel)
-    if (this.#isDead) this.#killed(channel)
-    await this.#resume()
+    // The process may have been killed while it was joining.
+    if (this.#isDead) this.#killChannel(channel)
+
+    await this.#reenter()
+    return this.#wrapChannel(channel)
+  }
+
+  #wrapChannel(channel: Channel): Channel {
     return {
       get self() {
         return channel.self
       },
       messageBytesMax: channel.messageBytesMax,
-      send: (bytes) => !this.#isDead && channel.send(bytes),
+      send: (bytes) => {
+        if (this.#isDead) return false
+        return channel.send(bytes)
+      },
       close: async () => {
         this.#channels.delete(channel)
         await channel.close()
-        await this.#resume()
+        await this.#reenter()
       },
     }
   }
 
-  async #take(voteLock: VoteLock, ...[name, wait]: Parameters<VoteLock['take']>): Promise<HeldVote> {
-    const vote = await voteLock.take(name, wait)
-    this.onKill(() => vote.release())
-    await this.#resume()
-    return vote
+  #wrapVoteLock(voteLock: VoteLock): VoteLock {
+    return {
+      take: async (name, wait): Promise<HeldVote> => {
+        const vote = await voteLock.take(name, wait)
+        this.onKill(() => vote.release())
+
+        await this.#reenter()
+        return vote
+      },
+    }
   }
 
-  /** Runs an event of this process as soon as the process runs. A dead process drops it. */
-  deliver(event: () => void): void {
-    if (this.#clock.runIn === undefined) this.#run(event)
-    else this.#clock.runIn(this, () => this.#run(event))
-  }
-
-  /** Code that has waited for the network continues in this process, and not in the turn of the network. */
-  async #resume(): Promise<void> {
+  /**
+   * Resolves in a turn that belongs to this process. Without this, code that awaited the network would
+   * continue in the network's turn.
+   */
+  async #reenter(): Promise<void> {
     if (this.#clock.runIn !== undefined) await new Promise<void>((resolve) => this.deliver(resolve))
   }
 
-  #run(event: () => void): void {
+  #runOrHold(event: () => void): void {
     if (this.#isDead) return
-    if (this.#waiting === null) event()
-    else this.#waiting.push(event)
+
+    if (this.#backlog === null) {
+      event()
+    } else {
+      this.#backlog.push(event)
+    }
   }
 }

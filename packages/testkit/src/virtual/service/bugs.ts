@@ -1,5 +1,5 @@
-// Notices bugs in the user's functions. A node survives them on purpose, and only logs them. So without these
-// checks, a run would pass although a timer throws each time.
+// Detects bugs in the user's functions. A node is designed to survive such bugs and merely logs them, so
+// without these checks a run would pass even if, say, a timer threw every time it fired.
 
 import { AssertionError } from 'node:assert'
 import { inspect } from 'node:util'
@@ -7,37 +7,25 @@ import { describeWarning, type Machine, QuorateError, type Warning } from '@quor
 import type { OpenNode } from '@quorate/server'
 import { RunFailure } from '../../report/report.ts'
 
-/** How long a command's caller has to report the failure, with its stack, in milliseconds. */
-const callerMs = 100
+/** How long a command's caller gets to report a failure first, since its report includes the stack. */
+const callerGraceMs = 100
 
-const programmingErrors = [TypeError, ReferenceError, RangeError, SyntaxError, AssertionError]
+const causeDepthMax = 8
+const programmingErrorClasses = [TypeError, ReferenceError, RangeError, SyntaxError, AssertionError]
+const programmingErrorCodes = ['BadOption', 'InvalidInput', 'Unserializable']
 
-/**
- * A handler may throw to fail its attempt. So only these errors count as its bugs, also as the cause of
- * another.
- */
-function isProgrammingError(error: unknown, causesLeft = 8): boolean {
-  if (error instanceof QuorateError) {
-    return ['BadOption', 'InvalidInput', 'Unserializable'].includes(error.code)
-  }
-  // `fetch` reports a network failure as a TypeError.
-  if (!(error instanceof Error) || error.message === 'fetch failed') return false
-  if (programmingErrors.some((kind) => error instanceof kind)) return true
-  return causesLeft > 0 && isProgrammingError(error.cause, causesLeft - 1)
-}
-
-export class Bugs {
-  readonly #expected: readonly RegExp[]
+export class BugDetector {
+  readonly #expectedErrors: readonly RegExp[]
   readonly #fail: (failure: RunFailure) => void
 
-  constructor(expected: readonly RegExp[], fail: (failure: RunFailure) => void) {
-    this.#expected = expected
+  constructor(expectedErrors: readonly RegExp[], fail: (failure: RunFailure) => void) {
+    this.#expectedErrors = expectedErrors
     this.#fail = fail
   }
 
-  /** Call this in the node's process, after each of its starts. */
+  /** Listens for a node's errors. Must be called in the node's process, each time the node starts. */
   follow({ replica }: OpenNode<Machine>): void {
-    replica.on('warning', (warning) => this.#takeWarning(warning))
+    replica.on('warning', (warning) => this.#checkWarning(warning))
     replica.on('stopped', ({ error }) => this.report('A replica has stopped', inspect(error)))
     replica.on('effect-failed', ({ name, cause }) => {
       if (isProgrammingError(cause)) {
@@ -46,13 +34,13 @@ export class Bugs {
     })
   }
 
-  /** For a reducer that has thrown. The code that has submitted the command may swallow the error. */
-  reportCommand(name: string, error: string): void {
-    setTimeout(() => this.report(`The reducer '${name}' has thrown an error`, error), callerMs)
+  /** Reports a reducer that threw, in case the code that submitted the command swallows the error. */
+  reportFailedCommand(name: string, error: string): void {
+    setTimeout(() => this.report(`The reducer '${name}' has thrown an error`, error), callerGraceMs)
   }
 
-  /** Call this at the end of a run. */
-  checkProblems({ timeline }: OpenNode<Machine>): void {
+  /** Searches a node's timeline for health checks that threw. Meant for the end of a run. */
+  checkTimeline({ timeline }: OpenNode<Machine>): void {
     for (const { facts, message } of timeline.since(0)) {
       if (facts['code'] === 'check-failed') {
         this.report('A function given to addProblems has thrown an error', message)
@@ -62,29 +50,55 @@ export class Bugs {
 
   /** Fails the run, unless the test expects the error. */
   report(headline: string, details: string): void {
-    if (!this.#expected.some((pattern) => `${headline}\n${details}`.search(pattern) >= 0)) {
-      this.#fail(new RunFailure(headline, details))
-    }
+    // Unlike `test`, `search` ignores the `lastIndex` of a global pattern.
+    const description = `${headline}\n${details}`
+    const isExpected = this.#expectedErrors.some((pattern) => description.search(pattern) >= 0)
+
+    if (!isExpected) this.#fail(new RunFailure(headline, details))
   }
 
-  #takeWarning(warning: Warning): void {
+  #checkWarning(warning: Warning): void {
     switch (warning.notice) {
       case 'machine-failed': {
         const { phase, name, error } = warning
-        const kind = { timers: 'The timer', effects: 'done of the effect' }[phase as string] ?? 'The function'
-        this.report(`${kind} '${name}' has thrown an error`, inspect(error))
+        this.report(`${describeFunctionKind(phase)} '${name}' has thrown an error`, inspect(error))
         break
       }
+
       case 'leading-failed':
         if (isProgrammingError(warning.error)) {
           this.report('A function given to whileLeading has a bug', inspect(warning.error))
         }
         break
+
       case 'diverged':
       case 'states-differ':
         this.#fail(RunFailure.diverged([describeWarning(warning)]))
         break
+
       default:
+        break
     }
   }
+}
+
+function describeFunctionKind(phase: string): string {
+  if (phase === 'timers') return 'The timer'
+  if (phase === 'effects') return 'done of the effect'
+  return 'The function'
+}
+
+/**
+ * Returns whether `error`, or one of its causes, points to a mistake in the code. Not every error does,
+ * because throwing is also the normal way for a handler to fail its attempt.
+ */
+function isProgrammingError(error: unknown, depth = 0): boolean {
+  if (error instanceof QuorateError) return programmingErrorCodes.includes(error.code)
+  if (!(error instanceof Error)) return false
+
+  // `fetch` reports a network failure as a TypeError.
+  if (error.message === 'fetch failed') return false
+
+  if (programmingErrorClasses.some((errorClass) => error instanceof errorClass)) return true
+  return depth < causeDepthMax && isProgrammingError(error.cause, depth + 1)
 }

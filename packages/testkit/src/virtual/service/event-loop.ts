@@ -1,142 +1,186 @@
-// The event loop of all processes in a simulation of a service. It runs one event at a time, and lets the
-// promises of that event settle before the next. So all code that runs belongs to a known process, and the
-// order follows from the seed.
+// A deterministic event loop that all processes of a simulated service share.
+//
+// It runs one simulated event per turn of the real event loop, which lets that event's promises settle before
+// the next one starts. As a result, we always know which process the running code belongs to, and the order
+// of execution depends only on the seed. When no event is ready, virtual time jumps to the next timer.
 
 import { setImmediate as realImmediate } from 'node:timers'
 import type { CancelTimer } from '@quorate/core/ports'
 import { Timers } from '../../simulate/world/clock.ts'
 import { type ClusterClock, VirtualProcess } from '../process.ts'
 
-/** Taken before `replaceGlobals` runs, which also updates what modules have imported. */
+/** Captured at load time, because `replaceGlobals` also changes the bindings that modules have imported. */
 const nextTurn = realImmediate
 
-/** Each event takes this long, so that code which spins until a deadline reaches it. In milliseconds. */
-const eventMs = 0.005
+/** Every event takes a little time, so that code that spins until a deadline eventually gets there. */
+const eventDurationMs = 0.005
 
-const startMs = Date.UTC(2026, 0, 1)
+const wallStartMs = Date.UTC(2026, 0, 1)
+
+interface ReadyEvent {
+  readonly owner: VirtualProcess
+  readonly event: () => void
+}
 
 export class EventLoop implements ClusterClock {
-  /** The process of the test itself, and of the network. It is never paused. */
+  /** The process that runs the test itself and the network. It is never paused. */
   readonly root: VirtualProcess = this.spawn()
-  /** The process whose event runs, or has run last. */
+
+  /** The process whose event is running, or ran most recently. */
   current: VirtualProcess = this.root
+
   /** Number of events so far. */
   steps = 0
+
   readonly #timers = new Timers()
-  readonly #ready: (readonly [VirtualProcess, () => void])[] = []
-  /** The time until which each process computes. */
+  readonly #ready: ReadyEvent[] = []
+
+  /** The time at which each process finishes its simulated computation (see `spend`). */
   readonly #busyUntilMs = new WeakMap<VirtualProcess, number>()
+
   #nowMs = 0
-  /** Real work, for which no virtual time may pass. */
-  #outside: Promise<unknown>[] = []
+
+  /** Real work on other threads. Virtual time is frozen until it has finished. */
+  readonly #outsideWork: Promise<unknown>[] = []
 
   /** Creates a process that is not a node. */
   spawn(): VirtualProcess {
     return new VirtualProcess(0, this, 1, () => {})
   }
 
+  /** Returns the time as the current process sees it, which is ahead of the others after `spend`. */
   monotonicMs(): number {
     return Math.max(this.#nowMs, this.#busyUntilMs.get(this.current) ?? 0)
   }
 
   wallMs(): number {
-    return startMs + Math.floor(this.monotonicMs())
+    return wallStartMs + Math.floor(this.monotonicMs())
   }
 
   setTimer(delayMs: number, fire: () => void): CancelTimer {
     return this.#timers.set(this.monotonicMs() + Math.max(0, delayMs), fire)
   }
 
-  /** The code after it runs in the test's process. */
+  /** Resolves after `ms` of virtual time. The awaiting code continues in the root process. */
   advance(ms: number): Promise<void> {
     return new Promise((resolve) => this.setTimer(ms, resolve))
   }
 
-  /**
-   * Puts all clocks forward together. Timers that are due meanwhile fire late, and intervals fire only once.
-   */
+  /** Makes all clocks jump forward. Timers that were skipped fire late, and intervals fire only once. */
   leap(ms: number): void {
     this.#nowMs += ms
   }
 
   runIn(process: VirtualProcess, event: () => void): void {
-    this.#ready.push([process, event])
+    this.#ready.push({ owner: process, event })
   }
 
-  /** Runs `work` in a process. The code after it runs in the caller's process again. */
+  /** Runs `work` in another process. The awaiting code continues in the caller's process. */
   call<T>(process: VirtualProcess, work: () => T | Promise<T>): Promise<T> {
     const caller = this.current
     return new Promise((resolve) =>
       process.deliver(() => {
+        // The async wrapper turns a synchronous throw into a rejection.
         const result = (async () => work())()
-        const finish = (): void => caller.deliver(() => resolve(result))
-        result.then(finish, finish)
+        const returnToCaller = (): void => caller.deliver(() => resolve(result))
+        result.then(returnToCaller, returnToCaller)
       }),
     )
   }
 
-  /** Lets the current process compute. Its events wait meanwhile, and other processes continue. */
+  /** Simulates a computation that blocks the current process for `ms`, while the others carry on. */
   spend(ms: number): void {
     this.#busyUntilMs.set(this.current, this.monotonicMs() + ms)
   }
 
-  /** Waits for work of Node.js on another thread. Its result becomes an event of the current process. */
+  /** Waits for work that Node.js does on another thread, and delivers the result to the current process. */
   awaitOutside<T>(work: Promise<T>): Promise<T> {
     const { current } = this
-    this.#outside.push(Promise.allSettled([work]))
+    this.#outsideWork.push(Promise.allSettled([work]))
     return new Promise((resolve) => current.deliver(() => resolve(work)))
   }
 
   /**
    * Runs events until `main` has settled.
    *
-   * @throws the error of `main`, or the first that would have ended a process
+   * @throws the error from `main`, or the first uncaught error in any simulated process
    */
   run<T>(main: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      let isOver = false
-      const end = (settle: () => void): void => {
-        if (isOver) return
-        isOver = true
-        // The promises of the last event still belong to this run, and more of them may fail.
+      let isStopped = false
+
+      const stop = (settle: () => void): void => {
+        if (isStopped) return
+        isStopped = true
+
+        // Keep listening for one more turn, because further promises from the last event may reject.
         nextTurn(() => {
           process.off('unhandledRejection', fail).off('uncaughtException', fail)
           settle()
         })
       }
-      const fail = (error: unknown): void => end(() => reject(error))
-      const turn = (): void => {
-        if (isOver) return
-        if (this.#outside.length > 0) {
-          return void Promise.all(this.#outside.splice(0)).then(() => nextTurn(turn))
-        }
+      const succeed = (result: T): void => stop(() => resolve(result))
+      const fail = (error: unknown): void => stop(() => reject(error))
+
+      process.on('unhandledRejection', fail).on('uncaughtException', fail)
+      this.call(this.root, main).then(succeed, fail)
+      this.#stepUntil(() => isStopped)
+    })
+  }
+
+  /** Takes one step in each turn of the real event loop. */
+  #stepUntil(isStopped: () => boolean): void {
+    const turn = (): void => {
+      if (isStopped()) return
+
+      if (this.#outsideWork.length > 0) {
+        void Promise.all(this.#outsideWork.splice(0)).then(() => nextTurn(turn))
+      } else {
         nextTurn(turn)
         this.#step()
       }
-      process.on('unhandledRejection', fail).on('uncaughtException', fail)
-      this.call(this.root, main).then((result) => end(() => resolve(result)), fail)
-      nextTurn(turn)
-    })
+    }
+
+    nextTurn(turn)
   }
 
   #step(): void {
     this.steps += 1
-    this.#nowMs += eventMs
-    const { nextMs } = this.#timers
-    const ready = nextMs <= this.#nowMs ? undefined : this.#ready.shift()
+    this.#nowMs += eventDurationMs
+
+    // A timer that is due takes priority over events that are ready.
+    const isTimerDue = this.#timers.nextMs <= this.#nowMs
+    const ready = isTimerDue ? undefined : this.#ready.shift()
+
     if (ready === undefined) {
-      if (nextMs === Number.POSITIVE_INFINITY) {
-        throw new Error('The simulation waits for something that never happens')
-      }
-      this.#nowMs = Math.max(this.#nowMs, nextMs)
-      this.current = this.root
-      this.#timers.take()?.()
+      this.#fireNextTimer()
+    } else {
+      this.#runOrPostpone(ready)
+    }
+  }
+
+  #fireNextTimer(): void {
+    const { nextMs } = this.#timers
+    if (nextMs === Number.POSITIVE_INFINITY) {
+      throw new Error('The simulation waits for something that never happens')
+    }
+
+    this.#nowMs = Math.max(this.#nowMs, nextMs)
+    this.current = this.root
+    const fire = this.#timers.take()
+    fire?.()
+  }
+
+  #runOrPostpone(ready: ReadyEvent): void {
+    const { owner, event } = ready
+
+    const busyUntilMs = this.#busyUntilMs.get(owner) ?? 0
+    if (busyUntilMs > this.#nowMs) {
+      this.#timers.set(busyUntilMs, () => this.#ready.push(ready))
       return
     }
-    const [process, event] = ready
-    const freeAtMs = this.#busyUntilMs.get(process) ?? 0
-    if (freeAtMs > this.#nowMs) return void this.#timers.set(freeAtMs, () => this.#ready.push(ready))
-    this.current = process
+
+    this.current = owner
     event()
   }
 }

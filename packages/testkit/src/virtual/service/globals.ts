@@ -1,9 +1,11 @@
-// Lets unchanged code run in a simulation: replaces the timers, clocks, random numbers and TCP of Node.js.
+// Lets unmodified code run in a simulation by replacing Node.js's timers, clocks, random numbers and TCP.
 //
-// The replacements stay, because the determinism guard wraps some of them for good. Outside of a simulation,
-// each calls the original.
+// The replacements are never uninstalled, because the determinism guard, which keeps state machines from
+// calling such functions, wraps some of them permanently. Instead, each replacement falls back to the
+// original when no simulation is running.
 
 import crypto from 'node:crypto'
+import type { Abortable } from 'node:events'
 import http from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'
@@ -12,225 +14,217 @@ import timerPromises from 'node:timers/promises'
 import { trapModules } from '@quorate/core/internal/simulation'
 import { isWorker } from '../../simulate/workers.ts'
 import type { Random } from '../../simulate/world/random.ts'
-import type { VirtualProcess } from '../process.ts'
 import type { EventLoop } from './event-loop.ts'
 import type { Tcp } from './tcp.ts'
+import { startImmediate, startInterval, startTimeout, Timer, waitForTimer } from './timers.ts'
 
+/** The parts of a simulation that the replacements use. */
 export interface World {
   readonly loop: EventLoop
   readonly tcp: Tcp
   readonly random: Random
 }
 
-let world: World | null = null
+// biome-ignore lint/suspicious/noExplicitAny: the replaced functions have all kinds of parameters.
+type AnyFunction = (...args: any[]) => any
+
+const fakeRssBytes = 128 * 2 ** 20
+const nsPerMs = 1e6
+const nsPerSecond = 1e9
+const uuidTemplate = 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'
+
+/** `null` while no simulation is running. */
+let activeWorld: World | null = null
+
 let isInstalled = false
 
-/** @throws {Error} another simulation runs in this process */
-export function replaceGlobals(next: World): Disposable {
-  if (world !== null) {
+/**
+ * Redirects the globals to `world` until the result is disposed.
+ *
+ * @throws {Error} if another simulation is running in this process
+ */
+export function replaceGlobals(world: World): Disposable {
+  if (activeWorld !== null) {
     throw new Error('A process can run only one simulation at a time. Await the previous one')
   }
+
   if (!isInstalled) install()
-  // The traps must wrap the replacements, which never call the original during a simulation.
+  // The guard's traps must go on top, because the replacements never call what they wrap during a simulation.
   if (isWorker()) trapModules()
   isInstalled = true
-  world = next
+
+  activeWorld = world
   return {
     [Symbol.dispose]() {
-      world = null
+      activeWorld = null
     },
   }
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: the replaced functions have all kinds of parameters.
-type AnyFunction = (...given: any[]) => any
-
-/** @param fake receives the world, and then the arguments of the call */
-function replace(
-  holders: readonly object[],
-  name: string,
-  fake: (world: World, ...given: never[]) => unknown,
-): void {
-  for (const holder of holders) {
-    const value = new Proxy(Reflect.get(holder, name) as AnyFunction, {
-      apply: (real, self, given) =>
-        world === null ? Reflect.apply(real, self, given) : fake(world, ...(given as never[])),
-    })
-    Object.defineProperty(holder, name, { value, writable: true, configurable: true })
-  }
-}
-
 function install(): void {
-  replaceTimers()
+  replaceCallbackTimers()
+  replacePromiseTimers()
   replaceClocks()
   replaceRandomness()
-  // Each node reports this each second, and the real call is slow.
-  replace([process.memoryUsage], 'rss', () => 2 ** 27)
-  replace([net], 'createServer', ({ tcp }, ...given: Parameters<Tcp['createServer']>) =>
-    tcp.createServer(...given),
-  )
-  replace([http], 'createServer', (_, ...given: ConstructorParameters<typeof http.Server>) =>
-    new http.Server(...given).on('listening', stopRealTimers),
-  )
-  for (const name of ['connect', 'createConnection']) replace([net], name, connect)
-  replace([http.Agent.prototype], 'createConnection', connect)
+  replaceSubtleCrypto()
+  replaceNetwork()
+
+  // Every node reports its memory use once a second, and the real call is slow.
+  replace([process.memoryUsage], 'rss', () => fakeRssBytes)
+
   syncBuiltinESMExports()
 }
 
 /**
- * An HTTP server looks for slow requests on real time. That timer would disturb a run, and keep it in memory.
+ * Replaces the method `name` on each of `targets`.
+ *
+ * @param fake called instead during a simulation, with the world followed by the original arguments
  */
-function stopRealTimers(this: http.Server): void {
-  for (const key of Object.getOwnPropertySymbols(this)) {
-    if (key.description === 'http.server.connectionsCheckingInterval') Reflect.get(this, key)?.close()
+function replace(
+  targets: readonly object[],
+  name: string,
+  fake: (world: World, ...args: never[]) => unknown,
+): void {
+  for (const target of targets) {
+    const replacement = new Proxy(Reflect.get(target, name) as AnyFunction, {
+      apply(original, thisArg, args) {
+        if (activeWorld === null) return Reflect.apply(original, thisArg, args)
+        return fake(activeWorld, ...(args as never[]))
+      },
+    })
+
+    Object.defineProperty(target, name, { value: replacement, writable: true, configurable: true })
   }
 }
 
-const connect = ({ tcp }: World, to: number | { readonly port: number | string }): unknown =>
-  tcp.connect(Number(typeof to === 'object' ? to.port : to))
+function replaceCallbackTimers(): void {
+  const targets = [globalThis, timers]
 
-/** The result of `setTimeout`, `setInterval` and `setImmediate`. */
-class Timer {
-  #cancel: (() => void) | undefined
-  readonly #start: () => () => void
+  replace(targets, 'setTimeout', ({ loop }, fire: AnyFunction, ms?: number, ...args: unknown[]) =>
+    startTimeout(loop.current, () => fire(...args), ms),
+  )
+  replace(targets, 'setImmediate', ({ loop }, fire: AnyFunction, ...args: unknown[]) =>
+    startImmediate(loop.current, () => fire(...args)),
+  )
+  replace(targets, 'setInterval', ({ loop }, fire: AnyFunction, ms?: number, ...args: unknown[]) =>
+    startInterval(loop.current, () => fire(...args), ms),
+  )
 
-  /** @param start sets the timer, and returns the function that cancels it */
-  constructor(start: () => () => void) {
-    this.#start = start
-    this.refresh()
-  }
-
-  refresh(): this {
-    this.close()
-    this.#cancel = this.#start()
-    return this
-  }
-
-  close(): void {
-    this.#cancel?.()
-  }
-
-  // A simulated process never exits by itself.
-  ref(): this {
-    return this
-  }
-
-  unref(): this {
-    return this
-  }
-}
-
-function setTimer({ loop: { current } }: World, fire: AnyFunction, ms?: number, ...given: unknown[]): Timer {
-  // As in Node.js, a delay that is out of range counts as 1.
-  const delayMs = Number(ms) >= 1 && Number(ms) < 2 ** 31 ? Number(ms) : 1
-  return new Timer(() => current.setTimer(delayMs, () => fire(...given)))
-}
-
-const immediates = new WeakMap<VirtualProcess, (event: () => void) => void>()
-
-function setNextTurn({ loop: { current } }: World, fire: AnyFunction, ...given: unknown[]): Timer {
-  const enqueue = immediates.get(current) ?? current.openQueue()
-  immediates.set(current, enqueue)
-  return new Timer(() => {
-    let isCancelled = false
-    enqueue(() => isCancelled || fire(...given))
-    return () => {
-      isCancelled = true
-    }
-  })
-}
-
-function replaceTimers(): void {
-  const holders = [globalThis, timers]
-  replace(holders, 'setTimeout', setTimer)
-  replace(holders, 'setImmediate', setNextTurn)
-  replace(holders, 'setInterval', (now, fire: AnyFunction, ms: number, ...given: unknown[]) => {
-    const timer: Timer = setTimer(now, () => timer.refresh() && fire(...given), ms)
-    return timer
-  })
+  // Real timers can still be cleared during a simulation.
   for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
     const clearReal: AnyFunction = timers[name]
-    replace(holders, name, (_, timer: unknown) => (timer instanceof Timer ? timer.close() : clearReal(timer)))
+    replace(targets, name, (_, timer: unknown) => (timer instanceof Timer ? timer.close() : clearReal(timer)))
   }
-  replace(
-    [timerPromises],
-    'setTimeout',
-    (now, ms: number, value: unknown, options?: { signal?: AbortSignal }) =>
-      wait((fire) => setTimer(now, fire, ms), value, options?.signal),
+}
+
+function replacePromiseTimers(): void {
+  replace([timerPromises], 'setTimeout', ({ loop }, ms: number, value: unknown, options?: Abortable) =>
+    waitForTimer((fire) => startTimeout(loop.current, fire, ms), value, options?.signal),
   )
-  replace([timerPromises], 'setImmediate', (now, value: unknown, options?: { signal?: AbortSignal }) =>
-    wait((fire) => setNextTurn(now, fire), value, options?.signal),
+  replace([timerPromises], 'setImmediate', ({ loop }, value: unknown, options?: Abortable) =>
+    waitForTimer((fire) => startImmediate(loop.current, fire), value, options?.signal),
   )
-  replace([AbortSignal], 'timeout', (now, ms: number) => {
+
+  replace([AbortSignal], 'timeout', ({ loop }, ms: number) => {
     const controller = new AbortController()
-    setTimer(now, () => controller.abort(new DOMException('The operation has timed out', 'TimeoutError')), ms)
+    const abort = (): void =>
+      controller.abort(new DOMException('The operation has timed out', 'TimeoutError'))
+
+    startTimeout(loop.current, abort, ms)
     return controller.signal
   })
 }
 
-function wait(start: (fire: () => void) => Timer, value: unknown, signal?: AbortSignal): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      timer.close()
-      const error = new Error('The operation was aborted', { cause: signal?.reason })
-      reject(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }))
-    }
-    const timer = start(() => {
-      signal?.removeEventListener('abort', abort)
-      resolve(value)
-    })
-    if (signal?.aborted) abort()
-    else signal?.addEventListener('abort', abort)
-  })
-}
-
 function replaceClocks(): void {
-  const readNs = ({ loop }: World): bigint => BigInt(Math.floor(loop.current.monotonicMs() * 1e6))
   replace([Object.getPrototypeOf(performance)], 'now', ({ loop }) => loop.current.monotonicMs())
-  replace([process.hrtime], 'bigint', readNs)
-  replace([process], 'hrtime', (now, [seconds, ns]: readonly [number, number] = [0, 0]) => {
-    const passedNs = Number(readNs(now)) - seconds * 1e9 - ns
-    return [Math.floor(passedNs / 1e9), passedNs % 1e9]
+  replace([process.hrtime], 'bigint', readMonotonicNs)
+  replace([process], 'hrtime', (world, [startSeconds, startNs]: readonly [number, number] = [0, 0]) => {
+    const elapsedNs = Number(readMonotonicNs(world)) - startSeconds * nsPerSecond - startNs
+    return [Math.floor(elapsedNs / nsPerSecond), elapsedNs % nsPerSecond]
   })
+
   replace([Date], 'now', ({ loop }) => loop.current.wallMs())
   globalThis.Date = new Proxy(Date, {
-    construct: (real, given, target) =>
-      Reflect.construct(
-        real,
-        world !== null && given.length === 0 ? [world.loop.current.wallMs()] : given,
-        target,
-      ),
+    construct(original, args, newTarget) {
+      if (activeWorld === null || args.length > 0) return Reflect.construct(original, args, newTarget)
+      return Reflect.construct(original, [activeWorld.loop.current.wallMs()], newTarget)
+    },
   })
   Date.prototype.constructor = Date
-  // Tests use this call to block like a computation.
+
+  // Tests call `Atomics.wait` to imitate a computation that blocks the process.
   replace([Atomics], 'wait', ({ loop }, _array: unknown, _index: number, _value: number, ms: number) => {
     loop.spend(ms)
     return 'timed-out'
   })
 }
 
+function readMonotonicNs({ loop }: World): bigint {
+  return BigInt(Math.floor(loop.current.monotonicMs() * nsPerMs))
+}
+
 function replaceRandomness(): void {
-  const fill = ({ random }: World, view: ArrayBufferView, start = 0, size = view.byteLength - start) => {
-    const bytes = new Uint8Array(view.buffer, view.byteOffset + start, size)
-    for (let at = 0; at < size; at++) bytes[at] = random.below(256)
-    return view
-  }
   const webCrypto = Object.getPrototypeOf(globalThis.crypto)
+
   replace([Math], 'random', ({ random }) => random.bits32() / 2 ** 32)
-  replace([crypto], 'randomBytes', (now, size: number) => fill(now, Buffer.alloc(size)))
-  replace([crypto], 'randomFillSync', fill)
-  replace([webCrypto], 'getRandomValues', fill)
-  replace([crypto], 'randomInt', ({ random }, from: number, to?: number) =>
-    to === undefined ? random.below(from) : from + random.below(to - from),
+  replace([crypto], 'randomBytes', (world, size: number) => fillRandomly(world, Buffer.alloc(size)))
+  replace([crypto], 'randomFillSync', fillRandomly)
+  replace([webCrypto], 'getRandomValues', fillRandomly)
+  replace([crypto], 'randomInt', ({ random }, minOrMax: number, max?: number) =>
+    max === undefined ? random.below(minOrMax) : minOrMax + random.below(max - minOrMax),
   )
   replace([crypto, webCrypto], 'randomUUID', ({ random }) =>
-    'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () => random.below(16).toString(16)),
+    uuidTemplate.replaceAll('x', () => random.below(16).toString(16)),
   )
-  // Libraries for JWTs use these functions, which run on other threads.
+}
+
+function fillRandomly(
+  { random }: World,
+  view: ArrayBufferView,
+  offset = 0,
+  size = view.byteLength - offset,
+): ArrayBufferView {
+  const bytes = new Uint8Array(view.buffer, view.byteOffset + offset, size)
+  for (let index = 0; index < size; index++) bytes[index] = random.below(256)
+
+  return view
+}
+
+/**
+ * JWT libraries use `crypto.subtle`. Its work runs on other threads, so the simulation has to wait for it.
+ */
+function replaceSubtleCrypto(): void {
   const { subtle } = globalThis.crypto
-  const methods = Object.getPrototypeOf(subtle)
-  for (const name of Object.keys(methods)) {
-    const real: AnyFunction = methods[name]
-    replace([methods], name, ({ loop }, ...given) => loop.awaitOutside(real.apply(subtle, given)))
+  const prototype = Object.getPrototypeOf(subtle)
+
+  for (const name of Object.keys(prototype)) {
+    const original: AnyFunction = prototype[name]
+    replace([prototype], name, ({ loop }, ...args) => loop.awaitOutside(original.apply(subtle, args)))
   }
+}
+
+function replaceNetwork(): void {
+  replace([net], 'createServer', ({ tcp }, ...args: Parameters<Tcp['createServer']>) =>
+    tcp.createServer(...args),
+  )
+  replace([http], 'createServer', (_, ...args: ConstructorParameters<typeof http.Server>) =>
+    new http.Server(...args).on('listening', stopConnectionChecks),
+  )
+
+  replace([net], 'connect', connect)
+  replace([net, http.Agent.prototype], 'createConnection', connect)
+}
+
+/**
+ * An HTTP server checks for slow requests on a real timer, which would disturb the run and keep it in memory.
+ */
+function stopConnectionChecks(this: http.Server): void {
+  for (const key of Object.getOwnPropertySymbols(this)) {
+    if (key.description === 'http.server.connectionsCheckingInterval') Reflect.get(this, key)?.close()
+  }
+}
+
+function connect({ tcp }: World, portOrOptions: number | { readonly port: number | string }): unknown {
+  const port = typeof portOrOptions === 'object' ? portOrOptions.port : portOrOptions
+  return tcp.connect(Number(port))
 }

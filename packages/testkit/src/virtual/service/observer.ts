@@ -1,5 +1,5 @@
-// Follows all nodes of a run from their first start: it records the entries, checks the invariant, and looks
-// for bugs.
+// Watches every node of a simulation run from the moment it starts. The observer records log entries and
+// effect attempts for the failure report, checks the user's invariant, and looks out for bugs.
 
 import type { HistoryEntry, HistoryRecord, Machine, Replica } from '@quorate/core'
 import type { OpenNode, Service } from '@quorate/server'
@@ -7,38 +7,40 @@ import { type EffectAttempt, RunFailure } from '../../report/report.ts'
 import { formatValue } from '../../report/state-changes.ts'
 import { fullName, Transcript } from '../../report/transcript.ts'
 import { Coverage } from '../../simulate/coverage.ts'
-import { Bugs } from './bugs.ts'
+import { BugDetector } from './bugs.ts'
 import type { AnyService, SimulateServiceOptions } from './options.ts'
 import type { ServiceCluster } from './service-cluster.ts'
 
-/** Ends the run from within any of its processes: the event loop stops at the first unhandled error. */
-const fail = (failure: RunFailure): void => void Promise.reject(failure)
+type ObserverOptions = Pick<SimulateServiceOptions<AnyService>, 'invariant' | 'expectedErrors'>
+
+/** Width of the column in the report's timeline that says who acted. */
+const actorWidth = 9
+
+/** Time for a bug that was found at the last moment to fail the run before it passes. */
+const lateFailureGraceMs = 1_000
 
 export class Observer {
   readonly transcript: Transcript
-  readonly bugs: Bugs
+  readonly bugs: BugDetector
+
   /** How often each kind of event has occurred. */
   readonly events: Record<string, number> = {}
+
   readonly attempts: EffectAttempt[] = []
   readonly #machine: Machine
-  readonly #invariant: SimulateServiceOptions<AnyService>['invariant']
+  readonly #invariant: ObserverOptions['invariant']
   readonly #coverage: Coverage
 
-  constructor(
-    machine: Machine,
-    {
-      invariant,
-      expectedErrors = [],
-    }: Pick<SimulateServiceOptions<AnyService>, 'invariant' | 'expectedErrors'>,
-  ) {
+  constructor(machine: Machine, { invariant, expectedErrors = [] }: ObserverOptions) {
     this.#machine = machine
-    this.#coverage = new Coverage(machine)
-    this.bugs = new Bugs(expectedErrors, fail)
     this.#invariant = invariant
+    this.#coverage = new Coverage(machine)
+
+    this.bugs = new BugDetector(expectedErrors, failRun)
     this.transcript = new Transcript({
       nowMs: () => performance.now(),
-      recorded: (record) => this.#takeRecord(record),
-      diverged: (differences, index) => fail(RunFailure.diverged(differences, index)),
+      recorded: (record) => this.#handleRecord(record),
+      diverged: (differences, index) => failRun(RunFailure.diverged(differences, index)),
     })
   }
 
@@ -46,6 +48,7 @@ export class Observer {
     this.events[event] = (this.events[event] ?? 0) + 1
   }
 
+  /** Starts watching a node that has just started with the given build of the service. */
   follow(node: OpenNode<Machine>, build: Service): void {
     this.#followEntries(node.replica, build.machine.version)
     this.#followAttempts(node.replica)
@@ -53,81 +56,112 @@ export class Observer {
   }
 
   /**
-   * @param version that of the replica's build. Until the group runs it, the replica may not show the state
-   */
-  #followEntries(replica: Replica, version: number): void {
-    const { nodeid } = replica.status.self
-    /** The last entry; `null` if the group ran an older version. */
-    let last: HistoryEntry | null = null
-    replica.history.follow(({ entries, missed, restarted }) => {
-      if (restarted || missed > 0) last = null
-      for (const entry of entries) {
-        this.transcript.add(nodeid, entry, last && [last.state, entry.state])
-        // The switch may have come anywhere within this batch.
-        if (last === null && (replica.version !== version || entry !== entries.at(-1))) continue
-        const violation = version === this.#machine.version && this.#invariant?.(entry.state)
-        if (violation) fail(new RunFailure('The invariant fails', violation, entry.index))
-        last = entry
-      }
-    })
-  }
-
-  /**
-   * An assignment leaves no record in the history. But a subscription's selector runs whenever entries were
-   * applied.
-   */
-  #followAttempts(replica: Replica): void {
-    const { nodeid: own } = replica.status.self
-    let running = new Set<string>()
-    const look = (): void => {
-      const before = running
-      running = new Set()
-      for (const effect of replica.admin.effects()) {
-        const { key, attempt, nodeid, lastError } = effect
-        const id = `${attempt} ${key}`
-        if (nodeid !== own) continue
-        running.add(id)
-        // A replica that catches up passes the assignments of its node's earlier processes.
-        if (before.has(id) || !replica.hasQuorum) continue
-        const call = `${effect.call.name}(${formatValue(effect.call.input)})`
-        const text = `${`node ${own}`.padEnd(9)} performs ${call}, attempt ${attempt}${lastError ? `, after: ${lastError}` : ''}`
-        this.attempts.push({ atMs: performance.now(), text, key, attempt })
-      }
-    }
-    for (let version: Replica | undefined = replica; version !== undefined; version = version.previous) {
-      version.subscribe(look, () => {})
-    }
-  }
-
-  /**
-   * The last check of a run. Digests also cover what the transcript does not compare: results, timers and
-   * effects.
+   * Runs the final check that all nodes agree. It compares their digests, which also cover the things that
+   * the transcript does not: results, timers and effects.
    */
   async checkNodes(cluster: ServiceCluster): Promise<void> {
     const nodes = [...cluster.services.values()]
-    const agree = (find: (node: OpenNode<Machine>) => unknown): boolean => new Set(nodes.map(find)).size === 1
     await cluster.until('all nodes have applied the same entries', () =>
-      agree(({ replica }) => replica.status.applied),
+      areAllEqual(nodes.map(({ replica }) => replica.status.applied)),
     )
-    if (!agree(({ replica }) => replica.admin.inspect(0).digest)) {
-      throw RunFailure.diverged(['Their results, timers or effects differ.'])
-    }
-    for (const node of nodes) this.bugs.checkProblems(node)
-    // A bug that was found just now must end the run before it passes.
-    await cluster.clock.advance(1_000)
+
+    const digests = nodes.map(({ replica }) => replica.admin.inspect(0).digest)
+    if (!areAllEqual(digests)) throw RunFailure.diverged(['Their results, timers or effects differ.'])
+
+    for (const node of nodes) this.bugs.checkTimeline(node)
+    await cluster.clock.advance(lateFailureGraceMs)
   }
 
-  /** Returns the functions and faults that have not run, such as `timer expire`. */
+  /** Returns a label, such as `timer expire`, for each function and fault that never ran. */
   listNeverRan(faults: readonly string[]): string[] {
     const unplayed = faults.map((name) => `fault ${name}`).filter((label) => !(label in this.events))
     return [...this.#coverage.listNeverRan(), ...unplayed].sort()
   }
 
-  #takeRecord(record: HistoryRecord): void {
-    const { kind, outcome } = record
-    this.#coverage.record(record)
-    if (kind === 'command' && outcome.status === 'failed') {
-      this.bugs.reportCommand(fullName(record), outcome.error)
+  /**
+   * Adds each entry to the transcript and checks its state. A replica may not expose that state until the
+   * group has switched to the version of the replica's build, so earlier entries are recorded without it.
+   */
+  #followEntries(replica: Replica, buildVersion: number): void {
+    const { nodeid } = replica.status.self
+    // The preceding entry, or `null` if we missed it or could not read its state.
+    let previous: HistoryEntry | null = null
+
+    replica.history.follow(({ entries, missed, restarted }) => {
+      if (restarted || missed > 0) previous = null
+
+      for (const entry of entries) {
+        this.transcript.add(nodeid, entry, previous && [previous.state, entry.state])
+
+        // The switch may have happened anywhere in this batch, so only its last entry is known to be safe.
+        const isReadable = previous !== null || (replica.version === buildVersion && entry === entries.at(-1))
+        if (!isReadable) continue
+
+        if (buildVersion === this.#machine.version) this.#checkInvariant(entry)
+        previous = entry
+      }
+    })
+  }
+
+  #checkInvariant(entry: HistoryEntry): void {
+    const violation = this.#invariant?.(entry.state)
+    if (violation) failRun(new RunFailure('The invariant fails', violation, entry.index))
+  }
+
+  /**
+   * Assigning an effect to a node leaves no record in the history. To notice it anyway, we use the selector
+   * of a subscription as a hook, since it runs whenever entries have been applied.
+   */
+  #followAttempts(replica: Replica): void {
+    const { nodeid } = replica.status.self
+    let knownIds = new Set<string>()
+    const onApplied = (): void => {
+      knownIds = this.#recordNewAttempts(replica, nodeid, knownIds)
+    }
+
+    for (let version: Replica | undefined = replica; version !== undefined; version = version.previous) {
+      version.subscribe(onApplied, () => {})
     }
   }
+
+  /** Records the node's attempts that are not in `knownIds`. Returns the ids of all its current attempts. */
+  #recordNewAttempts(replica: Replica, nodeid: number, knownIds: ReadonlySet<string>): Set<string> {
+    const currentIds = new Set<string>()
+
+    for (const effect of replica.admin.effects()) {
+      if (effect.nodeid !== nodeid) continue
+
+      const { key, attempt, lastError } = effect
+      const id = `${attempt} ${key}`
+      currentIds.add(id)
+
+      // A replica that is catching up replays assignments that were meant for its node's earlier processes.
+      if (knownIds.has(id) || !replica.hasQuorum) continue
+
+      const actor = `node ${nodeid}`.padEnd(actorWidth)
+      let text = `${actor} performs ${effect.call.name}(${formatValue(effect.call.input)}), attempt ${attempt}`
+      if (lastError) text += `, after: ${lastError}`
+      this.attempts.push({ atMs: performance.now(), text, key, attempt })
+    }
+
+    return currentIds
+  }
+
+  #handleRecord(record: HistoryRecord): void {
+    this.#coverage.record(record)
+
+    const { kind, outcome } = record
+    if (kind === 'command' && outcome.status === 'failed') {
+      this.bugs.reportFailedCommand(fullName(record), outcome.error)
+    }
+  }
+}
+
+/** Fails the run from within any process, because the event loop stops at the first unhandled rejection. */
+function failRun(failure: RunFailure): void {
+  void Promise.reject(failure)
+}
+
+function areAllEqual(values: readonly unknown[]): boolean {
+  return new Set(values).size === 1
 }

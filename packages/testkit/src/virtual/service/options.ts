@@ -1,4 +1,5 @@
-// The options of `simulateService`, and the context that its callers receive.
+// The public types of `simulateService`. A test describes its workload as a set of callers: simulated users
+// who each repeat an action against the service while faults are injected.
 
 import type { ClientOptions, Connection, TypedService } from '@quorate/client'
 import type { StateOf } from '@quorate/core'
@@ -10,57 +11,70 @@ import type { ServiceCluster, ServiceClusterOptions } from './service-cluster.ts
 
 export type AnyService = Service & TypedService
 
-/** The context of a caller's action. */
+/** The context that is passed to a caller's action. */
 export interface Acting<S extends AnyService> {
   readonly name: string
-  /** The caller's connection. The seed chooses its way to the nodes, and whether it has a WebSocket. */
+
+  /** The caller's connection. The seed decides its route to the nodes, and whether it uses a WebSocket. */
   readonly client: Connection<S>
+
   /**
-   * Its options, for further clients such as a `LockClient`. The simulation does not count their calls. So a
-   * command that both they and `client` submit seems to be applied too often.
+   * The connection's options, for creating other clients such as a `LockClient`. The simulation does not
+   * count their calls, so if they submit the same command as `client`, it will appear to be applied too
+   * often.
    */
   readonly options: ClientOptions
+
   readonly random: Random
-  /** Fires after `afterFaults`. An action that runs for ever, such as a watch, must stop then. */
+
+  /** Aborted once `afterFaults` has finished. An endless action, such as a watch, must stop at that point. */
   readonly signal: AbortSignal
+
   readonly run: SimulatedRun
 }
 
 export interface SimulatedCaller<S extends AnyService> extends Partial<Pick<Identity, 'role' | 'prefixes'>> {
   /**
-   * For a user of your own `authenticate`. Default: tokens of the group, which expire. Their `role` defaults
-   * to `client`.
+   * Set this if your service has its own `authenticate`. Otherwise the caller gets expiring tokens from the
+   * group, whose `role` defaults to `client`.
    */
   readonly token?: ClientOptions['token']
+
   /**
-   * Called again and again in the caller's own process, with pauses of up to a second. It may throw a
-   * `ServiceRejection`. Any other error fails the run, except a `ServiceError` in a harsh run.
+   * Called repeatedly in the caller's own process, with pauses of up to a second. It may throw a
+   * `ServiceRejection`, or in a harsh run any `ServiceError`. Every other error fails the run.
    */
   act(acting: Acting<S>): unknown
-  /** Number of further concurrent calls of `act` in the fault `burst`. Default: 0. */
+
+  /** Number of additional, concurrent calls of `act` during a `burst` fault. Default: 0. */
   readonly burst?: number
 }
 
 export interface CausedFault {
   readonly name: ServiceFault
-  /** `null` unless the fault has hit one node. */
+
+  /** The node that was hit, or `null` if the fault does not target a single node. */
   readonly nodeid: number | null
-  /** When it was over, on the clock of `performance.now()`; `null` until then. */
+
+  /** The value of `performance.now()` when the fault ended, or `null` while it lasts. */
   untilMs: number | null
 }
 
 export interface SimulatedRun {
   readonly cluster: ServiceCluster
+
   /**
-   * False in three of four runs. Faults then come one at a time, and stay within what the documentation
-   * promises to survive. So no call may fail. In a harsh run, they overlap and last longer, and only safety
-   * counts.
+   * One in four runs is harsh: its faults overlap and last longer, and only safety is checked. In the other
+   * runs, faults come one at a time and stay within the documented limits, so no call may fail.
    */
   readonly isHarsh: boolean
+
   /** The faults so far. */
   readonly faults: readonly CausedFault[]
+
   /** The commands that the group has applied so far, in order. */
   readonly applied: readonly AppliedCommand[]
+
   /** Counts an event for the report. */
   count(event: string): void
 }
@@ -68,38 +82,46 @@ export interface SimulatedRun {
 export interface SimulateServiceOptions<S extends AnyService>
   extends Pick<ServiceClusterOptions, 'node' | 'onStart'> {
   readonly seed: number
-  /** By name. Each is an identity, and has its own process. */
+
+  /** The callers by name. Each has its own identity and its own process. */
   readonly callers: Readonly<Record<string, SimulatedCaller<S>>>
-  /**
-   * Called after each entry, on each node that runs this version. Returns a message if the state is wrong.
-   */
+
+  /** Called after each entry, on every node that runs this version. Return a message to fail the run. */
   readonly invariant?: (state: StateOf<S['machine']>) => string | undefined | false
+
   /**
-   * Called when all nodes are up to date again, and no new actions start. Actions that run for ever still do,
-   * so check here that their watches catch up. Throws to fail the run.
+   * Called once all nodes are up to date again and no new actions start. Endless actions are still running,
+   * so this is the place to check that their watches catch up. Throw to fail the run.
    */
   readonly afterFaults?: (run: SimulatedRun) => unknown
+
   /**
-   * Called when everything has settled: the callers have stopped, the effects have ended, and the clocks have
-   * leapt to the remaining timers. Throws to fail the run.
+   * Called when everything has settled: the callers have stopped, the effects have finished, and the clocks
+   * have jumped ahead to the remaining timers. Throw to fail the run.
    */
   readonly check?: (state: StateOf<S['machine']>, run: SimulatedRun) => unknown
+
   /**
-   * The faults from which each seed chooses its own subset. Default: all. With `upgrade`, the nodes start
-   * with the `previous` service: in every other run, or in each run if you name this fault. Until the switch,
-   * callers may get errors for operations and inputs that the old version lacks.
+   * The faults from which each seed chooses its own subset. Default: all.
+   *
+   * For an `upgrade`, the nodes start out with the `previous` service. This happens in every other run by
+   * default, and in every run if you list the fault. Until the group switches versions, callers may get
+   * errors for operations and inputs that the old version lacks.
    */
   readonly faults?: readonly ServiceFault[]
+
   /**
-   * An error in one of the service's functions fails the run, unless one of these matches its message or its
-   * stack.
+   * An error in any of the service's functions fails the run, unless its message or stack matches one of
+   * these patterns.
    */
   readonly expectedErrors?: readonly RegExp[]
-  /** Virtual time with faults, in milliseconds. Default: 60,000. */
+
+  /** How long to inject faults, in virtual time. Default: 60,000. */
   readonly durationMs?: number
+
   /**
-   * Commands that may fail in all their calls. For any other, `runSimulation` and `quorate-simulate` then
-   * fail.
+   * Commands that are allowed to fail every time. `runSimulation` and `quorate-simulate` report a failure if
+   * any other command is called but never succeeds.
    */
   readonly neverSucceeds?: readonly string[]
 }

@@ -1,36 +1,30 @@
-// Compares what the callers were told with what the group has applied.
+// Checks that the callers were told the truth about their commands. A call that succeeded must have been
+// applied exactly once, a call that failed as `unapplied` not at all, and any other call at most once.
+//
+// We compare totals, which only works for plain commands: operations in the shorthand form that are not
+// marked as idempotent. An operation in the long form runs its own code, and may submit any command.
 
 import { type OnceOptions, ServiceError } from '@quorate/client'
 import type { Service } from '@quorate/server'
 import type { AppliedCommand } from '../../report/transcript.ts'
 import type { CommandCounts } from '../../simulate/command-counts.ts'
 
-interface Calls {
+interface CallCounts {
   submitted: number
   succeeded: number
-  /** Calls that have failed with the outcome `unapplied`. */
+
+  /** Number of calls that failed with the outcome `unapplied`. */
   unapplied: number
-  /** True if a call has had an `idempotencyKey`, so that several may stand for one command. */
-  hasOwnKeys: boolean
+
+  /** True if any call had an `idempotencyKey`, in which case several calls may stand for one command. */
+  usesIdempotencyKeys: boolean
 }
 
-function isPlainCommand({ mounts }: Service, path: string): boolean {
-  return mounts.some(({ part, versions }) => {
-    const prefix = part === null ? '' : `${part}/`
-    const found = versions.map(({ operations }) => operations.get(`commands/${path.slice(prefix.length)}`))
-    return (
-      path.startsWith(prefix) &&
-      found.some(Boolean) &&
-      found.every(
-        (each) => each === undefined || (each.kind === 'commands' && each.isShorthand && !each.idempotent),
-      )
-    )
-  })
-}
+type SubmitCommand = (input: unknown, options?: OnceOptions) => Promise<unknown>
 
 export class Outcomes {
-  /** By operation. That of a part is named `PART/NAME`. */
-  readonly #calls = new Map<string, Calls>()
+  /** Keyed by the operation's name, which is `PART/NAME` for a part of a combined service. */
+  readonly #calls = new Map<string, CallCounts>()
 
   get counts(): CommandCounts {
     return Object.fromEntries(
@@ -38,47 +32,60 @@ export class Outcomes {
     )
   }
 
-  /** Returns a `submit` that counts its calls. */
+  /** Wraps a client's `submit` object so that each call is counted under `prefix` plus the command's name. */
   wrap<Submit extends object>(submit: Submit, prefix: string): Submit {
     return new Proxy(submit, {
-      get: (_, name) => {
-        const call = Reflect.get(submit, name) as
-          | ((input: unknown, options?: OnceOptions) => Promise<unknown>)
-          | undefined
-        return (
-          call &&
-          ((input: unknown, options?: OnceOptions) =>
-            this.#count(prefix + String(name), call(input, options), options))
-        )
+      get: (_, name): SubmitCommand | undefined => {
+        const submitCommand = Reflect.get(submit, name) as SubmitCommand | undefined
+        if (submitCommand === undefined) return undefined
+
+        return (input, options) => this.#track(prefix + String(name), submitCommand(input, options), options)
       },
     })
   }
 
-  /**
-   * Returns a violation if a command was applied more often than its calls allow, or less often than they
-   * were confirmed. An operation in the long form may submit any command, so each of its calls allows one
-   * more.
-   */
+  /** Describes the first command that was applied too often or too rarely for the outcomes of its calls. */
   findViolation(service: Service, applied: readonly AppliedCommand[]): string | undefined {
-    const others = [...this.#calls].filter(([name]) => !isPlainCommand(service, name))
-    const slack = others.reduce((sum, [, { submitted, unapplied }]) => sum + submitted - unapplied, 0)
-    for (const [name, { submitted, succeeded, unapplied, hasOwnKeys }] of this.#calls) {
-      if (hasOwnKeys || !isPlainCommand(service, name)) continue
-      const times = applied.filter((each) => each.name === name && each.caller !== undefined).length
-      const violation = `The group has applied '${name}' ${times} times. But of its ${submitted} calls, ${succeeded} have succeeded, and ${unapplied} have failed as 'unapplied'`
-      if (times < succeeded) return violation
-      if (times > submitted - unapplied + slack) {
-        return `${violation}.\nThe simulation counts only the calls of a caller's 'client'. If another client submits '${name}', use 'client' there, too`
+    const slack = this.#countUnattributedCalls(service)
+
+    for (const [name, calls] of this.#calls) {
+      if (calls.usesIdempotencyKeys || !isPlainCommand(service, name)) continue
+
+      const appliedCount = applied.filter(
+        (command) => command.name === name && command.caller !== undefined,
+      ).length
+      if (appliedCount < calls.succeeded) return describeMismatch(name, appliedCount, calls)
+
+      if (appliedCount > calls.submitted - calls.unapplied + slack) {
+        const hint =
+          "The simulation counts only the calls of a caller's 'client'. " +
+          `If another client submits '${name}', use 'client' there, too`
+        return `${describeMismatch(name, appliedCount, calls)}.\n${hint}`
       }
     }
+
     return undefined
   }
 
-  async #count(name: string, call: Promise<unknown>, options?: OnceOptions): Promise<unknown> {
-    const calls = this.#calls.get(name) ?? { submitted: 0, succeeded: 0, unapplied: 0, hasOwnKeys: false }
-    this.#calls.set(name, calls)
+  /** Counts the calls that may have applied a command without our knowing which one. */
+  #countUnattributedCalls(service: Service): number {
+    let count = 0
+    for (const [name, { submitted, unapplied }] of this.#calls) {
+      if (!isPlainCommand(service, name)) count += submitted - unapplied
+    }
+    return count
+  }
+
+  async #track(name: string, call: Promise<unknown>, options?: OnceOptions): Promise<unknown> {
+    let calls = this.#calls.get(name)
+    if (calls === undefined) {
+      calls = { submitted: 0, succeeded: 0, unapplied: 0, usesIdempotencyKeys: false }
+      this.#calls.set(name, calls)
+    }
+
     calls.submitted += 1
-    calls.hasOwnKeys ||= options?.idempotencyKey !== undefined
+    if (options?.idempotencyKey !== undefined) calls.usesIdempotencyKeys = true
+
     try {
       const result = await call
       calls.succeeded += 1
@@ -88,4 +95,29 @@ export class Outcomes {
       throw error
     }
   }
+}
+
+/** Returns whether the operation exists and is a plain command in every version that has it. */
+function isPlainCommand({ mounts }: Service, name: string): boolean {
+  return mounts.some(({ part, versions }) => {
+    const prefix = part === null ? '' : `${part}/`
+    if (!name.startsWith(prefix)) return false
+
+    const path = `commands/${name.slice(prefix.length)}`
+    const variants = versions
+      .map(({ operations }) => operations.get(path))
+      .filter((operation) => operation !== undefined)
+    if (variants.length === 0) return false
+
+    return variants.every(
+      (operation) => operation.kind === 'commands' && operation.isShorthand && !operation.idempotent,
+    )
+  })
+}
+
+function describeMismatch(name: string, appliedCount: number, calls: CallCounts): string {
+  return (
+    `The group applied '${name}' ${appliedCount} times, but of its ${calls.submitted} calls, ` +
+    `${calls.succeeded} succeeded and ${calls.unapplied} failed as 'unapplied'`
+  )
 }

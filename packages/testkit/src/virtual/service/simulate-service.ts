@@ -1,5 +1,5 @@
-// Plays one seed: callers use a service through its real client, while faults hit the nodes and the ways to
-// them.
+// The entry point for simulating a service. It derives a plan and a cluster from the seed, plays the run (see
+// run.ts), and turns any failure into a readable report.
 
 import type { Machine } from '@quorate/core'
 import { failOnProblem, unknownName } from '@quorate/core/internal/simulation'
@@ -11,25 +11,26 @@ import { Random } from '../../simulate/world/random.ts'
 import { faults } from './faults.ts'
 import { Observer } from './observer.ts'
 import type { AnyService, SimulateServiceOptions } from './options.ts'
-import { describePlan, type FailedPlan, findGivenPlan } from './plan.ts'
-import { defaultDurationMs, type OpenPlan, Run } from './run.ts'
+import { defaultDurationMs, describePlan, type FailedPlan, findPlanOverride, type OpenPlan } from './plan.ts'
+import { Run } from './run.ts'
 import { ServiceCluster, type ServiceClusterOptions } from './service-cluster.ts'
 
 /**
- * Those of `quorate cluster init`, of Corosync's defaults, and of `token: 10000`: see
- * docs/operations/cluster.md.
+ * The failure detection times that result from `quorate cluster init`, from Corosync's defaults and from
+ * `token: 10000` (see docs/operations/cluster.md). The first two are listed twice to make them more likely.
  */
 const failureDetectionsMs = [2_500, 2_500, 8_000, 8_000, 23_400]
 
 /**
- * Plays one seed of a service: three nodes and your callers, with real clients and servers on virtual time.
- * Besides your own checks, no function of the service may have a bug, the replicas must stay equal, every
- * outcome must be true, and calls must succeed while a majority is reachable.
+ * Simulates a service for one seed, with three nodes and your callers running real servers and clients on
+ * virtual time. In addition to your own checks, it verifies that none of the service's functions has a bug,
+ * that the replicas stay equal, that every reported outcome is true, and that calls succeed while a majority
+ * is reachable.
  *
- * It replaces the timers and sockets of its process. So call it in the default export of a file, and pass
- * that file to `runSimulation` or to `quorate-simulate`.
+ * Because it replaces the process's timers and sockets, you must call it from the default export of a file,
+ * and pass that file to `runSimulation` or `quorate-simulate`.
  *
- * @throws {Error} the run has failed. The message is the report
+ * @throws {Error} if the run fails. The message is the failure report
  */
 export async function simulateService<S extends AnyService>(
   service: S,
@@ -40,67 +41,89 @@ export async function simulateService<S extends AnyService>(
       'simulateService needs its own process. Call it in the default export of a file, and pass that file to runSimulation',
     )
   }
-  const { seed, node } = options
-  const plan = findGivenPlan() ?? createPlan(service, options)
+
+  const plan = findPlanOverride() ?? createPlan(service, options)
   const observer = new Observer(service.machine, options as SimulateServiceOptions<AnyService>)
-  const random = new Random(seed)
-  const clusterOptions: ServiceClusterOptions = {
-    seed,
-    failureDetectionMs: random.pick(failureDetectionsMs),
-    laggingNode: random.oneIn(2) ? 1 + random.below(3) : undefined,
-    ...(node && { node }),
-    onStart(started, nodeid, build) {
-      options.onStart?.(started, nodeid, build)
-      observer.follow(started, build)
-    },
-    onError: (message, stack) =>
-      observer.bugs.report(`A node has logged an error that expectedErrors does not list: ${message}`, stack),
-  }
-  /** `undefined` until the nodes have started. */
+  const clusterOptions = createClusterOptions(options, observer)
+
+  // Stays undefined if the nodes fail to start.
   let run: Run<S> | undefined
   try {
-    const first = plan.isUpgraded ? findPreviousBuild(service) : service
-    return await ServiceCluster.run<Machine, SimulationResult>(first, clusterOptions, (cluster) => {
-      run = new Run(cluster, service, options, plan, observer)
+    const initialBuild = plan.isUpgraded ? findPreviousBuild(service) : service
+    return await ServiceCluster.run<Machine, SimulationResult>(initialBuild, clusterOptions, (cluster) => {
+      run = new Run({ cluster, service, options, plan, observer })
       return run.play()
     })
   } catch (error) {
-    const { steps } = observer.transcript
-    const { attempts } = observer
-    const played = run?.plan ?? { ...plan, callers: [], faults: [], durationMs: 0 }
-    const report = formatReport({
-      error,
-      summary: describePlan(played),
-      steps,
-      notes: run?.notes ?? [],
-      attempts,
-    })
-    throw Object.assign(new Error(report, { cause: error }), {
-      name: 'SimulationFailure',
-      plan: played,
-      kind: identifyFailure(error),
-      needsCallers: run?.isChecking ?? false,
-      trace: formatTrace(steps, [...(run?.cluster.trace ?? []), ...attempts.map(formatMoment)]),
-    }) satisfies FailedPlan
+    throw createFailure(error, plan, observer, run)
   }
 }
 
 function createPlan<S extends AnyService>({ machine }: S, options: SimulateServiceOptions<S>): OpenPlan {
-  const { seed, callers, faults: names, durationMs = defaultDurationMs } = options
-  failOnProblem('simulateService: ', unknownName(names ?? [], Object.keys(faults), 'fault '))
+  const { seed, callers, faults: faultNames, durationMs = defaultDurationMs } = options
+  failOnProblem('simulateService: ', unknownName(faultNames ?? [], Object.keys(faults), 'fault '))
+
   const hasPrevious = machine.previous !== undefined
-  const isUpgraded = names?.includes('upgrade') ?? (hasPrevious && seed % 2 === 1)
+  const isUpgraded = faultNames?.includes('upgrade') ?? (hasPrevious && seed % 2 === 1)
   if (isUpgraded && !hasPrevious) {
     throw new TypeError(
       `simulateService cannot play the fault 'upgrade', because version ${machine.version} of the machine has no 'previous'. Add it, or remove the fault`,
     )
   }
+
   return { callers: Object.keys(callers), faults: null, isUpgraded, durationMs }
 }
 
+function createClusterOptions<S extends AnyService>(
+  options: SimulateServiceOptions<S>,
+  observer: Observer,
+): ServiceClusterOptions {
+  const random = new Random(options.seed)
+
+  return {
+    seed: options.seed,
+    failureDetectionMs: random.pick(failureDetectionsMs),
+    laggingNode: random.oneIn(2) ? random.pick([1, 2, 3]) : undefined,
+    node: options.node ?? {},
+
+    onStart(node, nodeid, build) {
+      options.onStart?.(node, nodeid, build)
+      observer.follow(node, build)
+    },
+
+    onError(message, stack) {
+      observer.bugs.report(`A node has logged an error that expectedErrors does not list: ${message}`, stack)
+    },
+  }
+}
+
 /**
- * If only the machine names a previous version, the old build has no operations. `migrate` then gets the
- * initial state.
+ * Returns the build to upgrade from. If only the machine has a previous version, that build has no
+ * operations, which means that `migrate` receives the initial state.
  */
-const findPreviousBuild = ({ previous, machine }: Service): Service =>
-  previous ?? defineService({ machine: machine.previous as Machine })
+function findPreviousBuild({ previous, machine }: Service): Service {
+  return previous ?? defineService({ machine: machine.previous as Machine })
+}
+
+/** Wraps `error` in a report, and attaches the details that are needed to shrink the run. */
+function createFailure<S extends AnyService>(
+  error: unknown,
+  plan: OpenPlan,
+  observer: Observer,
+  run: Run<S> | undefined,
+): FailedPlan {
+  const { steps } = observer.transcript
+  const { attempts } = observer
+  const playedPlan = run?.playedPlan ?? { ...plan, callers: [], faults: [], durationMs: 0 }
+  const notes = run?.notes ?? []
+  const clusterTrace = run?.cluster.trace ?? []
+
+  const report = formatReport({ error, summary: describePlan(playedPlan), steps, notes, attempts })
+  return Object.assign(new Error(report, { cause: error }), {
+    name: 'SimulationFailure',
+    plan: playedPlan,
+    kind: identifyFailure(error),
+    needsCallers: run?.isChecking ?? false,
+    trace: formatTrace(steps, [...clusterTrace, ...attempts.map(formatMoment)]),
+  })
+}

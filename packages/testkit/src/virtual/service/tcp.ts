@@ -1,4 +1,7 @@
-// TCP between simulated processes. All share one host, so a port names a server.
+// Simulates TCP between virtual processes. They all share one address, so a port alone identifies a server.
+//
+// A connection is a pair of sockets, called its ends. Instead of packets, one end sends callbacks that act on
+// the other end. They arrive in order after a random latency, and run in the process that owns that end.
 
 import { EventEmitter } from 'node:events'
 import { Duplex } from 'node:stream'
@@ -9,10 +12,26 @@ import type { EventLoop } from './event-loop.ts'
 
 const address = '127.0.0.1'
 
-/** A writer waits while its peer has this many unread bytes. */
+/** The local ports of outgoing connections are above this number. */
+export const ephemeralPortBase = 32_768
+
+/** A writer blocks while its peer has this many unread bytes. */
 const windowBytes = 256 * 1024
 
-const failure = (call: string, code: string): Error => Object.assign(new Error(`${call} ${code}`), { code })
+const latencyMsMin = 0.2
+
+/** Random latency is added in tenths of a millisecond, and stays below this many. */
+const jitterTenthsMax = 20
+
+/** Minimum time between two arrivals, which keeps them in order. */
+const arrivalGapMs = 0.001
+
+const refusalDelayMs = 1
+const webSocketStatusLine = 'HTTP/1.1 101'
+
+function systemError(syscall: string, code: string): Error {
+  return Object.assign(new Error(`${syscall} ${code}`), { code })
+}
 
 /** One end of a connection, with the methods of `net.Socket` that HTTP needs. */
 export class VirtualSocket extends Duplex {
@@ -26,18 +45,27 @@ export class VirtualSocket extends Duplex {
   bytesRead = 0
   bytesWritten = 0
   timeout = 0
+
+  /** The other end, or `null` if the connection never reached a server. */
   peer: VirtualSocket | null = null
-  /** True if all that this end sends is lost, as behind a firewall that has forgotten the connection. */
+
+  /**
+   * True if everything that this end sends is lost, as behind a firewall that has forgotten the connection.
+   */
   isMuted = false
+
   /** True once this end has received the response to a WebSocket's handshake. */
   isWebSocket = false
+
   /** Nothing that this end sends arrives before this time. */
   arrivalMs = 0
+
   readonly #tcp: Tcp
   readonly #deliver: (event: () => void) => void
-  #cancelTimeout: CancelTimer | undefined
-  /** Lets the peer write again. */
-  #openWindow: (() => void) | undefined
+  #cancelIdleTimer: CancelTimer | undefined
+
+  /** Set while the peer's write is waiting for this end to read. */
+  #unblockPeer: (() => void) | undefined
 
   constructor(tcp: Tcp, owner: VirtualProcess, allowHalfOpen: boolean) {
     super({ allowHalfOpen, readableHighWaterMark: windowBytes })
@@ -47,44 +75,55 @@ export class VirtualSocket extends Duplex {
     tcp.sockets.add(this)
   }
 
-  /** Lets something happen at the other end, after all that this end has sent before. */
+  /** Runs `arrive` at the other end, after everything that this end sent earlier. */
   send(arrive: (peer: VirtualSocket) => void): void {
     const { peer } = this
     if (peer === null || this.isMuted) return
+
     const { loop, random, distancesMs } = this.#tcp
     const nowMs = loop.monotonicMs()
     const distanceMs = distancesMs.get(this.owner) ?? distancesMs.get(peer.owner) ?? 0
-    this.arrivalMs = Math.max(this.arrivalMs + 0.001, nowMs + distanceMs + 0.2 + random.below(20) / 10)
+    const jitterMs = random.below(jitterTenthsMax) / 10
+
+    this.arrivalMs = Math.max(this.arrivalMs + arrivalGapMs, nowMs + distanceMs + latencyMsMin + jitterMs)
     loop.setTimer(this.arrivalMs - nowMs, () => peer.#deliver(() => arrive(peer)))
   }
 
-  /** Closes this end as the kernel does for a process that has died. */
+  /** Sends a reset to the peer, as the kernel does for the sockets of a process that died. */
   abandon(): void {
     this.#tcp.sockets.delete(this)
-    this.send((peer) => peer.destroy(failure('read', 'ECONNRESET')))
+    this.send((peer) => peer.destroy(systemError('read', 'ECONNRESET')))
   }
 
-  /** Lets both ends fail, and loses what is in flight. */
+  /** Fails both ends with ECONNRESET. Any data in flight is lost. */
   reset(): void {
     for (const end of [this, this.peer]) {
-      if (end !== null) end.#deliver(() => end.destroy(failure('read', 'ECONNRESET')))
+      if (end !== null) end.#deliver(() => end.destroy(systemError('read', 'ECONNRESET')))
     }
   }
 
   override _read(): void {
-    this.#openWindow?.()
-    this.#openWindow = undefined
+    this.#unblockPeer?.()
+    this.#unblockPeer = undefined
   }
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: () => void): void {
-    if (this.connecting) return void this.once('connect', () => this._writev(chunks, done))
+    if (this.connecting) {
+      this.once('connect', () => this._writev(chunks, done))
+      return
+    }
+
     const bytes = Buffer.concat(chunks.map(({ chunk }) => chunk))
     this.bytesWritten += bytes.length
-    this.#noteActivity()
+    this.#restartIdleTimer()
     this.send((peer) => peer.#receive(bytes))
+
     const { peer } = this
-    if (peer === null || peer.readableLength < windowBytes) done()
-    else peer.#openWindow = () => this.#deliver(done)
+    if (peer === null || peer.readableLength < windowBytes) {
+      done()
+    } else {
+      peer.#unblockPeer = () => this.#deliver(done)
+    }
   }
 
   override _final(done: () => void): void {
@@ -93,10 +132,15 @@ export class VirtualSocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    this.#cancelTimeout?.()
+    this.#cancelIdleTimer?.()
     this.#tcp.sockets.delete(this)
-    if (this.readableLength > 0) this.abandon()
-    else if (!this.writableFinished) this.send((peer) => peer.push(null))
+
+    // As in real TCP, closing a socket with unread data resets the connection.
+    if (this.readableLength > 0) {
+      this.abandon()
+    } else if (!this.writableFinished) {
+      this.send((peer) => peer.push(null))
+    }
     done(error)
   }
 
@@ -111,8 +155,16 @@ export class VirtualSocket extends Duplex {
 
   setTimeout(ms: number, listener?: () => void): this {
     this.timeout = ms
-    if (listener !== undefined) this[ms === 0 ? 'off' : 'once']('timeout', listener)
-    this.#noteActivity()
+
+    if (listener !== undefined) {
+      if (ms === 0) {
+        this.off('timeout', listener)
+      } else {
+        this.once('timeout', listener)
+      }
+    }
+
+    this.#restartIdleTimer()
     return this
   }
 
@@ -120,28 +172,33 @@ export class VirtualSocket extends Duplex {
     return { address, family: 'IPv4', port: this.localPort }
   }
 
+  // These have no effect in a simulation.
   readonly setNoDelay = (): this => this
   readonly setKeepAlive = (): this => this
   readonly ref = (): this => this
   readonly unref = (): this => this
 
   #receive(bytes: Buffer): void {
-    if (this.destroyed) return void this.abandon()
+    if (this.destroyed) {
+      this.abandon()
+      return
+    }
+
     this.bytesRead += bytes.length
-    this.isWebSocket ||= bytes.toString('latin1', 0, 12) === 'HTTP/1.1 101'
-    this.#noteActivity()
+    this.isWebSocket ||= bytes.toString('latin1', 0, webSocketStatusLine.length) === webSocketStatusLine
+    this.#restartIdleTimer()
     this.push(bytes)
   }
 
-  #noteActivity(): void {
-    this.#cancelTimeout?.()
+  #restartIdleTimer(): void {
+    this.#cancelIdleTimer?.()
     if (this.timeout > 0 && !this.destroyed) {
-      this.#cancelTimeout = this.owner.setTimer(this.timeout, () => this.emit('timeout'))
+      this.#cancelIdleTimer = this.owner.setTimer(this.timeout, () => this.emit('timeout'))
     }
   }
 }
 
-/** Has the methods of `net.Server` that a node needs. */
+/** A listening socket, with the methods of `net.Server` that a node needs. */
 class VirtualServer extends EventEmitter {
   readonly owner: VirtualProcess
   readonly allowHalfOpen: boolean
@@ -160,9 +217,10 @@ class VirtualServer extends EventEmitter {
     return this.#servers.get(this.#port) === this
   }
 
-  listen(given: number | { readonly port: number }): this {
-    const port = typeof given === 'number' ? given : given.port
-    if (this.#servers.has(port)) throw failure('listen', 'EADDRINUSE')
+  listen(portOrOptions: number | { readonly port: number }): this {
+    const port = typeof portOrOptions === 'number' ? portOrOptions : portOrOptions.port
+    if (this.#servers.has(port)) throw systemError('listen', 'EADDRINUSE')
+
     this.#port = port
     this.#servers.set(port, this)
     process.nextTick(() => this.emit('listening'))
@@ -185,20 +243,32 @@ class VirtualServer extends EventEmitter {
 
 type Accept = (socket: VirtualSocket) => void
 
+/** Node.js's HTTP module attaches its parser to the socket. */
+type SocketWithParser = VirtualSocket & { parser?: { remove(): void; close(): void } | null }
+
+/** Plays the kernel's role: keeps track of ports and sockets, and establishes connections. */
 export class Tcp implements Disposable {
   readonly loop: EventLoop
   readonly random: Random
+
   /** The open ends of all connections. */
   readonly sockets: Set<VirtualSocket> = new Set()
-  /** Ports of dead hosts. A connection to one is neither accepted nor refused. */
+
+  /** Ports of dead hosts. A connection to such a port is neither accepted nor refused. */
   readonly deadPorts: Set<number> = new Set()
-  /** Additional time that data takes from and to a process. */
+
+  /** Additional one-way latency for data to and from a process. */
   readonly distancesMs: WeakMap<VirtualProcess, number> = new WeakMap()
-  /** The ends that have not reported their close. Those of a killed process never do. */
-  readonly #unclosed = new Set<VirtualSocket & { parser?: { remove(): void; close(): void } | null }>()
+
+  /** The ends that have not emitted `close`. A killed process's sockets never do. */
+  readonly #unclosed = new Set<SocketWithParser>()
+
   readonly #servers = new Map<number, VirtualServer>()
-  readonly #owners = new WeakSet<VirtualProcess>()
-  #lastPort = 32_768
+
+  /** The processes for which we have registered a kill listener. */
+  readonly #watchedOwners = new WeakSet<VirtualProcess>()
+
+  #lastPort = ephemeralPortBase
 
   constructor(loop: EventLoop, random: Random) {
     this.loop = loop
@@ -210,55 +280,81 @@ export class Tcp implements Disposable {
     options: Accept | { readonly allowHalfOpen?: boolean },
     accept?: Accept,
   ): { listen(port: number): unknown } {
-    const [given, listener] = typeof options === 'function' ? [{}, options] : [options, accept]
-    const server = new VirtualServer(this.#servers, this.loop.current, given.allowHalfOpen ?? false)
-    return listener === undefined ? server : server.on('connection', listener)
+    if (typeof options === 'function') return this.createServer({}, options)
+
+    const server = new VirtualServer(this.#servers, this.loop.current, options.allowHalfOpen ?? false)
+    if (accept !== undefined) server.on('connection', accept)
+    return server
   }
 
   /** Like `net.connect`, in the current process. */
   connect(port: number): VirtualSocket {
-    const near = this.#open(this.loop.current, false)
-    Object.assign(near, { connecting: true, localPort: ++this.#lastPort, remotePort: port })
-    if (this.deadPorts.has(port)) return near
+    const clientEnd = this.#createSocket(this.loop.current, { allowHalfOpen: false })
+    this.#lastPort += 1
+    clientEnd.connecting = true
+    clientEnd.localPort = this.#lastPort
+    clientEnd.remotePort = port
+    if (this.deadPorts.has(port)) return clientEnd
+
     const server = this.#servers.get(port)
     if (server === undefined) {
-      near.owner.setTimer(1, () => near.destroy(failure('connect', 'ECONNREFUSED')))
-      return near
+      clientEnd.owner.setTimer(refusalDelayMs, () =>
+        clientEnd.destroy(systemError('connect', 'ECONNREFUSED')),
+      )
+    } else {
+      this.#startHandshake(clientEnd, server)
     }
-    const far = this.#open(server.owner, server.allowHalfOpen)
-    Object.assign(far, { peer: near, localPort: port, remotePort: near.localPort })
-    near.peer = far
-    // The server never learns of a connection that is reset before it has accepted it.
-    far.on('error', () => {})
-    near.send(() => {
-      if (far.destroyed || !server.listening) far.resetAndDestroy()
-      else server.emit('connection', far.removeAllListeners('error'))
-    })
-    // The kernel accepts a connection even if the server's process is paused.
-    far.send(() => {
-      near.connecting = false
-      if (!near.destroyed) near.emit('connect')
-    })
-    return near
+    return clientEnd
   }
 
   listSockets(owner: VirtualProcess): VirtualSocket[] {
     return [...this.sockets].filter((socket) => socket.owner === owner)
   }
 
-  #open(owner: VirtualProcess, allowHalfOpen: boolean): VirtualSocket {
-    if (!this.#owners.has(owner)) {
+  #startHandshake(clientEnd: VirtualSocket, server: VirtualServer): void {
+    const serverEnd = this.#createSocket(server.owner, { allowHalfOpen: server.allowHalfOpen })
+    serverEnd.localPort = clientEnd.remotePort
+    serverEnd.remotePort = clientEnd.localPort
+    serverEnd.peer = clientEnd
+    clientEnd.peer = serverEnd
+
+    // Swallow errors for now, since a server never learns of a connection that is reset before it is
+    // accepted.
+    serverEnd.on('error', () => {})
+    clientEnd.send(() => {
+      if (serverEnd.destroyed || !server.listening) {
+        serverEnd.resetAndDestroy()
+      } else {
+        serverEnd.removeAllListeners('error')
+        server.emit('connection', serverEnd)
+      }
+    })
+
+    // Do not wait for the server, because the kernel completes the handshake even if its process is paused.
+    serverEnd.send(() => {
+      clientEnd.connecting = false
+      if (!clientEnd.destroyed) clientEnd.emit('connect')
+    })
+  }
+
+  #createSocket(owner: VirtualProcess, { allowHalfOpen }: { allowHalfOpen: boolean }): VirtualSocket {
+    if (!this.#watchedOwners.has(owner)) {
+      this.#watchedOwners.add(owner)
       owner.onKill(() => {
         for (const socket of this.listSockets(owner)) socket.abandon()
       })
     }
-    this.#owners.add(owner)
+
     const socket = new VirtualSocket(this, owner, allowHalfOpen)
     this.#unclosed.add(socket)
-    return socket.once('close', () => this.#unclosed.delete(socket))
+    socket.once('close', () => this.#unclosed.delete(socket))
+    return socket
   }
 
-  /** Node.js keeps the HTTP parser of a socket until that closes, and with it the whole simulation. */
+  /**
+   * Frees the remaining HTTP parsers. Node.js holds on to a parser until its socket closes, which would keep
+   * the whole simulation in memory.
+   */
   [Symbol.dispose](): void {
     for (const { parser } of this.#unclosed) {
       parser?.remove()
