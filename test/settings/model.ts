@@ -1,107 +1,136 @@
-// Says which changes of the group's settings the rules of docs/guides/configuration.md allow. It knows what
-// the operators did, and reads from the log what the group did. It does not look at the group's counts.
+// Checks every change to the group's settings against the numbered rules in docs/guides/configuration.md.
+//
+// When an operator puts a value into a node's map (Corosync's CMAP), the test records it here as an offer.
+// The model then reads from the log which changes the group applied, and demands that a rule justifies each
+// one that came from a map. It stays independent of the implementation by ignoring the group's own change
+// counts.
 
 import { strict as assert } from 'node:assert'
-import type { Replica, SettingDetails, SettingValue } from '@quorate/core'
-import { interpret, type Name } from './rig.ts'
+import type { HistoryRecord, Replica, SettingDetails, SettingValue } from '@quorate/core'
+import { parseValue, type SettingName } from './rig.ts'
 
-/** A value that an operator has put into a node's map. It allows one change of the group. */
-interface Offer {
+/** A value that an operator put into a node's map. It justifies at most one change. */
+export interface Offer {
   readonly node: number
-  readonly name: Name
+  readonly name: SettingName
   readonly value: SettingValue
-  /** Number of the group's changes that had been applied by then. */
-  readonly afterCount: number
-  /** True for a `corosync-cmapctl`, unless its node has had to wait for a majority. */
+
+  /** Number of changes that the group had applied when the offer was made. */
+  readonly priorChangeCount: number
+
+  /** True for an offer made with `corosync-cmapctl`, unless its node had to wait for a majority. */
   isFresh: boolean
 }
 
 interface Change {
-  readonly name: Name
+  readonly name: SettingName
   readonly value: SettingValue | undefined
-  /** The node from whose map it came; `null` for a command or a migration. */
+
+  /** The node whose map the change came from, or `null` for a command or a migration. */
   readonly node: number | null
 }
 
 export class Model {
-  readonly #changes: Change[] = []
   readonly #offers = new Set<Offer>()
-  /** The changes that some replica has applied, by index, until `check` takes them. */
-  readonly #applied = new Map<number, Change[]>()
+
+  /** The changes up to `#checkedIndex`, in log order. */
+  readonly #checkedChanges: Change[] = []
+
+  /** Later changes that at least one replica has applied, by log index. */
+  readonly #uncheckedChanges = new Map<number, Change[]>()
+
   #checkedIndex = 0
 
+  /** Starts collecting the changes that a replica applies. */
   follow(replica: Replica): void {
-    replica.on('metadata', () => this.#read(replica))
-    replica.on('migrated', () => this.#read(replica))
+    replica.on('metadata', () => this.#collectChanges(replica))
+    replica.on('migrated', () => this.#collectChanges(replica))
   }
 
-  offer(node: number, name: Name, given: string | undefined, source: 'map' | 'file'): Offer {
+  /** Records an offer. Runs `check` first, so that the offer cannot justify a change that preceded it. */
+  addOffer(node: number, name: SettingName, rawValue: string | undefined, source: 'map' | 'file'): Offer {
     this.check()
+
     const offer = {
       node,
       name,
-      value: interpret(name, given),
-      afterCount: this.#changes.length,
+      value: parseValue(name, rawValue),
+      priorChangeCount: this.#checkedChanges.length,
       isFresh: source === 'map',
     }
     this.#offers.add(offer)
     return offer
   }
 
-  /** Returns the last change of a setting. */
-  findLast(name: Name): Change | undefined {
-    return this.#changes.findLast((change) => change.name === name)
+  findLastChange(name: SettingName): Change | undefined {
+    return this.#checkedChanges.findLast((change) => change.name === name)
   }
 
-  /** @throws {AssertionError} the group has applied a change from a map that no rule allows */
+  /**
+   * Checks the changes that were applied since the last call.
+   *
+   * @throws {AssertionError} if the group applied a change from a map that no rule allows
+   */
   check(): void {
-    for (const [index, changes] of [...this.#applied].sort(([a], [b]) => a - b)) {
+    const inLogOrder = [...this.#uncheckedChanges].sort(([a], [b]) => a - b)
+
+    for (const [index, changes] of inLogOrder) {
       for (const change of changes) {
-        if (change.node !== null) this.#justify(change)
-        this.#changes.push(change)
+        if (change.node !== null) this.#checkMapChange(change)
+        this.#checkedChanges.push(change)
       }
       this.#checkedIndex = index
     }
-    this.#applied.clear()
+
+    this.#uncheckedChanges.clear()
   }
 
-  #justify({ name, value, node }: Change): void {
-    // Rule 2: unless it is fresh, an offer must not replace a later change, except for one that came from the
-    // same map.
-    const isOvertaken = ({ afterCount }: Offer): boolean => {
-      const replaced = this.#changes.slice(afterCount).findLast((later) => later.name === name)
-      return replaced !== undefined && replaced.node !== node
+  /** Asserts that a change from a map is allowed, and uses up the offer behind it. */
+  #checkMapChange(change: Change): void {
+    const offer = [...this.#offers].find((candidate) => this.#justifies(candidate, change))
+    if (offer !== undefined) {
+      // Rule 2: each offer applies at most once.
+      this.#offers.delete(offer)
+      return
     }
-    const offer = [...this.#offers].find(
-      (each) =>
-        each.node === node &&
-        each.name === name &&
-        each.value === value &&
-        (each.isFresh || !isOvertaken(each)),
-    )
-    // Rule 2: each offer applies at most once.
-    if (offer !== undefined) return void this.#offers.delete(offer)
-    // Rules 1 and 4: any other value was found at a start.
-    assert(
-      this.findLast(name) === undefined,
-      `No rule allows the map of node ${node} to set ${name} to ${value}`,
-    )
+
+    // Rules 1 and 4: any other value was found at startup, and applies only if the setting has never changed.
+    const { name, value, node } = change
+    const isFirstChange = this.findLastChange(name) === undefined
+    assert(isFirstChange, `No rule allows the map of node ${node} to set ${name} to ${value}`)
   }
 
-  #read(replica: Replica): void {
+  #justifies(offer: Offer, { node, name, value }: Change): boolean {
+    if (offer.node !== node || offer.name !== name || offer.value !== value) return false
+    if (offer.isFresh) return true
+
+    // Rule 2: a delayed offer must not overwrite a later change, unless that came from the same map.
+    const laterChanges = this.#checkedChanges.slice(offer.priorChangeCount)
+    const overwritten = laterChanges.findLast((change) => change.name === name)
+    return overwritten === undefined || overwritten.node === node
+  }
+
+  #collectChanges(replica: Replica): void {
     for (const { index, records } of replica.history.entries()) {
       if (index <= this.#checkedIndex) continue
-      const changes = records.flatMap(({ kind, name, input, outcome }): Change[] => {
-        if (kind === 'upgrade') return [{ name: 'step', value: undefined, node: null }]
-        if (name !== '$settings' || outcome.status !== 'done' || outcome.result !== undefined) return []
-        const { $details = {}, ...values } = input as { readonly $details?: Record<string, SettingDetails> }
-        return Object.entries<SettingValue>(values).map(([each, value]) => ({
-          name: each as Name,
-          value,
-          node: $details[each]?.origin?.node ?? null,
-        }))
-      })
-      if (changes.length > 0) this.#applied.set(index, changes)
+
+      const changes = records.flatMap(listChanges)
+      if (changes.length > 0) this.#uncheckedChanges.set(index, changes)
     }
   }
+}
+
+function listChanges({ kind, name, input, outcome }: HistoryRecord): Change[] {
+  // The test machine's only migration changes `step` (see rig.ts).
+  if (kind === 'upgrade') return [{ name: 'step', value: undefined, node: null }]
+
+  const changedSettings = name === '$settings' && outcome.status === 'done' && outcome.result === undefined
+  if (!changedSettings) return []
+
+  const { $details = {}, ...values } = input as { readonly $details?: Record<string, SettingDetails> }
+  return Object.entries<SettingValue>(values).map(([setting, value]) => ({
+    name: setting as SettingName,
+    value,
+    node: $details[setting]?.origin?.node ?? null,
+  }))
 }

@@ -1,5 +1,6 @@
-// Three hosts on virtual time. Each has a corosync.conf, a daemon's map, and a replica that shares its
-// settings with that map.
+// A test rig for replicated settings, with three hosts on virtual time. Each host has a file (its
+// corosync.conf), a map (the daemon's CMAP, which is loaded from that file), and a replica that keeps the
+// group's settings in sync with the map. The rig's methods imitate what an operator can do to them.
 
 import { strict as assert } from 'node:assert'
 import {
@@ -29,9 +30,9 @@ const settings = z
   })
   .refine(({ low, high }) => low <= high, 'low must be at most high')
 
-export type Name = keyof z.infer<typeof settings>
-export const defaults: Readonly<Record<Name, SettingValue>> = settings.parse({})
-export const names = Object.keys(defaults) as Name[]
+export type SettingName = keyof z.infer<typeof settings>
+export const defaults: Readonly<Record<SettingName, SettingValue>> = settings.parse({})
+export const settingNames = Object.keys(defaults) as SettingName[]
 
 const v1 = defineMachine({
   name: 'sum',
@@ -51,23 +52,36 @@ const v2 = defineMachine({
   migrate: (old) => ({ settings: { ...old.settings, step: old.settings.step * 1000 } }),
 }) as Machine
 
-/** Returns whether the schema and `onSettings` accept these values. */
-export const isValid = (values: SettingValues): boolean =>
-  settings.safeParse(values).success && !`${values['label']}`.startsWith('bad')
+/** Returns whether both the schema and `onSettings` accept these values. */
+export function isValid(values: SettingValues): boolean {
+  return settings.safeParse(values).success && !`${values['label']}`.startsWith('bad')
+}
 
-/** Returns the value that a key stands for. It is `NaN` if it should be a number, and is none. */
-export const interpret = (name: Name, given: unknown): SettingValue =>
-  given === undefined ? defaults[name] : name === 'label' ? `${given}` : Number(given)
+/** Converts a map's value into a setting. A missing key gives the default, and a malformed number `NaN`. */
+export function parseValue(name: SettingName, rawValue: unknown): SettingValue {
+  if (rawValue === undefined) return defaults[name]
+  return name === 'label' ? String(rawValue) : Number(rawValue)
+}
 
-export type File = Partial<Record<Name, string>>
+/** The `quorate.sum` section of a corosync.conf. */
+export type ConfFile = Partial<Record<SettingName, string>>
 
 export const nodes: readonly number[] = [1, 2, 3]
-const prefix = 'quorate.sum.'
+
+const keyPrefix = 'quorate.sum.'
+const mapLatencyMs = 1
+const commandDeadlineMs = 5_000
+const recoveryTimeoutMs = 120_000
+const recoveryPollIntervalMs = 1_000
+
+/** Long enough for every pending retry to happen. */
+const retryWindowMs = 4_000
 
 interface Host {
-  /** The section `quorate.sum` of its corosync.conf. */
-  file: File
+  file: ConfFile
   readonly map: MemoryMap
+
+  /** The version of the machine that the replica uses at its next start. */
   build: Machine
 }
 
@@ -77,10 +91,10 @@ interface Service {
   close(): Promise<void>
 }
 
-/** A call of `set` or `delete` by a replica. */
+/** A replica's write to its map. For a `delete`, `type` and `value` are `undefined`. */
 export interface Write {
   readonly node: number
-  readonly name: Name
+  readonly name: SettingName
   readonly type: string | undefined
   readonly value: unknown
   readonly oldValue: unknown
@@ -89,10 +103,14 @@ export interface Write {
 export class Rig {
   readonly warnings: (SettingsWarning & { readonly node: number })[] = []
   readonly writes: Write[] = []
-  /** Number of calls with which a learner has changed a map. */
+
+  /** Number of writes to a map by learners, which are replicas that never vote. */
   learnerWriteCount = 0
+
   readonly #hosts = new Map<number, Host>()
   readonly #onReplica: (replica: Replica) => void
+
+  /** Assigned in `start`, because starting the cluster already calls back into the rig. */
   #cluster!: VirtualCluster<Service>
 
   private constructor(onReplica: (replica: Replica) => void) {
@@ -102,19 +120,20 @@ export class Rig {
   /**
    * Starts all hosts with this file, and waits until they have settled.
    *
-   * @param onReplica called for each new voter
+   * @param onReplica called each time a voting replica starts
    */
   static async start(
-    file: File = {},
+    file: ConfFile = {},
     seed = 1,
     onReplica: (replica: Replica) => void = () => {},
   ): Promise<Rig> {
     const rig = new Rig(onReplica)
     for (const node of nodes) rig.#hosts.set(node, { file, map: new MemoryMap(toEntries(file)), build: v1 })
+
     rig.#cluster = await VirtualCluster.start({
       nodes,
       seed,
-      start: (ports, process) => rig.#open(ports, process),
+      start: (ports, process) => rig.#startVoter(ports, process),
     })
     await rig.settle()
     return rig
@@ -128,49 +147,53 @@ export class Rig {
     return this.#hosts.get(node) as Host
   }
 
-  /** Returns the values as a running node has applied them. */
+  /** Returns the group's settings as a running node sees them. */
   values(node = 1): SettingValues {
     return this.#cluster.service(node).replica.internals.settingsSections[0]?.values ?? {}
   }
 
   /** Returns the names of the settings for which a running node reports a problem. */
   problems(node: number): string[] {
-    return this.#cluster.service(node).shared.problems.map(({ key }) => key.slice(prefix.length))
+    return this.#cluster.service(node).shared.problems.map(({ key }) => key.slice(keyPrefix.length))
   }
 
-  async readKey(node: number, name: Name): Promise<unknown> {
-    return (await this.host(node).map.entries(prefix + name))[0]?.value
+  async readKey(node: number, name: SettingName): Promise<unknown> {
+    const [entry] = await this.host(node).map.entries(keyPrefix + name)
+    return entry?.value
   }
 
-  /** Acts as `corosync-cmapctl -s`, or as `-d` if the value is `undefined`. */
-  cmapctl(node: number, name: Name, value: string | undefined): void {
-    this.host(node).map.change({ [prefix + name]: value })
+  /** Imitates `corosync-cmapctl -s`, or `-d` if the value is `undefined`. */
+  cmapctl(node: number, name: SettingName, value: string | undefined): void {
+    this.host(node).map.change({ [keyPrefix + name]: value })
   }
 
-  /** Acts as `config set` or `unset`, through a running node. */
-  set(node: number, name: Name, value: SettingValue = defaults[name]): Promise<unknown> {
+  /** Imitates `config set` or `unset`, sent through a running node. */
+  set(node: number, name: SettingName, value: SettingValue = defaults[name]): Promise<unknown> {
     const [section] = this.#cluster.service(node).replica.internals.settingsSections
     assert(section)
-    return section.change({ [name]: value }, {}, { deadlineMs: 5_000 })
+    return section.change({ [name]: value }, {}, { deadlineMs: commandDeadlineMs })
   }
 
-  editFiles(file: File): void {
+  /** Replaces the file on every host, without reloading it. */
+  editFiles(file: ConfFile): void {
     for (const host of this.#hosts.values()) host.file = file
   }
 
-  /** Acts as `corosync-cfgtool -R` on these hosts. Keys that are gone from the file stay. */
+  /** Imitates `corosync-cfgtool -R` on these hosts. Keys that were removed from the file stay in the map. */
   reload(hosts = nodes): void {
-    for (const node of hosts) this.host(node).map.change(toEntries(this.host(node).file), 'reload')
+    for (const node of hosts) {
+      const { file, map } = this.host(node)
+      map.change(toEntries(file), 'reload')
+    }
   }
 
-  /** Restarts Corosync under the replica. The map then has only the keys of the file. */
+  /** Restarts Corosync while the replica keeps running. This resets the map to the file's contents. */
   restartDaemon(node: number): void {
     const { file, map } = this.host(node)
+    const deletions = Object.fromEntries(settingNames.map((name) => [keyPrefix + name, undefined]))
+
     this.#cluster.network.crashNode(node)
-    map.change(
-      { ...Object.fromEntries(names.map((name) => [prefix + name, undefined])), ...toEntries(file) },
-      'reconnect',
-    )
+    map.change({ ...deletions, ...toEntries(file) }, 'reconnect')
     this.#cluster.network.restartNode(node)
   }
 
@@ -189,72 +212,101 @@ export class Rig {
     const transport = process.transport(this.#cluster.network.node(node))
     const options = { machine: this.host(node).build, group: 'sum', voters: nodes, transport, clock: process }
     const replica = await openReplica({ ...options, role: 'learner' })
-    return this.#share(replica, process, () => this.learnerWriteCount++)
+
+    return this.#shareSettings(replica, process, () => {
+      this.learnerWriteCount += 1
+    })
   }
 
   wait(ms: number): Promise<void> {
     return this.#cluster.clock.advance(ms)
   }
 
-  /** Repairs all faults, and leaves enough time for every retry. */
+  /** Repairs all faults, and waits until the group has recovered and finished its retries. */
   async settle(): Promise<void> {
     await this.#cluster.repair()
-    const isReady = ({ replica }: Service): boolean => replica.status.primary
-    for (let count = 0; ![...this.#cluster.services.values()].every(isReady); count++) {
-      assert(count < 120, 'the group recovers')
-      await this.wait(1_000)
+
+    const hasRecovered = () =>
+      [...this.#cluster.services.values()].every(({ replica }) => replica.status.primary)
+    for (let elapsedMs = 0; !hasRecovered(); elapsedMs += recoveryPollIntervalMs) {
+      assert(elapsedMs < recoveryTimeoutMs, 'the group recovers')
+      await this.wait(recoveryPollIntervalMs)
     }
-    await this.wait(4_000)
+
+    await this.wait(retryWindowMs)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cluster.close()
   }
 
-  async #open(ports: VirtualPorts, process: VirtualProcess): Promise<Service> {
+  async #startVoter(ports: VirtualPorts, process: VirtualProcess): Promise<Service> {
     const machine = this.host(process.nodeid).build
     const replica = await openReplica({ ...ports, machine, group: 'sum', voters: nodes, history: {} })
+
     this.#onReplica(replica)
-    return this.#share(replica, process, (write) => this.writes.push(write))
+    return this.#shareSettings(replica, process, (write) => this.writes.push(write))
   }
 
-  async #share(replica: Replica, process: VirtualProcess, wrote: (write: Write) => void): Promise<Service> {
+  async #shareSettings(
+    replica: Replica,
+    process: VirtualProcess,
+    onWrite: (write: Write) => void,
+  ): Promise<Service> {
     const node = process.nodeid
-    for (const event of ['warning', 'no-quorum'] as const) replica.on(event, () => {})
-    const shared = await shareSettings(replica, connect(this.host(node).map, process, wrote), {
+
+    // These events are expected during faults.
+    replica.on('warning', () => {})
+    replica.on('no-quorum', () => {})
+
+    const map = connectToMap(this.host(node).map, process, onWrite)
+    const shared = await shareSettings(replica, map, {
       warning: (warning) => this.warnings.push({ ...warning, node }),
     })
     return { replica, shared, close: () => shared.close().then(() => replica.close()) }
   }
 }
 
-const toEntries = (file: File): Record<string, string> =>
-  Object.fromEntries(Object.entries(file).map(([name, value]) => [prefix + name, value]))
+function toEntries(file: ConfFile): Record<string, string> {
+  return Object.fromEntries(Object.entries(file).map(([name, value]) => [keyPrefix + name, value]))
+}
 
 /**
- * Returns the map as a process sees it: reports and responses arrive in order, and only while the process
- * runs.
+ * Returns the map as one process sees it. Notifications and responses arrive in order, and only while the
+ * process is running.
  */
-function connect(map: MemoryMap, process: VirtualProcess, wrote: (write: Write) => void): WritableMap {
+function connectToMap(map: MemoryMap, process: VirtualProcess, onWrite: (write: Write) => void): WritableMap {
   const enqueue = process.openQueue()
-  const respond = <T>(result: Promise<T>): Promise<T> =>
-    new Promise((resolve) => {
-      result.catch(() => {}) // The process gets the error when it runs.
-      enqueue(() => resolve(result), 1)
-    })
-  const write = (key: string, type: string | undefined, value: unknown, change: () => Promise<void>) => {
-    const name = key.slice(prefix.length) as Name
-    void map
-      .entries(key)
-      .then(([old]) => wrote({ node: process.nodeid, name, type, value, oldValue: old?.value }))
-    return respond(change())
+
+  function respond<T>(result: Promise<T>): Promise<T> {
+    // Prevent an unhandled rejection. The process still gets the error when the response arrives.
+    result.catch(() => {})
+    return new Promise((resolve) => enqueue(() => resolve(result), mapLatencyMs))
   }
+
+  /** Must be called before the write, because it reads the old value. */
+  function reportWrite(key: string, type?: string, value?: unknown): void {
+    const name = key.slice(keyPrefix.length) as SettingName
+    void map.entries(key).then(([oldEntry]) => {
+      onWrite({ node: process.nodeid, name, type, value, oldValue: oldEntry?.value })
+    })
+  }
+
   return {
-    entries: (start) => respond(map.entries(start)),
-    set: (key, type, value) => write(key, type, value, () => map.set(key, type, value)),
-    delete: (key) => write(key, undefined, undefined, () => map.delete(key)),
+    entries: (searchPrefix) => respond(map.entries(searchPrefix)),
+
+    set(key, type, value) {
+      reportWrite(key, type, value)
+      return respond(map.set(key, type, value))
+    },
+
+    delete(key) {
+      reportWrite(key)
+      return respond(map.delete(key))
+    },
+
     async track(keys, handler) {
-      const tracking = await map.track(keys, (changes) => enqueue(() => handler(changes), 1))
+      const tracking = await map.track(keys, (changes) => enqueue(() => handler(changes), mapLatencyMs))
       process.onKill(() => tracking.stop())
       return tracking
     },
