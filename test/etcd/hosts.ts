@@ -1,22 +1,33 @@
-// `quorate serve` on three hosts with Corosync's default timeouts, disks and TLS. A fourth host runs the
-// clients.
+// A production-like cluster for testing real etcd clients. Three hosts run `quorate serve` with disks, TLS
+// and Corosync's default timeouts, and a fourth host runs the clients.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
+import { type ClusterNode, CorosyncCluster, type ExecOutput } from '@quorate/testkit'
 import { is } from 'uvu/assert'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
-const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
+/** The arguments that make Node.js run the CLI from source. */
+const cliArgs = [...process.execArgv, 'services/quorate/src/main.ts']
 
+/** The hosts that run the service. */
 export const nodeids = [1, 2, 3]
 
+const clientHostId = 4
+const allHostIds = [...nodeids, clientHostId]
+const servicePort = 8090
+const corosyncDefaults = { tokenMs: 3_000, tokenCoefficientMs: 650 }
+
+/** Matches log lines with the level `error` or `fatal`. */
+const errorLogPattern = /"level":[56]0/
+
 export class Hosts implements AsyncDisposable {
-  /** Everybody may read this folder. It has the authority's certificate as `ca.pem`. */
+  /** A world-readable folder that contains the CA certificate as `ca.pem`. */
   readonly folder = temporaryFolder('peers')
+
   readonly #cluster: CorosyncCluster
   readonly #services = new Map<number, ChildProcess>()
 
@@ -27,96 +38,114 @@ export class Hosts implements AsyncDisposable {
 
   static async start(): Promise<Hosts> {
     const cluster = await CorosyncCluster.start({
-      nodes: 4,
+      nodes: allHostIds.length,
       daemons: nodeids,
-      tokenMs: 3_000,
+      tokenMs: corosyncDefaults.tokenMs,
       configure(conf) {
-        conf.set('totem.token_coefficient', 650)
+        conf.set('totem.token_coefficient', corosyncDefaults.tokenCoefficientMs)
+        // The client host shares the network, but is not a member of the cluster.
         conf.sections('nodelist')[0]?.entries.pop()
       },
     })
+
     const hosts = new Hosts(cluster)
-    for (const nodeid of nodeids) hosts.#serve(nodeid)
-    await hosts.#untilReady()
-    await hosts.quorate('tls', 'enable')
-    writeFileSync(hosts.file('ca.pem'), await hosts.quorate('tls', 'ca'))
-    await waitUntil(async () => {
-      const members = await hosts.quorate('members')
-      return hosts.urls.every((url) => members.includes(url))
-    }, 'all nodes advertise TLS')
+    for (const nodeid of nodeids) hosts.#startService(nodeid)
+    await hosts.#waitUntilReady()
+    await hosts.#enableTls()
     return hosts
   }
 
   get clientHost(): ClusterNode {
-    return this.#cluster.node(4)
+    return this.#cluster.node(clientHostId)
   }
 
   get urls(): string[] {
-    return nodeids.map((nodeid) => `https://${this.#cluster.node(nodeid).address}:8090`)
+    return nodeids.map((nodeid) => `https://${this.#cluster.node(nodeid).address}:${servicePort}`)
   }
 
   file(name: string): string {
     return join(this.folder, name)
   }
 
-  /** Runs `quorate` as root, with the socket of node 1. Returns its output. */
+  /** Runs `quorate` as root through node 1's socket, asserts that it succeeds, and returns its output. */
   async quorate(...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await this.#tryQuorate(args)
     is(code, 0, stderr)
     return stdout
   }
 
-  /** Lets a host lose its power: it answers nothing, not even with a reset. */
+  /** Simulates a power loss. The host stops responding entirely, without even resetting its connections. */
   async kill(nodeid: number): Promise<void> {
-    await this.#cluster.partition([[nodeid], [...nodeids, 4].filter((each) => each !== nodeid)])
-    const service = this.#services.get(nodeid) as ChildProcess
-    const exit = once(service, 'exit')
-    service.kill('SIGKILL')
-    await Promise.all([exit, this.#cluster.node(nodeid).daemon.kill('SIGKILL')])
+    const otherIds = allHostIds.filter((id) => id !== nodeid)
+    await this.#cluster.partition([[nodeid], otherIds])
+
+    await Promise.all([this.#killService(nodeid), this.#cluster.node(nodeid).daemon.kill('SIGKILL')])
   }
 
-  /** Restarts the service, and waits until it has a majority again. */
+  /** Kills and restarts the service on a host, and waits until the group can commit again. */
   async restart(nodeid: number): Promise<void> {
-    const service = this.#services.get(nodeid) as ChildProcess
-    const exit = once(service, 'exit')
-    service.kill('SIGKILL')
-    await exit
-    this.#serve(nodeid)
-    await waitUntil(
-      async () => (await this.#tryQuorate(['kv', 'put', 'a', 'b'])).code === 0,
-      'the group commits',
-    )
+    await this.#killService(nodeid)
+    this.#startService(nodeid)
+
+    await this.#retryQuorate(['kv', 'put', 'a', 'b'], 'the group commits')
   }
 
+  /** Brings a host back after `kill`. */
   async revive(nodeid: number): Promise<void> {
     await this.#cluster.heal()
     await this.#cluster.node(nodeid).daemon.start()
-    this.#serve(nodeid)
-    await this.#untilReady()
+    this.#startService(nodeid)
+    await this.#waitUntilReady()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cluster.close()
   }
 
-  #serve(nodeid: number): void {
+  async #enableTls(): Promise<void> {
+    await this.quorate('tls', 'enable')
+    writeFileSync(this.file('ca.pem'), await this.quorate('tls', 'ca'))
+
+    await waitUntil(async () => {
+      const members = await this.quorate('members')
+      return this.urls.every((url) => members.includes(url))
+    }, 'all nodes advertise TLS')
+  }
+
+  #startService(nodeid: number): void {
     const options = ['--storage', this.file(`node${nodeid}`), '--operator', this.file(`node${nodeid}.socket`)]
-    const child = this.#cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options], {
+    const child = this.#cluster.node(nodeid).spawn(process.execPath, [...cliArgs, 'serve', ...options], {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, NODE_ENV: 'production' },
     })
-    child.stdout?.on('data', (line) => /"level":[56]0/.test(line) && console.error(`${line}`))
+
+    child.stdout?.on('data', (chunk: Buffer) => {
+      const lines = chunk.toString()
+      if (errorLogPattern.test(lines)) console.error(lines)
+    })
     this.#services.set(nodeid, child)
   }
 
-  #tryQuorate(args: readonly string[]) {
-    const env = { ...process.env, QUORATE_OPERATOR: this.file('node1.socket') }
-    return this.#cluster
-      .node(1)
-      .exec(process.execPath, [...quorate, ...args], { env, timeoutMs: hangLimitMs })
+  #killService(nodeid: number): Promise<unknown> {
+    const service = this.#services.get(nodeid) as ChildProcess
+    const exited = once(service, 'exit')
+
+    service.kill('SIGKILL')
+    return exited
   }
 
-  #untilReady(): Promise<void> {
-    return waitUntil(async () => (await this.#tryQuorate(['status'])).code === 0, 'all nodes are ready')
+  #tryQuorate(args: readonly string[]): Promise<ExecOutput> {
+    const node = this.#cluster.node(1)
+    const env = { ...process.env, QUORATE_OPERATOR: this.file('node1.socket') }
+    return node.exec(process.execPath, [...cliArgs, ...args], { env, timeoutMs: hangLimitMs })
+  }
+
+  /** Repeats a command until it succeeds. */
+  #retryQuorate(args: readonly string[], description: string): Promise<void> {
+    return waitUntil(async () => (await this.#tryQuorate(args)).code === 0, description)
+  }
+
+  #waitUntilReady(): Promise<void> {
+    return this.#retryQuorate(['status'], 'all nodes are ready')
   }
 }

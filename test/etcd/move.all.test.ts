@@ -29,8 +29,10 @@ let hosts: Hosts
 let databases: Databases
 let etcd: ChildProcess
 let proxy: ChildProcess
+
 /** The tokens of the store, which are also the passwords in etcd. */
 const passwords: Record<string, string> = {}
+
 /** The members that were seen outside of recovery. */
 const primaries = new Set<number>()
 let watchdog: Promise<void> | undefined
@@ -94,9 +96,9 @@ async function expectClientsToFollow(url: string, number: number): Promise<void>
   const config = JSON.parse(await etcdctl(url, 'get', '--print-value-only', '/patroni/shop/config'))
   const changed = { ...config, postgresql: { parameters: { work_mem: `${number}MB` } } }
   await etcdctl(url, 'put', '/patroni/shop/config', JSON.stringify(changed))
-  for (const member of [1, 2]) await databases.untilSql(member, 'show work_mem', `${number}MB`)
-  await databases.untilSql(1, `insert into orders values (${number})`, 'INSERT 0 1')
-  await databases.untilSql(2, 'select max(id) from orders', `${number}`)
+  for (const member of [1, 2]) await databases.waitForSql(member, 'show work_mem', `${number}MB`)
+  await databases.waitForSql(1, `insert into orders values (${number})`, 'INSERT 0 1')
+  await databases.waitForSql(2, 'select max(id) from orders', `${number}`)
 }
 
 /** Returns the leader's key, with its lease and its revisions. */

@@ -27,7 +27,7 @@ test('the first database leads, and the second follows it', async () => {
   await waitUntil(async () => databases.readLog(1).includes('the leader with the lock'), 'db1 leads')
   databases.start(2)
   is(await databases.sql(1, 'create table orders as select 7 as id'), 'SELECT 1')
-  await databases.untilSql(2, 'select id from orders', '7')
+  await databases.waitForSql(2, 'select id from orders', '7')
 })
 
 // Patroni talks to any one of the hosts, so each dies in turn.
@@ -70,7 +70,7 @@ test('after the death of the leader, its lease expires, and the other database t
     hosts.file('db1/data'),
   ]
   is((await hosts.clientHost.exec('runuser', stop)).code, 0)
-  await databases.untilSql(2, 'insert into orders values (8)', 'INSERT 0 1')
+  await databases.waitForSql(2, 'insert into orders values (8)', 'INSERT 0 1')
   is(await databases.sql(2, 'select sum(id) from orders'), '15')
   is(await hosts.quorate('kv', 'get', '/patroni/shop/leader'), 'db2')
 })

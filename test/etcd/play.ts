@@ -1,5 +1,6 @@
-// Plays random steps against one store, and returns all that it answered. The steps depend on the seed and on
-// the revisions in the answers. So two stores that behave alike return equal transcripts.
+// Sends random requests to a store with etcd's API, over both gRPC and the JSON gateway, and returns a
+// transcript of the requests and responses. The requests depend only on the seed and on the revisions in
+// earlier responses, so two stores that behave alike produce equal transcripts.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Random } from '@quorate/testkit/internal/simulation'
@@ -15,37 +16,64 @@ export interface Exchange {
   readonly response: Message
 }
 
-/** Highest number of watches on the lasting stream. */
+/** Maximum number of watches on the shared stream. */
 const watchesMax = 8
 
-/** @param count number of requests, at least */
+/** Out of `total` steps, this many create or cancel a watch, and this many replay the history. */
+const stepWeights = { watch: 4, replay: 1, total: 500 }
+
+/** How many revisions away from the current one a watch may start. */
+const startDistances = { past: 30, future: 300, replay: 20 }
+
+/** The ids that we sometimes request for a watch. There are few enough of them to collide. */
+const explicitWatchIds = ['100', '101', '102']
+
+/** The id in a progress response, which applies to all watches on the stream. */
+const progressWatchId = '-1'
+
+const progressRetryMs = 50
+
+/** In etcd, the range from a zero byte to a zero byte (here in base64) means all keys. */
+const allKeys = { key: 'AA==', range_end: 'AA==' }
+
+/** Header fields that naturally differ between two stores. */
+const ignoredFields = ['cluster_id', 'member_id', 'raft_term']
+
+/** A transcript only says whether a lease's remaining TTL is within this many seconds of its granted TTL. */
+const ttlToleranceSeconds = 3_000
+
+/** Sends at least `count` requests, unless the store hangs or dies first. */
 export async function play(url: string, root: Root, seed: number, count: number): Promise<Exchange[]> {
   const player = new Player({ grpc: openGrpc(url, root), gateway: openGateway(url) }, new Random(seed))
+
   try {
-    while (player.transcript.length < count && !player.isOver) await player.step()
-    if (!player.isOver) await player.collectEvents()
+    while (player.transcript.length < count && !player.hasStoreFailed) await player.step()
+    if (!player.hasStoreFailed) await player.collectEvents()
     return player.transcript
   } finally {
     player.close()
   }
 }
 
-/** Returns whether an answer shows that the store hangs, or has died. */
-export const isFailure = (response: Message | undefined): boolean =>
-  /"hangs"|"failed"|"code":14/.test(JSON.stringify(response))
+/** Returns whether a response shows that the store hung or died. Code 14 is gRPC's UNAVAILABLE. */
+export function isFailure(response: Message | undefined): boolean {
+  return /"hangs"|"failed"|"code":14/.test(JSON.stringify(response))
+}
 
 class Player {
   readonly transcript: Exchange[] = []
-  /** True once the store has hung or died. */
-  isOver = false
+  hasStoreFailed = false
+
   readonly #interfaces: Readonly<Record<Exchange['via'], Interface>>
   readonly #random: Random
   readonly #revisions: Revisions = { compacted: 0, present: 1 }
   readonly #requests: Requests
-  /** One stream of gRPC for many watches; `null` before the first. */
+
+  /** The gRPC stream that all long-lived watches share; `null` until the first of them is created. */
   #stream: Call | null = null
-  /** The events of each open watch since they were last collected, by the watch's id. */
-  readonly #events = new Map<string, Message[]>()
+
+  /** Maps the id of each open watch to its events since the last `collectEvents`. */
+  readonly #watches = new Map<string, Message[]>()
 
   constructor(interfaces: Readonly<Record<Exchange['via'], Interface>>, random: Random) {
     this.#interfaces = interfaces
@@ -54,135 +82,179 @@ class Player {
   }
 
   async step(): Promise<void> {
-    const via = this.#random.below(3) === 0 ? 'gateway' : 'grpc'
-    const kind = this.#random.below(500)
-    if (kind < 4) return this.#events.size < watchesMax ? this.#createWatch() : this.#cancelWatch()
-    if (kind < 5) return this.#replay(via)
+    const via = this.#random.oneIn(3) ? 'gateway' : 'grpc'
+    const roll = this.#random.below(stepWeights.total)
+
+    if (roll < stepWeights.watch) {
+      return this.#watches.size < watchesMax ? this.#createWatch() : this.#cancelWatch()
+    }
+    if (roll < stepWeights.watch + stepWeights.replay) return this.#replayHistory(via)
+
     const [method, request] = this.#requests.next()
-    // etcd reads old events and previous values later. A compaction would race with that.
-    if (method === 'KV/Compact') await this.collectEvents()
-    const response = await this.#ask(via, method, request)
-    if (method === 'KV/Compact' && response['header']) {
+    const isCompaction = method === 'KV/Compact'
+
+    // etcd reads old events and previous values lazily, and a compaction would race with that.
+    if (isCompaction) await this.collectEvents()
+
+    const response = await this.#call(via, method, request)
+    if (isCompaction && response['header']) {
       this.#revisions.compacted = Math.max(0, Number(request['revision']))
     }
   }
 
-  close(): void {
-    this.#stream?.close()
-    for (const each of Object.values(this.#interfaces)) each.close()
+  /**
+   * Adds the events of all open watches to the transcript. To be sure that none are missing, we send a
+   * progress request, whose response must come after all events up to its revision.
+   */
+  async collectEvents(): Promise<void> {
+    if (this.#watches.size === 0) return
+    await this.#advanceRevision()
+
+    const request = { progress_request: {} }
+    const isProgress = ({ watch_id, header, created }: Message): boolean =>
+      watch_id === progressWatchId && !created && Number(header.revision) >= this.#revisions.present
+    const progress = this.#readUntil(isProgress)
+
+    // Keep asking, because etcd ignores the request while a watch is behind.
+    const response = await waitUntil(() => {
+      this.#stream?.send(request)
+      return Promise.race([progress, sleep(progressRetryMs, undefined)])
+    })
+
+    this.#record('grpc', 'Watch/Watch', request, { ...response, events: Object.fromEntries(this.#watches) })
+    for (const id of this.#watches.keys()) this.#watches.set(id, [])
   }
 
-  async #ask(via: Exchange['via'], method: string, request: Message): Promise<Message> {
+  close(): void {
+    this.#stream?.close()
+    for (const client of Object.values(this.#interfaces)) client.close()
+  }
+
+  async #call(via: Exchange['via'], method: string, request: Message): Promise<Message> {
     const call = this.#interfaces[via].open(method, request)
     const response = await call.next()
     if (method.endsWith('KeepAlive')) call.close()
-    this.#revisions.present = Math.max(this.#revisions.present, Number(response['header']?.revision ?? 0))
-    this.#note(via, method, request, response)
+
+    const revision = Number(response['header']?.revision ?? 0)
+    this.#revisions.present = Math.max(this.#revisions.present, revision)
+
+    this.#record(via, method, request, response)
     return response
   }
 
-  #note(via: Exchange['via'], method: string, request: Message, response: Message): void {
-    this.isOver ||= isFailure(response)
+  #record(via: Exchange['via'], method: string, request: Message, response: Message): void {
+    if (isFailure(response)) this.hasStoreFailed = true
     this.transcript.push({ via, method, request, response: normalize(method, response) })
   }
 
-  /** Also learns the revision, which the answers of locks do not always show. */
-  async #put(): Promise<void> {
-    await this.#ask('grpc', 'KV/Put', this.#requests.plainPut())
+  /** Puts a key. This also tells us the current revision, which lock responses do not always include. */
+  async #advanceRevision(): Promise<void> {
+    await this.#call('grpc', 'KV/Put', this.#requests.plainPut())
   }
 
   async #createWatch(): Promise<void> {
-    await this.#put()
-    const { compacted, present } = this.#revisions
-    const past = Math.max(1, compacted, present - this.#random.below(30))
-    const start = [0, past, Math.max(1, compacted), present + 1, present + 300][
-      this.#random.below(5)
-    ] as number
-    const chosen = this.#random.below(4) === 0 ? { watch_id: `${100 + this.#random.below(3)}` } : {}
-    const request = { create_request: { ...this.#requests.watch(), ...chosen, start_revision: `${start}` } }
-    if (this.#stream === null) this.#stream = this.#interfaces.grpc.open('Watch/Watch', request)
-    else this.#stream.send(request)
+    await this.#advanceRevision()
+
+    const start = this.#drawStartRevision()
+    const idField = this.#random.oneIn(4) ? { watch_id: this.#random.pick(explicitWatchIds) } : {}
+    const request = { create_request: { ...this.#requests.watch(), ...idField, start_revision: `${start}` } }
+
+    if (this.#stream === null) {
+      this.#stream = this.#interfaces.grpc.open('Watch/Watch', request)
+    } else {
+      this.#stream.send(request)
+    }
+
     const response = await this.#readUntil(({ created }) => created)
-    if (!response['canceled']) this.#events.set(response['watch_id'] ?? '0', [])
-    this.#note('grpc', 'Watch/Watch', request, response)
+    if (!response['canceled']) this.#watches.set(watchIdOf(response), [])
+    this.#record('grpc', 'Watch/Watch', request, response)
+  }
+
+  #drawStartRevision(): number {
+    const { compacted, present } = this.#revisions
+    const unspecified = 0
+    const oldest = Math.max(1, compacted)
+    const recent = Math.max(oldest, present - this.#random.below(startDistances.past))
+
+    return this.#random.pick([unspecified, recent, oldest, present + 1, present + startDistances.future])
   }
 
   async #cancelWatch(): Promise<void> {
     await this.collectEvents()
-    const id = [...this.#events.keys()][this.#random.below(this.#events.size)] as string
+
+    const id = this.#random.pick([...this.#watches.keys()])
     const request = { cancel_request: { watch_id: id } }
     this.#stream?.send(request)
-    this.#note('grpc', 'Watch/Watch', request, await this.#readUntil(({ canceled }) => canceled))
-    this.#events.delete(id)
+
+    const response = await this.#readUntil(({ canceled }) => canceled)
+    this.#record('grpc', 'Watch/Watch', request, response)
+    this.#watches.delete(id)
   }
 
-  /** Asks for progress. Its answer must come after all events up to its revision. */
-  async collectEvents(): Promise<void> {
-    if (this.#events.size === 0) return
-    // etcd ignores the request while a watch is behind.
-    await this.#put()
-    const request = { progress_request: {} }
-    const isProgress = ({ watch_id, header, created }: Message): boolean =>
-      watch_id === '-1' && !created && Number(header.revision) >= this.#revisions.present
-    const responded = this.#readUntil(isProgress)
-    const response = await waitUntil(() => {
-      this.#stream?.send(request)
-      return Promise.race([responded, sleep(50, undefined)])
-    })
-    this.#note('grpc', 'Watch/Watch', request, { ...response, events: Object.fromEntries(this.#events) })
-    for (const id of this.#events.keys()) this.#events.set(id, [])
-  }
-
-  /**
-   * Keeps the events that come before the expected answer. How they are divided among messages is left open.
-   */
+  /** Reads the shared stream up to the expected response or an error, and buffers the events on the way. */
   async #readUntil(isExpected: (response: Message) => boolean): Promise<Message> {
     for (;;) {
       const response = await (this.#stream as Call).next()
       if (response['header'] === undefined || isExpected(response)) return response
-      const events = this.#events.get(response['watch_id'] ?? '0')
-      const [first] = response['events'] ?? []
-      if (first !== undefined && first.kv.mod_revision === events?.at(-1)?.['kv']?.mod_revision) {
-        events?.push({ isSplit: true })
-      }
-      events?.push(...(response['events'] ?? []))
+
+      this.#bufferEvents(response)
     }
+  }
+
+  /** A store may batch events as it likes, so we only mark a message boundary if it splits a revision. */
+  #bufferEvents(response: Message): void {
+    const buffered = this.#watches.get(watchIdOf(response))
+    const events: Message[] = response['events'] ?? []
+    if (buffered === undefined || events.length === 0) return
+
+    if (revisionOf(events[0]) === revisionOf(buffered.at(-1))) buffered.push({ isSplit: true })
+    buffered.push(...events)
   }
 
   /**
-   * Watches all keys on a stream of its own, from an old revision up to the present. The revision may be
-   * compacted.
+   * Watches all keys on a separate stream, from an old and possibly compacted revision to the current one.
    */
-  async #replay(via: Exchange['via']): Promise<void> {
-    await this.#put()
+  async #replayHistory(via: Exchange['via']): Promise<void> {
+    await this.#advanceRevision()
+
     const { compacted, present } = this.#revisions
-    const start = Math.max(1, this.#random.below(2) === 0 ? compacted - 1 : present - this.#random.below(20))
-    const all = { key: 'AA==', range_end: 'AA==', prev_kv: true }
-    const request = { create_request: { ...all, start_revision: `${start}` } }
+    const start = this.#random.oneIn(2) ? compacted - 1 : present - this.#random.below(startDistances.replay)
+    const request = { create_request: { ...allKeys, prev_kv: true, start_revision: `${Math.max(1, start)}` } }
     const call = this.#interfaces[via].open('Watch/Watch', request)
     const created = await call.next()
+
     const events: Message[] = []
     let last = created
-    while (last['header'] && !last['canceled'] && events.at(-1)?.['kv'].mod_revision !== `${present}`) {
+    while (last['header'] && !last['canceled'] && revisionOf(events.at(-1)) !== `${present}`) {
       last = await call.next()
       events.push(...(last['events'] ?? []))
     }
+
     call.close()
-    this.#note(via, 'Watch/Watch', request, { created, events, last: { ...last, events: undefined } })
+    this.#record(via, 'Watch/Watch', request, { created, events, last: { ...last, events: undefined } })
   }
 }
 
-const ids = ['cluster_id', 'member_id', 'raft_term']
+/** Protobuf omits a field that has its default value, so a missing id means 0. */
+function watchIdOf(response: Message): string {
+  return response['watch_id'] ?? '0'
+}
 
-/** Leaves out what must differ: ids of members, remaining times, and the order of sets. */
+function revisionOf(event: Message | undefined): string | undefined {
+  return event?.['kv']?.mod_revision
+}
+
+/** Removes the details that are bound to differ: member ids, remaining TTLs and the order of sets. */
 function normalize(method: string, response: Message): Message {
-  const plain: Message = JSON.parse(
-    JSON.stringify(response, (name, value) => (ids.includes(name) ? undefined : value)),
-  )
-  if (method === 'Lease/LeaseTimeToLive' && plain['TTL'] > 0) {
-    plain['TTL'] = plain['grantedTTL'] - plain['TTL'] < 3_000
+  const json = JSON.stringify(response, (name, value) => (ignoredFields.includes(name) ? undefined : value))
+  const normalized: Message = JSON.parse(json)
+
+  if (method === 'Lease/LeaseTimeToLive' && normalized['TTL'] > 0) {
+    const elapsedSeconds = normalized['grantedTTL'] - normalized['TTL']
+    normalized['TTL'] = elapsedSeconds < ttlToleranceSeconds
   }
-  plain['keys']?.sort()
-  plain['leases']?.sort((a: Message, b: Message) => (a['ID'] < b['ID'] ? -1 : 1))
-  return plain
+
+  normalized['keys']?.sort()
+  normalized['leases']?.sort((a: Message, b: Message) => (a['ID'] < b['ID'] ? -1 : 1))
+  return normalized
 }

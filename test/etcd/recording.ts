@@ -1,14 +1,20 @@
-// The responses that a real etcd gave to one seed, so that `npm test` needs no etcd.
+// Stores a real etcd's responses for one seed, so that `npm test` can compare against them without running
+// etcd. differential.all.test.ts explains how to update the recording.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Exchange } from './play.ts'
 
+/** The arguments for `play` that produce the recorded requests. */
 export const recorded = { seed: 1, count: 600 }
 
-const file = new URL('recording.json.gz', import.meta.url)
+const recordingFile = new URL('recording.json.gz', import.meta.url)
 
-export const readRecording = (): Exchange[] => JSON.parse(gunzipSync(readFileSync(file)).toString())
+export function readRecording(): Exchange[] {
+  const json = gunzipSync(readFileSync(recordingFile)).toString()
+  return JSON.parse(json)
+}
 
-export const writeRecording = (all: readonly Exchange[]): void =>
-  writeFileSync(file, gzipSync(JSON.stringify(all)))
+export function writeRecording(transcript: readonly Exchange[]): void {
+  writeFileSync(recordingFile, gzipSync(JSON.stringify(transcript)))
+}
