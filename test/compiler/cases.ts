@@ -1,7 +1,11 @@
-// Code that a user might write, and what the compiler must say about it. compiler.long.test.ts compiles each
-// case.
+// Snippets that a user might write, each with the error that TypeScript must report for it, if any.
+// compiler.long.test.ts compiles them.
+//
+// Most cases are about inheritance, where a new version of a machine or service reuses the old version's
+// functions although the state has a different type. A writer is a function that can change the state, and a
+// reader only looks at it.
 
-/** Each case can use these names. */
+/** Declarations that every case can use. */
 export const prelude = `
 import { type DraftState, declareEvents, defineMachine, isUser, type ReadonlyState, Table } from '@quorate/core'
 import { defineService, operationsOf, query } from '@quorate/server'
@@ -31,12 +35,17 @@ const long = define.query({ role: 'reader', input: z.void(), result: z.int(), ru
 export interface Case {
   readonly name: string
   readonly code: string
-  /** The first line of the only error contains this. `null` if the code must compile. */
-  readonly says: string | null
+
+  /** A string that the first line of the only error must contain, or `null` if the code must compile. */
+  readonly expectedError: string | null
+
   /** True if the message is the compiler's own comparison of two types, which may be long. */
-  readonly isLong?: boolean
+  readonly mayBeLong?: boolean
 }
 
+// ---- Inherited writers
+
+/** Each function returns the source of an empty collection with the given row type. */
 const collections: Readonly<Record<string, (row: string) => string>> = {
   'a table': (row) => `new Table<${row}>()`,
   'a Map': (row) => `new Map<string, ${row}>()`,
@@ -53,32 +62,47 @@ const writers = {
   onMembership: 'onMembership(_state) {}, reducers: {}',
 }
 
-const rows = {
+/** Row types that a writer for `Note` cannot safely handle. */
+const incompatibleRows = {
   'a new column': '{ text: string; tags: string[] }',
   'a narrower column': "{ text: 'a' | 'b' }",
   'a wider column': '{ text: string | null }',
   'a renamed column': '{ title: string }',
 }
 
-const inherit = (writer: string, before: string, after: string): string => `
-  const v1 = defineMachine({ name: 'm', version: 1, initial: () => ({ rows: ${before} }), ${writer} })
-  const initial2 = () => ({ rows: ${after}, added: 0 })
-  defineMachine({ ...v1.definition, version: 2, previous: v1, initial: initial2, migrate: () => initial2() })`
+const compatibleRow = '{ text: string; tags?: string[] }'
 
-const inheritedWriters = Object.entries(writers).flatMap(([path, writer]) =>
-  Object.entries(collections).flatMap(([kind, make]): Case[] => [
-    ...Object.entries(rows).map(([change, row]) => ({
-      name: `inherited ${path}, and ${kind} has ${change}`,
-      code: inherit(writer, make('Note'), make(row)),
-      says: `${path}: a function was written for another type of state.rows`,
-    })),
-    {
-      name: `inherited ${path}, and ${kind} has a new optional column`,
-      code: inherit(writer, make('Note'), make('{ text: string; tags?: string[] }')),
-      says: null,
-    },
-  ]),
-)
+/** Returns the source of a machine whose second version changes `state.rows` but inherits `writer`. */
+function inheritWriter(writer: string, oldRows: string, newRows: string): string {
+  return `
+  const v1 = defineMachine({ name: 'm', version: 1, initial: () => ({ rows: ${oldRows} }), ${writer} })
+  const initial2 = () => ({ rows: ${newRows}, added: 0 })
+  defineMachine({ ...v1.definition, version: 2, previous: v1, initial: initial2, migrate: () => initial2() })`
+}
+
+function* inheritedWriterCases(): Iterable<Case> {
+  for (const [section, writer] of Object.entries(writers)) {
+    for (const [kind, collectionOf] of Object.entries(collections)) {
+      const oldRows = collectionOf('Note')
+
+      for (const [change, row] of Object.entries(incompatibleRows)) {
+        yield {
+          name: `inherited ${section}, and ${kind} has ${change}`,
+          code: inheritWriter(writer, oldRows, collectionOf(row)),
+          expectedError: `${section}: a function was written for another type of state.rows`,
+        }
+      }
+
+      yield {
+        name: `inherited ${section}, and ${kind} has a new optional column`,
+        code: inheritWriter(writer, oldRows, collectionOf(compatibleRow)),
+        expectedError: null,
+      }
+    }
+  }
+}
+
+// ---- Inherited readers
 
 const readers = {
   'a query': 'queries: { all: ({ notes }) => notes.size }',
@@ -89,114 +113,129 @@ const readers = {
   'a long form': 'queries: { long }',
 }
 
-const tables = {
-  'a new column': `new Table<${rows['a new column']}>().indexedBy({ text: (note) => note.text })`,
-  'a wider column': `new Table<${rows['a wider column']}>().indexedBy({ text: (note) => note.text ?? '' })`,
-  'a renamed column': `new Table<${rows['a renamed column']}>().indexedBy({ text: (note) => note.title })`,
+const changedTables = {
+  'a new column': `new Table<${incompatibleRows['a new column']}>().indexedBy({ text: (note) => note.text })`,
+  'a wider column': `new Table<${incompatibleRows['a wider column']}>().indexedBy({ text: (note) => note.text ?? '' })`,
+  'a renamed column': `new Table<${incompatibleRows['a renamed column']}>().indexedBy({ text: (note) => note.title })`,
   'no index': 'new Table<Note>()',
   'an index of another type': 'new Table<Note>().indexedBy({ text: (note) => note.text.length })',
 }
 
-const inheritedReaders = Object.entries(readers).flatMap(([reader, entries]) =>
-  Object.entries(tables).map(
-    ([change, table]): Case => ({
-      name: `${reader} is inherited, and its table has ${change}`,
-      code: `
-        const v1 = defineService({ machine, ${entries} })
-        const initial2 = () => ({ notes: ${table}, count: 0 })
-        const reducers = { create: () => 0, take: () => '' }
-        const machine2 = defineMachine({ ...next, version: 2, initial: initial2, migrate: () => initial2(), reducers })
-        defineService({ ...v1.definition, machine: machine2, previous: v1 })`,
-      says: change === 'a new column' ? null : 'is not assignable',
-      isLong: true,
-    }),
-  ),
-)
+/** Returns the source of a service whose second version changes `state.notes` but inherits `reader`. */
+function inheritReader(reader: string, newTable: string): string {
+  return `
+  const v1 = defineService({ machine, ${reader} })
+  const initial2 = () => ({ notes: ${newTable}, count: 0 })
+  const reducers = { create: () => 0, take: () => '' }
+  const machine2 = defineMachine({ ...next, version: 2, initial: initial2, migrate: () => initial2(), reducers })
+  defineService({ ...v1.definition, machine: machine2, previous: v1 })`
+}
 
-const otherInheritance: Case[] = [
+function* inheritedReaderCases(): Iterable<Case> {
+  for (const [kind, reader] of Object.entries(readers)) {
+    for (const [change, table] of Object.entries(changedTables)) {
+      // Unlike a writer, a reader can safely ignore a column that it does not know.
+      const isCompatible = change === 'a new column'
+
+      yield {
+        name: `${kind} is inherited, and its table has ${change}`,
+        code: inheritReader(reader, table),
+        expectedError: isCompatible ? null : 'is not assignable',
+        mayBeLong: true,
+      }
+    }
+  }
+}
+
+// ---- Other changes between versions
+
+const versionChangeCases: Case[] = [
   ...(['no index', 'an index of another type'] as const).map((change) => ({
     name: `a reducer is inherited, and its table has ${change}`,
-    code: `const initial2 = () => ({ notes: ${tables[change]}, count: 0 })
+    code: `const initial2 = () => ({ notes: ${changedTables[change]}, count: 0 })
       defineMachine({ ...next, version: 2, initial: initial2, migrate: () => initial2() })`,
-    says: 'was written for another type of state.notes',
+    expectedError: 'was written for another type of state.notes',
   })),
   {
     name: 'a reducer is inherited, and its table has one more index',
     code: `const notes = new Table<Note>().indexedBy({ text: (note) => note.text, length: (note) => note.text.length })
       defineMachine({ ...next, version: 2, initial: () => ({ notes, count: 0 }), migrate: (old) => old })`,
-    says: null,
+    expectedError: null,
   },
   {
     name: 'a table has one more index, and there is no migrate',
     code: `const notes = new Table<Note>().indexedBy({ text: (note) => note.text, length: (note) => note.text.length })
       defineMachine({ ...next, version: 2, initial: () => ({ notes, count: 0 }) })`,
-    says: 'is not assignable',
-    isLong: true,
+    expectedError: 'is not assignable',
+    mayBeLong: true,
   },
   {
     name: 'a reducer is inherited, and a field is gone',
     code: 'defineMachine({ ...next, version: 2, initial: () => ({ notes: initial().notes }) })',
-    says: 'was written for another type of state.count',
+    expectedError: 'was written for another type of state.count',
   },
   {
     name: 'a reducer is inherited, and the events have a new field',
     code: 'defineMachine({ ...next, version: 2, events: declareEvents<Note & { at: number }>(), migrate: (old) => old })',
-    says: 'was written for another type of events',
+    expectedError: 'was written for another type of events',
   },
   {
     name: 'a reducer is inherited, and there is one more kind of event and rejection',
     code: `const rejections = [...machine.definition.rejections, 'full'] as const
       defineMachine({ ...next, version: 2, rejections, events: declareEvents<Note | number>() })`,
-    says: null,
+    expectedError: null,
   },
   {
     name: 'a reducer is inherited, and its rejections are not',
     code: "defineMachine({ ...next, version: 2, rejections: ['empty', 'full'] })",
-    says: "may reject with 'taken'",
+    expectedError: "may reject with 'taken'",
   },
   {
     name: 'a reducer is inherited, and its input has another type',
     code: 'defineMachine({ ...next, version: 2, inputs: { create: z.number(), take: z.string() } })',
-    says: 'is not assignable',
-    isLong: true,
+    expectedError: 'is not assignable',
+    mayBeLong: true,
   },
   {
     name: 'an index function is reused for rows without its column',
     code: `const indexes = { text: (note: Note) => note.text }
       new Table<{ title: string }>().indexedBy(indexes)`,
-    says: 'is not assignable',
-    isLong: true,
+    expectedError: 'is not assignable',
+    mayBeLong: true,
   },
   {
     name: 'migrate passes on rows that lack a new column',
-    code: `const initial2 = () => ({ notes: ${tables['a new column']}, count: 0 })
+    code: `const initial2 = () => ({ notes: ${changedTables['a new column']}, count: 0 })
       defineMachine({ ...next, version: 2, initial: initial2, migrate: (old) => old, reducers: {} })`,
-    says: 'is not assignable',
-    isLong: true,
+    expectedError: 'is not assignable',
+    mayBeLong: true,
   },
   {
     name: 'a helper for the old rows gets the new table',
     code: `const add = (notes: Table<Note>) => notes.set('a', { text: 'a' })
-      add(new Table<${rows['a new column']}>())`,
-    says: 'tags',
-    isLong: true,
+      add(new Table<${incompatibleRows['a new column']}>())`,
+    expectedError: 'tags',
+    mayBeLong: true,
   },
 ]
 
-const when = 'when: ({ notes }, text) => notes.has(text)'
+// ---- Typos and wrong options
 
-/** The options of a service, and what the compiler says. */
-const wiring = {
+const retryCondition = 'when: ({ notes }, text) => notes.has(text)'
+
+/** Maps faulty options for `defineService` to the expected error. */
+const serviceMistakes = {
   "commands: { craete: 'client' }": "no command 'craete'",
   "commands: { craete: { role: 'client', result: z.int() } }": "no command 'craete'",
-  [`commands: { craete: 'client', take: { role: 'client', retry: { on: 'empty', ${when} } } }`]:
+  [`commands: { craete: 'client', take: { role: 'client', retry: { on: 'empty', ${retryCondition} } } }`]:
     "no command 'craete'",
   "commands: { create: 'clinet' }": "no role 'clinet'",
   "commands: { create: { role: 'admin' } }": "no role 'admin'",
   'commands: { create: { result: z.int() } }': 'commands.create: role is missing',
   "commands: { create: { role: 'client', reslut: z.int() } }": "no option 'reslut'",
   "commands: { create: { role: 'client', result: z.string() } }": 'commands.create: the schema result',
-  [`commands: { take: { role: 'client', retry: { on: 'emtpy', ${when} } } }`]: "no rejection 'emtpy'",
+  [`commands: { take: { role: 'client', retry: { on: 'emtpy', ${retryCondition} } } }`]:
+    "no rejection 'emtpy'",
   "commands: { create: { role: 'client', names: (text) => ({ ntoes: text }) } }, prefixKinds: ['notes']":
     "prefixKinds lacks 'ntoes'",
   'commands: { long }': 'commands.long: it belongs in queries',
@@ -211,22 +250,27 @@ const wiring = {
   'statuses: { emtpy: 404 }': 'emtpy',
 }
 
-const mistakes: Case[] = [
-  ...Object.entries(wiring).map(([options, says]) => ({
-    name: options,
-    code: `defineService({ machine, ${options}, setup: (node) => node.nodeid })`,
-    says,
-  })),
-  ...Object.entries({ "ctx.rejection('emtpy')": 'emtpy', "ctx.cancle('a')": 'cancle' }).map(
-    ([call, says]) => ({
-      name: call,
-      code: `defineMachine({ ...next, version: 2, reducers: { act(_state, _, ctx) { ${call} } } })`,
-      says,
-    }),
-  ),
-]
+/** Maps faulty calls in a reducer to the expected error. */
+const reducerMistakes = {
+  "ctx.rejection('emtpy')": 'emtpy',
+  "ctx.cancle('a')": 'cancle',
+}
 
-const helpers: Case[] = [
+function* mistakeCases(): Iterable<Case> {
+  for (const [options, expectedError] of Object.entries(serviceMistakes)) {
+    const code = `defineService({ machine, ${options}, setup: (node) => node.nodeid })`
+    yield { name: options, code, expectedError }
+  }
+
+  for (const [call, expectedError] of Object.entries(reducerMistakes)) {
+    const code = `defineMachine({ ...next, version: 2, reducers: { act(_state, _, ctx) { ${call} } } })`
+    yield { name: call, code, expectedError }
+  }
+}
+
+// ---- Type inference for helper functions, timers and claims
+
+const inferenceCases: Case[] = [
   {
     name: 'reducers take the plain type of the state, or a view of it',
     code: `type State = { lists: Record<string, readonly number[]>; config: { limit: number; name: string } }
@@ -234,7 +278,7 @@ const helpers: Case[] = [
       const view = (state: { readonly config: { limit: number } }) => state.config.limit
       const first = (): State => ({ lists: {}, config: { limit: 1, name: '' } })
       defineMachine({ name: 'm', version: 1, initial: first, reducers: { plain, view } })`,
-    says: null,
+    expectedError: null,
   },
   {
     name: 'helpers take the state of a reducer, and of a query',
@@ -243,7 +287,7 @@ const helpers: Case[] = [
       const size = (state: ReadonlyState<State>) => state.notes.size
       const helped = defineMachine({ ...next, version: 2, reducers: { add, both: (state) => add(state) + size(state), size } })
       defineService({ machine: helped, queries: { size } })`,
-    says: null,
+    expectedError: null,
   },
   {
     name: 'one declaration gives the claims their type everywhere',
@@ -251,27 +295,33 @@ const helpers: Case[] = [
       defineMachine({ ...next, version: 2, reducers: { org: (_state, _, { caller }) => isUser(caller) && org(caller.claims?.org) } })
       defineService({ machine, queries: { org: (_state, _, caller) => org(caller.claims?.org) } })
       define.query({ role: 'client', input: z.void(), result: z.any(), run: (_, call) => org(call.caller.claims?.org) })`,
-    says: null,
+    expectedError: null,
   },
   {
-    name: 'effects stand above timers, and one of them takes ctx',
+    name: 'effects are defined above timers, and one of them takes ctx',
     code: `defineMachine({ name: 'm', version: 1, initial,
         effects: { pay: { done(_state, _input, _outcome, _ctx) {} } },
         timers: { expire(_state) {} },
         reducers: { hold: (_state, _, ctx) => ctx.schedule('key', { afterMs: 1 }, 'expire') } })`,
-    says: 'define timers first, above effects and reducers',
+    expectedError: 'define timers first, above effects and reducers',
   },
   {
     name: 'a claim is misspelt',
     code: `defineService({ machine, queries: { org: (_state, _, caller) => caller.claims?.ogr } })`,
-    says: 'ogr',
+    expectedError: 'ogr',
   },
   {
     name: 'authenticate returns other claims',
     code: `defineService({ machine, authenticate: (name) => ({ name, claims: { org: 7 } }) })`,
-    says: 'org',
-    isLong: true,
+    expectedError: 'org',
+    mayBeLong: true,
   },
 ]
 
-export const cases = [...inheritedWriters, ...inheritedReaders, ...otherInheritance, ...mistakes, ...helpers]
+export const cases: readonly Case[] = [
+  ...inheritedWriterCases(),
+  ...inheritedReaderCases(),
+  ...versionChangeCases,
+  ...mistakeCases(),
+  ...inferenceCases,
+]

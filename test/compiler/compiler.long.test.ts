@@ -36,13 +36,17 @@ test.before(() => {
 
 test.after(() => rmSync(folder, { recursive: true }))
 
-function findProblem({ says, isLong }: Case, messages: readonly string[]): string | null {
+function findProblem({ expectedError, mayBeLong }: Case, messages: readonly string[]): string | null {
   const [message, ...more] = messages
-  if (message === undefined) return says === null ? null : 'compiles'
-  if (says === null) return 'does not compile'
+  if (message === undefined) return expectedError === null ? null : 'compiles'
+  if (expectedError === null) return 'does not compile'
   if (more.length > 0) return 'has several errors'
-  if (!message.split('\n')[0]?.includes(says)) return `does not say "${says}" in its first line`
-  return isLong || message.length <= messageLengthMax ? null : `has an error of ${message.length} characters`
+  if (!message.split('\n')[0]?.includes(expectedError)) {
+    return `does not say "${expectedError}" in its first line`
+  }
+  return mayBeLong || message.length <= messageLengthMax
+    ? null
+    : `has an error of ${message.length} characters`
 }
 
 function checkOutput(output: string): void {

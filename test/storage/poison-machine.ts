@@ -1,25 +1,34 @@
-// The machine of poison-entry.long.test.ts. A negative input is its poison.
+// The machine for poison-entry.long.test.ts. A poison entry is a committed command that no replica can finish
+// applying. Here, a negative input makes `recurse` overflow the stack and `loop` spin forever.
 
 import { defineMachine } from '@quorate/core'
 
-const countDown = (from: number): number => (from === 0 ? 0 : 1 + countDown(from - 1))
+function countRecursively(steps: number): number {
+  return steps === 0 ? 0 : 1 + countRecursively(steps - 1)
+}
 
-/** @param accepts the check with which a developer repairs version 1 */
-export const defineSteps = (accepts: (steps: number) => boolean) =>
-  defineMachine({
+/**
+ * Defines version 1 of the machine with the given input check, so that the test can play a developer who
+ * fixes the bug without changing the version.
+ */
+export function defineSteps(isValid: (steps: number) => boolean) {
+  return defineMachine({
     name: 'steps',
     version: 1,
     initial: () => ({ total: 0 }),
     reducers: {
       recurse(state, steps: number, ctx) {
-        if (!accepts(steps)) throw ctx.rejection('bad-steps')
-        state.total += countDown(steps)
+        if (!isValid(steps)) throw ctx.rejection('bad-steps')
+        state.total += countRecursively(steps)
       },
+
       loop(state, steps: number, ctx) {
-        if (!accepts(steps)) throw ctx.rejection('bad-steps')
-        for (let left = steps; left !== 0; left--) state.total += 1
+        if (!isValid(steps)) throw ctx.rejection('bad-steps')
+        for (let remaining = steps; remaining !== 0; remaining--) state.total += 1
       },
     },
   })
+}
 
+/** The buggy machine, which accepts any input. */
 export const machine = defineSteps(() => true)
