@@ -50,7 +50,7 @@ export class CatchUpCensus {
   onProgress(): void {
     this.#transferStartView ??= this.#latestView
     if (this.#transferStartView !== this.#latestView)
-      this.#statistics.count('snapshot continued in a later view')
+      this.#statistics.count('catch-up continued in a later view')
   }
 
   onAdopted(): void {

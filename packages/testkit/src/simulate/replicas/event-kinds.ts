@@ -39,7 +39,7 @@ export const replicaEventKinds = [
   'joined by a snapshot',
   'joined with queued proposals',
   'snapshot beyond the base',
-  'snapshot continued in a later view',
+  'catch-up continued in a later view',
   'catch-up through several views',
   'queued proposals overflowed',
   'donor stalled',
