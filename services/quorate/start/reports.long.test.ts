@@ -19,7 +19,7 @@ let watched: Promise<void>
 
 /** Keeps the nodes in slow motion, as an open page does. */
 async function watch(): Promise<void> {
-  for await (const { hasDiverged } of playground.follow(true)) is(hasDiverged, false)
+  for await (const { hasDiverged } of playground.follow({ isSlow: true })) is(hasDiverged, false)
 }
 
 test.before(async () => {
