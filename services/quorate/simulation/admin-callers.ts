@@ -1,90 +1,125 @@
-// The built-in service: tokens, settings, drains, and all that the web page shows.
+// The workload for the built-in admin service. One caller reads everything that the web page shows, while
+// another manages tokens, settings, drains and upgrades.
 
 import { strict as assert } from 'node:assert'
 import { createHash } from 'node:crypto'
 import { type Connection, connect, type ServiceError } from '@quorate/client'
-import { type Action, allow, takeFirst, takeTurns } from './callers.ts'
-import type { Simulated, Workload } from './service.ts'
+import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
+import { type Action, cycleThrough, ignoreErrors, readFirst } from './callers.ts'
+import type { CallerContext, Callers, OperatorOptions, Simulated, Workload } from './service.ts'
 
 type Admin = Connection<Simulated>['admin']
 
-/** Their results are only checked against their schemas. None may fail, whatever state its node is in. */
-const views: readonly Action<Admin>[] = [
-  ({ query }) => Promise.all([query.status(), query.replica(), query.load(), query.timeline(), query.time()]),
-  ({ query }) => Promise.all([query.machine(), query.timers({}), query.effects({}), query.settings({})]),
-  ({ query }) =>
-    Promise.all([
-      query.value({ service: 'store', field: 'revision' }),
-      query.rows({ service: 'store', table: 'keys' }),
+export class AdminWorkload implements Workload {
+  readonly #revokedTokens: string[] = []
+
+  readonly callers: Callers = {
+    // These reads must succeed whatever state the node is in. Their results are only checked against their
+    // schemas.
+    viewer: createOperator([readNodeStatus, readMachine, readState, readLog, openWatches]),
+    administrator: createOperator([
+      (admin, context) => this.#createAndRevokeToken(admin, context),
+      changeSetting,
+      drainAndResume,
+      dryRunVoterChange,
+      holdAndReleaseUpgrades,
     ]),
-  async ({ query }) => {
-    const [{ last }] = await Promise.all([query.log({ limit: 5 }), query.logChanges({ limit: 5 })])
-    // The next call may reach a node with another history.
-    await query.logState({ index: last }).catch(allow('no-such-entry'))
-  },
-  ({ watch }) =>
-    Promise.all([takeFirst(watch.status()), takeFirst(watch.timeline()), takeFirst(watch.log())]),
-]
-
-export function createAdminWorkload(): Workload {
-  const revoked: string[] = []
-  const changes: readonly Action<Admin>[] = [
-    async ({ submit, query }, { options, random }) => {
-      const identity = `guest-${random.bits32()}`
-      const token = `token of ${identity}`.replaceAll(' ', '-')
-      await submit.createToken({
-        identity,
-        role: 'reader',
-        sha256: createHash('sha256').update(token).digest('hex'),
-      })
-      await using guest = connect(options.urls, { ...options, token })
-      assert.equal((await guest.admin.query.identity()).name, identity)
-      assert.ok((await query.identities()).some(({ name }) => name === identity))
-      await submit.revoke({ identity }).catch((error: ServiceError) => {
-        // An earlier copy has revoked it (C4.7). The check tries the token in this case, too.
-        if (error.code !== 'not-found' || error.outcome !== 'unknown') throw error
-      })
-      revoked.push(token)
-    },
-    async ({ submit, query }, { random, run }) => {
-      const name = 'locks.auditMax'
-      const value = 100 + random.below(100)
-      await submit.setSetting({ name, value })
-      // In a harsh run, a change that has failed with an unknown outcome can still arrive.
-      assert.ok(
-        (await query.setting({ name })).value === value || run.isHarsh,
-        'A setting has lost its value',
-      )
-      await submit.unsetSetting({ name })
-    },
-    async ({ submit, query }, { random, run }) => {
-      const node = random.pick(run.cluster.nodes)
-      await submit.drain({ node })
-      await query.getDrain({ node })
-      await submit.resume({ node })
-    },
-    // The fault `voters` makes the real changes.
-    ({ submit }) => submit.changeVoters({ remove: [3], dryRun: true }).catch(allow('rejected')),
-    async ({ submit }, { run }) => {
-      // A hold would stop the fault `upgrade`.
-      if (![...run.cluster.services.values()].some(({ replica }) => replica.version === 2)) return
-      await submit.holdUpgrades()
-      await submit.releaseUpgrades()
-    },
-  ]
-
-  return {
-    callers: {
-      viewer: { role: 'operator', act: takeTurns((_, { client }) => client.admin, views) },
-      administrator: { role: 'operator', act: takeTurns((_, { client }) => client.admin, changes) },
-    },
-    async check({ cluster }, operator) {
-      await using client = connect(operator.urls, operator)
-      for (const node of cluster.nodes) await client.admin.submit.resume({ node })
-      for (const token of revoked) {
-        await using guest = connect(cluster.urls('direct', cluster.random.pick(cluster.nodes)), { token })
-        await assert.rejects(guest.admin.query.status(), { code: 'unauthorized' }, 'A revoked token works')
-      }
-    },
   }
+
+  /** Resumes any node that was left drained, and checks that no revoked token works. */
+  async check({ cluster }: SimulatedRun, operator: OperatorOptions): Promise<void> {
+    await using client = connect(operator.urls, operator)
+    for (const node of cluster.nodes) await client.admin.submit.resume({ node })
+
+    for (const token of this.#revokedTokens) {
+      const firstNode = cluster.random.pick(cluster.nodes)
+      await using guest = connect(cluster.urls('direct', firstNode), { token })
+      await assert.rejects(guest.admin.query.status(), { code: 'unauthorized' }, 'A revoked token works')
+    }
+  }
+
+  async #createAndRevokeToken({ submit, query }: Admin, { options, random }: CallerContext): Promise<void> {
+    const identity = `guest-${random.bits32()}`
+    const token = `token-of-${identity}`
+    const sha256 = createHash('sha256').update(token).digest('hex')
+    await submit.createToken({ identity, role: 'reader', sha256 })
+
+    await using guest = connect(options.urls, { ...options, token })
+    const guestIdentity = await guest.admin.query.identity()
+    assert.equal(guestIdentity.name, identity)
+
+    const identities = await query.identities()
+    assert.ok(identities.some(({ name }) => name === identity))
+
+    await submit.revoke({ identity }).catch((error: ServiceError) => {
+      // A retry fails like this if an earlier attempt already revoked the token (C4.7), so `check` must still
+      // try it.
+      const isDuplicate = error.code === 'not-found' && error.outcome === 'unknown'
+      if (!isDuplicate) throw error
+    })
+    this.#revokedTokens.push(token)
+  }
+}
+
+function createOperator(actions: readonly Action<Admin>[]): SimulatedCaller<Simulated> {
+  return { role: 'operator', act: cycleThrough((_options, { client }) => client.admin, actions) }
+}
+
+function readNodeStatus({ query }: Admin): Promise<unknown> {
+  return Promise.all([query.status(), query.replica(), query.load(), query.timeline(), query.time()])
+}
+
+function readMachine({ query }: Admin): Promise<unknown> {
+  return Promise.all([query.machine(), query.timers({}), query.effects({}), query.settings({})])
+}
+
+function readState({ query }: Admin): Promise<unknown> {
+  return Promise.all([
+    query.value({ service: 'store', field: 'revision' }),
+    query.rows({ service: 'store', table: 'keys' }),
+  ])
+}
+
+async function readLog({ query }: Admin): Promise<void> {
+  const [log] = await Promise.all([query.log({ limit: 5 }), query.logChanges({ limit: 5 })])
+
+  // This call may reach a different node, whose history lacks the entry.
+  await query.logState({ index: log.last }).catch(ignoreErrors('no-such-entry'))
+}
+
+function openWatches({ watch }: Admin): Promise<unknown> {
+  return Promise.all([readFirst(watch.status()), readFirst(watch.timeline()), readFirst(watch.log())])
+}
+
+async function changeSetting({ submit, query }: Admin, { random, run }: CallerContext): Promise<void> {
+  const name = 'locks.auditMax'
+  const value = 100 + random.below(100)
+  await submit.setSetting({ name, value })
+
+  // In a harsh run, where calls may fail, an earlier change with an unknown outcome can still arrive.
+  const setting = await query.setting({ name })
+  assert.ok(setting.value === value || run.isHarsh, 'A setting has lost its value')
+
+  await submit.unsetSetting({ name })
+}
+
+async function drainAndResume({ submit, query }: Admin, { random, run }: CallerContext): Promise<void> {
+  const node = random.pick(run.cluster.nodes)
+  await submit.drain({ node })
+  await query.getDrain({ node })
+  await submit.resume({ node })
+}
+
+/** A dry run is enough, because the `voters` fault makes real changes. */
+function dryRunVoterChange({ submit }: Admin): Promise<unknown> {
+  return submit.changeVoters({ remove: [3], dryRun: true }).catch(ignoreErrors('rejected'))
+}
+
+async function holdAndReleaseUpgrades({ submit }: Admin, { run }: CallerContext): Promise<void> {
+  // Until the group runs the latest version, a hold would block the `upgrade` fault.
+  const isUpgraded = [...run.cluster.services.values()].some(({ replica }) => replica.version === 2)
+  if (!isUpgraded) return
+
+  await submit.holdUpgrades()
+  await submit.releaseUpgrades()
 }

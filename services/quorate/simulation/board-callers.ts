@@ -1,272 +1,201 @@
-// Watches and live values. Each result must equal a fresh evaluation, while callers change and readers are
-// slow.
+// The workload for watches and live values. While an editor changes the board, readers follow it through
+// three layers of the client: raw batches, `watch` and `live`.
+//
+// Every result must equal a fresh evaluation of the watch, even though the readers are slow and their tokens
+// move them from one organisation to another.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { inspect, isDeepStrictEqual } from 'node:util'
 import { type Change, connect } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
 import { readBatches, ServiceCalls, typedJson } from '@quorate/client/internal'
-import type { Replica } from '@quorate/core'
-import type { ServiceCluster } from '@quorate/testkit/internal/simulation'
-import type { Acting } from '@quorate/testkit/service'
-import {
-  type BoardState,
-  createToken,
-  evaluate,
-  pickEdits,
-  pickOrg,
-  pickWatch,
-  type Random,
-  toComparable,
-  type Watched,
-  type WatchName,
-  watchNames,
-} from './board.ts'
+import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
+import { type BoardState, evaluate, pickEdits, type Random, toComparable, type WatchName } from './board.ts'
+import { BoardReader, formatValue } from './board-reader.ts'
 import { checkDashboard } from './dashboard.ts'
-import type { Simulated, Workload } from './service.ts'
+import type { CallerContext, Callers, Simulated, SimulatedReplica, Workload } from './service.ts'
+import { checkWakeUps } from './wake-ups.ts'
 
-const show = (value: unknown): string => inspect(value, { maxStringLength: 3, breakLength: 200 })
-
-const describe = ({ name, input }: Watched, value: unknown): string =>
-  `The watch ${name}(${show(input)}) has ${show(value)}`
+/** Follows one watch for a while, checking each result. */
+type ReadWatch = (reader: BoardReader, context: CallerContext) => Promise<void>
 
 /**
- * One user's copy of one watch. The user's first token expires soon, and the second may name another
- * organisation.
+ * A caller's reader with this index always watches the whole table, which fills a stream's buffers fastest.
  */
-class Reader {
-  readonly watched: Watched
-  /** The organisation of each token so far. */
-  readonly orgs: string[] = []
-  value: unknown = Symbol('nothing')
-  /** The earliest entry whose state explains `value`. */
-  #index = 0
-  readonly #states: readonly BoardState[]
-  readonly #random: Random
+const tableReaderIndex = 2
 
-  constructor(states: readonly BoardState[], random: Random, name?: WatchName) {
-    this.watched = pickWatch(random, name)
-    this.#states = states
-    this.#random = random
+const catchUpTimeoutMs = 60_000
+const wakeUpCommandCount = 30
+const longerThanAnyRunMs = 3_600_000
+
+export class BoardWorkload implements Workload {
+  /** The board's states by log index, with gaps for the entries that had no effect. */
+  readonly #states: BoardState[] = []
+
+  readonly #openReaders = new Set<BoardReader>()
+
+  /** True once the final check has started. From then on, readers stay open and no longer pause. */
+  #isChecking = false
+
+  readonly callers: Callers = {
+    editor: { burst: 20, act: (context) => Promise.all([editBoard(context), editBoard(context)]) },
+    'position-reader': this.#createCaller(5, (reader, context) => this.#readPositions(reader, context)),
+    'watch-reader': this.#createCaller(2, (reader, context) => this.#readWatch(reader, context)),
+    'live-reader': this.#createCaller(2, (reader, context) => this.#readOwnWrites(reader, context)),
+    dashboard: { act: checkDashboard },
   }
 
-  readonly token = (): string => {
-    const org = pickOrg(this.#random)
-    return createToken(org, this.orgs.push(org) === 1 ? Date.now() + this.#random.below(8_000) : undefined)
+  onNodeStart(replica: SimulatedReplica): void {
+    const { history } = replica.part('board')
+    this.#recordStates(history.entries())
+    history.follow(({ entries }) => this.#recordStates(entries))
   }
 
-  applyChanges(changes: readonly Change[], isWhole = false): void {
-    const rows = new Map(this.value instanceof Map && !isWhole ? this.value : [])
-    for (const { key, after } of changes) {
-      if (after === undefined) rows.delete(key)
-      else rows.set(key, after)
+  async check({ cluster }: SimulatedRun): Promise<void> {
+    this.#isChecking = true
+
+    for (const reader of this.#openReaders) {
+      const isDone = (): boolean => !this.#openReaders.has(reader) || reader.matches(this.#latestState)
+      await cluster.until(`the watch ${formatValue(reader.watch)} catches up`, isDone, catchUpTimeoutMs)
     }
-    this.value = rows
+
+    await checkWakeUps(cluster, wakeUpCommandCount)
   }
 
-  matches(state: BoardState, org = this.orgs.at(-1)): boolean {
-    return isDeepStrictEqual(this.value, evaluate(this.watched, state, `${org}`))
+  get #latestState(): BoardState {
+    return this.#states.at(-1) as BoardState
   }
 
-  checkAt(index: number, org: string): void {
-    const state = this.#states.findLast((each, at) => at <= index && each !== undefined) as BoardState
-    assert.ok(index >= this.#index, `The position has gone back from ${this.#index} to ${index}`)
-    this.#index = index
-    if (!this.matches(state, org)) {
-      assert.fail(
-        `${describe(this.watched, this.value)} at ${index}, instead of ${show(evaluate(this.watched, state, org))}`,
-      )
+  #recordStates(entries: Iterable<{ index: number; state: BoardState }>): void {
+    for (const { index, state } of entries) this.#states[index] ??= state
+  }
+
+  /** Creates a caller that runs several readers concurrently. */
+  #createCaller(readerCount: number, read: ReadWatch): SimulatedCaller<Simulated> {
+    return {
+      act: (context) => {
+        const loops = Array.from({ length: readerCount }, (_, index) => {
+          const name = index === tableReaderIndex ? 'table' : undefined
+          return this.#keepReading(read, context, name)
+        })
+        return Promise.all(loops)
+      },
     }
   }
 
-  /**
-   * For a caller that sees no positions. The value must not be older than the last one, nor than
-   * `revisionMin`.
-   */
-  checkSince(revisionMin: number, orgs: readonly string[]): void {
-    const from = this.#index
-    this.#index = this.#states.findIndex(
-      (state, at) =>
-        at >= from && state?.revision >= revisionMin && orgs.some((org) => this.matches(state, org)),
-    )
-    if (this.#index < 0) {
-      assert.fail(
-        `${describe(this.watched, this.value)}, which fits no state of ${orgs} since entry ${from} and revision ${revisionMin}`,
-      )
+  /** Starts a new reader whenever the previous one quits. */
+  async #keepReading(read: ReadWatch, context: CallerContext, name?: WatchName): Promise<void> {
+    while (!this.#isChecking) {
+      const reader = new BoardReader(this.#states, context.random, name)
+      this.#openReaders.add(reader)
+      await read(reader, context).finally(() => this.#openReaders.delete(reader))
     }
   }
-}
 
-export function createBoardWorkload(): Workload {
-  /** The state after each entry that has done something, by its index. */
-  const states: BoardState[] = []
-  const readers = new Set<Reader>()
-  let isChecking = false
+  /** Reads raw batches, whose positions say exactly which state each result must match. */
+  async #readPositions(reader: BoardReader, { options, random, signal, run }: CallerContext): Promise<void> {
+    const nodes = new Nodes(options.urls, { ...options, token: reader.issueToken })
+    using _cleanup = { [Symbol.dispose]: () => nodes.close() }
 
-  /** Returns a caller with several concurrent readers. Those that remain after the faults must catch up. */
-  const reading = (count: number, read: (reader: Reader, acting: Acting<Simulated>) => Promise<void>) => ({
-    act: (acting: Acting<Simulated>) =>
-      Promise.all(
-        Array.from({ length: count }, async (_, place) => {
-          while (!isChecking) {
-            // The whole table fills a stream soonest.
-            const reader = new Reader(states, acting.random, place === 2 ? 'table' : undefined)
-            readers.add(reader)
-            await read(reader, acting).finally(() => readers.delete(reader))
-          }
-        }),
-      ),
-  })
-
-  /** Sometimes waits for seconds. Returns whether the reader continues. */
-  async function dawdle({ random }: Acting<Simulated>): Promise<boolean> {
-    if (!isChecking && random.oneIn(10)) await sleep(random.below(15_000))
-    return isChecking || !random.oneIn(15)
-  }
-
-  async function readPositions(reader: Reader, acting: Acting<Simulated>): Promise<void> {
-    const { options, signal, run } = acting
-    const nodes = new Nodes(options.urls, { ...options, token: reader.token })
-    using _ = { [Symbol.dispose]: () => nodes.close() }
     const calls = new ServiceCalls(nodes, 'board')
-    const { name, input } = reader.watched
-    const request = (position?: string) => calls.request('watches', name, input, { position })
+    const { name, input } = reader.watch
+    const createRequest = (position?: string) => calls.request('watches', name, input, { position })
     const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
-    let org = ''
-    for await (const batch of readBatches({ nodes, codec: typedJson }, request, retry)) {
-      // This client has only one stream, so that stream has opened with the newest token.
+    let streamOrg = ''
+
+    for await (const batch of readBatches({ nodes, codec: typedJson }, createRequest, retry)) {
       if (batch === null) {
-        org = `${reader.orgs.at(-1)}`
-        if (!isChecking && acting.random.oneIn(3)) await sleep(acting.random.below(10_000))
-      } else {
-        const { items, isWhole, position = '' } = batch
-        const last = items.at(-1)
-        if (isWhole && typeof reader.value !== 'symbol') run.count('watch started over')
-        if (last?.name === 'value') reader.value = last.data
-        else if (last || isWhole) {
-          reader.applyChanges(
-            items.map(({ data }) => data as Change),
-            isWhole,
-          )
-        }
-        reader.checkAt(Number(position.split('.')[2]), org)
-        run.count('watch compared')
-        if (!(await dawdle(acting))) return
+        // A stream has just opened. As this client has no other stream, it must have used the newest token.
+        streamOrg = `${reader.orgs.at(-1)}`
+        if (!this.#isChecking && random.oneIn(3)) await sleep(random.below(10_000))
+        continue
       }
+
+      const { items, isWhole, position = '' } = batch
+      if (isWhole && reader.hasValue) run.count('watch started over')
+
+      const lastItem = items.at(-1)
+      if (lastItem?.name === 'value') {
+        reader.value = lastItem.data
+      } else if (lastItem || isWhole) {
+        const changes = items.map(({ data }) => data as Change)
+        reader.applyChanges(changes, { isWhole })
+      }
+
+      reader.advanceTo(parseLogIndex(position), streamOrg)
+      run.count('watch compared')
+
+      const nextStep = await this.#simulateSlowConsumer(random)
+      if (nextStep === 'quit') return
     }
   }
 
-  async function readWatch(reader: Reader, acting: Acting<Simulated>): Promise<void> {
-    const { options, signal } = acting
-    await using user = connect<Simulated>(options.urls, { ...options, token: reader.token })
-    const { name, input } = reader.watched
-    const hasRows = evaluate(reader.watched, states.at(-1) as BoardState, '') instanceof Map
+  /** Reads through the public `watch` API, whose results must match some state and never go back in time. */
+  async #readWatch(reader: BoardReader, { options, random, signal }: CallerContext): Promise<void> {
+    await using user = connect<Simulated>(options.urls, { ...options, token: reader.issueToken })
+    const { name, input } = reader.watch
+    const yieldsRows = evaluate(reader.watch, this.#latestState, '') instanceof Map
+
     for await (const value of user.part('board').watch[name](input, { signal })) {
-      if (hasRows) reader.applyChanges(value as Change[])
-      else reader.value = value
-      reader.checkSince(0, reader.orgs)
-      if (!(await dawdle(acting))) return
+      if (yieldsRows) {
+        reader.applyChanges(value as Change[])
+      } else {
+        reader.value = value
+      }
+      reader.advanceToMatch(reader.orgs)
+
+      const nextStep = await this.#simulateSlowConsumer(random)
+      if (nextStep === 'quit') return
     }
   }
 
-  async function readOwnWrites(reader: Reader, acting: Acting<Simulated>): Promise<void> {
-    const { client, options, random, signal, run } = acting
-    await using user = connect<Simulated>(options.urls, { ...options, token: reader.token })
-    const live = user.part('board').live[reader.watched.name](reader.watched.input)
-    using _ = {
-      [Symbol.dispose]: live.subscribe(() => {
-        const { value, isLive, error } = live.getSnapshot()
-        assert.ok(error === undefined || run.isHarsh, error)
-        if (!isLive) return
-        reader.value = toComparable(value)
-        reader.checkSince(0, reader.orgs)
-      }),
-    }
-    while (!isChecking) {
-      const revision = await client.part('board').submit.edit(pickEdits(random))
-      const tokens = reader.orgs.length
+  /** Edits the board while subscribed to a live value, which must include each edit once `sync` resolves. */
+  async #readOwnWrites(reader: BoardReader, context: CallerContext): Promise<void> {
+    const { options, random, signal, run } = context
+    await using user = connect<Simulated>(options.urls, { ...options, token: reader.issueToken })
+
+    const live = user.part('board').live[reader.watch.name](reader.watch.input)
+    const unsubscribe = live.subscribe(() => {
+      const { value, isLive, error } = live.getSnapshot()
+      assert.ok(error === undefined || run.isHarsh, error)
+      if (!isLive) return
+
+      reader.value = toComparable(value)
+      reader.advanceToMatch(reader.orgs)
+    })
+    using _cleanup = { [Symbol.dispose]: unsubscribe }
+
+    while (!this.#isChecking) {
+      const revision = await editBoard(context)
+      const currentTokenIndex = reader.orgs.length - 1
       await user.sync()
-      if (live.getSnapshot().error === undefined) reader.checkSince(revision, reader.orgs.slice(tokens - 1))
+
+      if (live.getSnapshot().error === undefined) {
+        reader.advanceToMatch(reader.orgs.slice(currentTokenIndex), revision)
+      }
       run.count('live value synced')
+
       if (random.oneIn(15)) return
       await sleep(random.below(1_500))
     }
-    await sleep(3_600_000, null, { signal }).catch(() => {})
+
+    // Stay subscribed, so that the final check can see the value catch up.
+    await sleep(longerThanAnyRunMs, null, { signal }).catch(() => {})
   }
 
-  return {
-    callers: {
-      editor: {
-        burst: 20,
-        act: ({ client, random }) =>
-          Promise.all([1, 2].map(() => client.part('board').submit.edit(pickEdits(random)))),
-      },
-      'position-reader': reading(5, readPositions),
-      'watch-reader': reading(2, readWatch),
-      'live-reader': reading(2, readOwnWrites),
-      dashboard: { act: checkDashboard },
-    },
-
-    follow(replica) {
-      const { history } = replica.part('board')
-      const record = (entries: Iterable<{ index: number; state: BoardState }>): void => {
-        for (const { index, state } of entries) states[index] ??= state
-      }
-      record(history.entries())
-      history.follow(({ entries }) => record(entries))
-    },
-
-    async check({ cluster }) {
-      isChecking = true
-      for (const reader of readers) {
-        await cluster.until(
-          `the watch ${show(reader.watched)} catches up`,
-          () => !readers.has(reader) || reader.matches(states.at(-1) as BoardState),
-          60_000,
-        )
-      }
-      await checkWakeUps(cluster, 30)
-    },
+  /** Occasionally pauses for several seconds, and occasionally tells the reader to quit. */
+  async #simulateSlowConsumer(random: Random): Promise<'continue' | 'quit'> {
+    if (!this.#isChecking && random.oneIn(10)) await sleep(random.below(15_000))
+    return !this.#isChecking && random.oneIn(15) ? 'quit' : 'continue'
   }
 }
 
-/**
- * A node sends a change within this time, in milliseconds. A heartbeat, which could hide a lost wake-up,
- * takes longer.
- */
-const wakeMs = 250
+/** Submits random edits, and returns the board's new revision. */
+function editBoard({ client, random }: CallerContext): Promise<number> {
+  return client.part('board').submit.edit(pickEdits(random))
+}
 
-/** Opens each watch on a healthy cluster, and checks that each command reaches all of them immediately. */
-export async function checkWakeUps(cluster: ServiceCluster, commands: number): Promise<void> {
-  const { random } = cluster
-  const nodeid = random.pick(cluster.nodes)
-  const org = pickOrg(random)
-  await using user = connect<Simulated>(cluster.urls('direct', nodeid), { token: createToken(org) })
-  const all = watchNames.map((name) => {
-    const watched = pickWatch(random, name)
-    const live = user.part('board').live[name](watched.input)
-    return { watched, live, stop: live.subscribe(() => {}) }
-  })
-  const isStale = ({ watched, live }: (typeof all)[number]): boolean => {
-    const { board } = cluster.service(nodeid).replica.state as { board: BoardState }
-    return !isDeepStrictEqual(toComparable(live.getSnapshot().value), evaluate(watched, board, org))
-  }
-  for (let done = 0; done < commands; done++) {
-    // A stream that has resumed must know what it has read, too.
-    if (done % 10 === 0) await user.sync()
-    const edits = pickEdits(random)
-    await cluster.callNode(nodeid, ({ replica }) =>
-      (replica as Replica<Simulated['machine']>).part('board').submit.edit(edits),
-    )
-    await cluster
-      .until('', () => !all.some(isStale), wakeMs)
-      .catch(() => {
-        const stale = all
-          .filter(isStale)
-          .map(({ watched, live }) => describe(watched, live.getSnapshot().value))
-        assert.fail(`${stale.join('. ')}, although its node has applied ${show(edits)}`)
-      })
-  }
-  for (const { stop } of all) stop()
+/** Extracts the log index, which is the third field of a watch position. */
+function parseLogIndex(position: string): number {
+  return Number(position.split('.')[2])
 }

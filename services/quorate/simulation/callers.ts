@@ -1,47 +1,63 @@
-// Building blocks of the workloads.
+// Building blocks for callers. A caller is a simulated client process, whose `act` function the simulation
+// calls repeatedly while it injects faults.
 
 import { type ClientOptions, ServiceError } from '@quorate/client'
-import type { Acting } from '@quorate/testkit/service'
-import type { Simulated } from './service.ts'
+import type { CallerContext } from './service.ts'
 
-export type Action<Client> = (client: Client, acting: Acting<Simulated>) => unknown
+/** One step that a caller performs with its client. */
+export type Action<Client> = (client: Client, context: CallerContext) => unknown
 
 /**
- * Returns an `act` that keeps one client. It plays the actions in random order, but each once before any
- * repeats.
+ * Returns an `act` function that performs one of the actions per call. The order is random, but every action
+ * runs once before any of them repeats.
+ *
+ * @param openClient called on first use, in the caller's process. All actions share the client.
  */
-export function takeTurns<Client>(
-  open: (options: ClientOptions, acting: Acting<Simulated>) => Client,
+export function cycleThrough<Client>(
+  openClient: (options: ClientOptions, context: CallerContext) => Client,
   actions: readonly Action<Client>[],
-): (acting: Acting<Simulated>) => unknown {
+): (context: CallerContext) => unknown {
   let client: Client | undefined
-  const left: Action<Client>[] = []
-  return (acting) => {
-    client ??= open(acting.options, acting)
-    if (left.length === 0) left.push(...actions)
-    const [action] = left.splice(acting.random.below(left.length), 1)
-    return action?.(client, acting)
+  const remaining: Action<Client>[] = []
+
+  return (context) => {
+    client ??= openClient(context.options, context)
+    if (remaining.length === 0) remaining.push(...actions)
+
+    const index = context.random.below(remaining.length)
+    const [action] = remaining.splice(index, 1)
+    return action?.(client, context)
   }
 }
 
-/** Returns a function for `catch` that turns errors with these codes into `null`. */
-export const allow =
-  (...codes: readonly string[]) =>
-  (error: unknown): null => {
+/**
+ * Returns a `catch` handler that turns service errors with these codes into `null`, and rethrows any other
+ * error.
+ */
+export function ignoreErrors(...codes: readonly string[]): (error: unknown) => null {
+  return (error) => {
     if (error instanceof ServiceError && codes.includes(error.code)) return null
     throw error
   }
-
-export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const all: Item[] = []
-  for await (const item of items) all.push(item)
-  return all
 }
 
-export async function takeFirst<Item>(items: AsyncIterable<Item>): Promise<Item | undefined> {
-  for await (const item of items) return item
+/** Reads a stream to its end. */
+export async function collect<Item>(stream: AsyncIterable<Item>): Promise<Item[]> {
+  const items: Item[] = []
+  for await (const item of stream) items.push(item)
+  return items
+}
+
+/** Reads the first item of a stream, and then closes the stream. */
+export async function readFirst<Item>(stream: AsyncIterable<Item>): Promise<Item | undefined> {
+  for await (const item of stream) return item
   return undefined
 }
 
-/** Fails the run from code whose errors would be caught, such as a handler. */
-export const violate = (message: string): void => void Promise.reject(new Error(message))
+/**
+ * Fails the run with an unhandled rejection. Use it where a thrown error would be caught, such as in a job
+ * handler.
+ */
+export function failSimulation(message: string): void {
+  void Promise.reject(new Error(message))
+}

@@ -1,40 +1,58 @@
-// The outcomes that clients were told for commands that each have their own id.
+// Checks that clients tell the truth about their commands.
+//
+// Every finished call makes a claim: its command was applied, it was definitely not applied, or the outcome
+// is unknown. Each command carries a unique id, so that the claims can later be compared with what the group
+// really applied.
 
 import { strict as assert } from 'node:assert'
 import { ServiceError } from '@quorate/client'
 
-export class Claims {
-  readonly #outcomes = new Map<string, 'applied' | ServiceError['outcome']>()
-  #count = 0
+export type Outcome = 'applied' | ServiceError['outcome']
 
-  /** Sends a command with a new id, and records its outcome. */
+interface CheckOptions {
+  /** Set this after a forced round or a restore, both of which can lose confirmed commands. */
+  readonly mayLoseConfirmed?: boolean
+}
+
+export class Claims {
+  readonly #outcomesById = new Map<string, Outcome>()
+  #lastId = 0
+
+  /** Sends a command with a new id, and records the outcome that the client reports. */
   async send<Result>(command: (id: string) => Promise<Result>): Promise<Result> {
-    const id = `${++this.#count}`
+    this.#lastId += 1
+    const id = `${this.#lastId}`
+
     try {
       const result = await command(id)
-      this.#outcomes.set(id, 'applied')
+      this.#outcomesById.set(id, 'applied')
       return result
     } catch (error) {
-      if (error instanceof ServiceError) this.#outcomes.set(id, error.outcome)
+      if (error instanceof ServiceError) this.#outcomesById.set(id, error.outcome)
       throw error
     }
   }
 
   /**
-   * @param applied the id of each command that the group has applied, as often as it has
-   * @param mayLoseConfirmed true after a forced round or a restore
+   * Asserts that no command was applied twice, and that every definite outcome is true.
+   *
+   * @param subject names the commands in failure messages, such as "The put"
+   * @param appliedIds the ids of the commands that the group applied, including any duplicates
    */
-  check(what: string, applied: readonly string[], { mayLoseConfirmed = false } = {}): void {
-    const unique = new Set(applied)
-    assert.equal(applied.length, unique.size, `${what} was applied twice`)
-    for (const [id, outcome] of this.#outcomes) {
-      if (outcome === 'unapplied' || (outcome === 'applied' && !mayLoseConfirmed)) {
-        assert.equal(
-          unique.has(id),
-          outcome === 'applied',
-          `${what} ${id} has the false outcome '${outcome}'`,
-        )
-      }
+  check(
+    subject: string,
+    appliedIds: readonly string[],
+    { mayLoseConfirmed = false }: CheckOptions = {},
+  ): void {
+    const uniqueIds = new Set(appliedIds)
+    assert.equal(appliedIds.length, uniqueIds.size, `${subject} was applied twice`)
+
+    for (const [id, outcome] of this.#outcomesById) {
+      const isBinding = outcome === 'unapplied' || (outcome === 'applied' && !mayLoseConfirmed)
+      if (!isBinding) continue
+
+      const wasApplied = uniqueIds.has(id)
+      assert.equal(wasApplied, outcome === 'applied', `${subject} ${id} has the false outcome '${outcome}'`)
     }
   }
 }

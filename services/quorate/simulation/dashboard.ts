@@ -1,4 +1,5 @@
-// One client with many live values. Faults must not multiply its connections or its requests.
+// A dashboard is a single client with many live values. It counts its connections and requests, so that tests
+// can check that a fault does not set off a storm of retries.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -6,20 +7,40 @@ import type { ClientOptions, Live } from '@quorate/client'
 import { Nodes } from '@quorate/client/base'
 import { Node, ServiceCalls } from '@quorate/client/internal'
 import type { ServiceCluster } from '@quorate/testkit/internal/simulation'
-import type { Acting } from '@quorate/testkit/service'
 import { createToken } from './board.ts'
-import type { Simulated } from './service.ts'
+import type { CallerContext } from './service.ts'
+
+const heartbeatIntervalMs = 5_000
+
+/** Number of live values that `checkDashboard` opens. */
+const valueCount = 12
+
+/** A client can have several WebSockets, because a retired one stays open until its last stream closes. */
+const webSocketsMax = 6
+
+/** Over HTTP, each value may have a connection to every URL. */
+const connectionsMax = 6 * valueCount
+
+/**
+ * Each value's retry budget: for the start of a fault, and for every second until the client has recovered.
+ */
+const retriesMax = { perFault: 15, perSecond: 4 }
+
+/** A client notices and replaces a silent connection within this time. */
+const recoveryMs = 30_000
 
 class CountingNode extends Node {
   requests = 0
 
-  override send(...given: Parameters<Node['send']>): ReturnType<Node['send']> {
+  override send(...args: Parameters<Node['send']>): ReturnType<Node['send']> {
     this.requests += 1
-    return super.send(...given)
+    return super.send(...args)
   }
 }
 
-/** Must be the only client of the process in which it is created. */
+/**
+ * Connections are counted per process, so a dashboard must be the only client in the process that creates it.
+ */
 export class Dashboard {
   readonly #cluster: ServiceCluster
   readonly #process: ServiceCluster['clock']['current']
@@ -35,15 +56,16 @@ export class Dashboard {
   }
 
   /**
-   * Adds values that never change. This takes the interval of heartbeats, so that each stream has its own
-   * timing.
+   * Subscribes to values that never change. The subscriptions are spread over one heartbeat interval, so that
+   * the streams do not all time out at the same moment.
    */
   async subscribe(count: number): Promise<void> {
     for (let rank = 0; rank < count; rank++) {
+      // The watch ignores `rank`, but distinct inputs keep the values from sharing a stream.
       const live = this.#calls.live('has', { from: 'none', below: '', rank })
       live.subscribe(() => {})
       this.#values.push(live)
-      await sleep(5_000 / count)
+      await sleep(heartbeatIntervalMs / count)
     }
   }
 
@@ -51,52 +73,50 @@ export class Dashboard {
     return this.#values.every((live) => live.getSnapshot().isLive)
   }
 
-  get errors(): string[] {
+  get errorCodes(): string[] {
     return this.#values.flatMap((live) => live.getSnapshot().error?.code ?? [])
   }
 
-  /** Number of requests so far. */
+  /** Number of requests sent so far. */
   get requests(): number {
     return this.#nodes.reduce((sum, { requests }) => sum + requests, 0)
   }
 
-  /** The numbers of open connections, and of the WebSockets among them. */
-  get open(): { readonly connections: number; readonly webSockets: number } {
-    const all = this.#cluster.listConnections(this.#process)
-    return { connections: all.length, webSockets: all.filter(({ isWebSocket }) => isWebSocket).length }
+  /** Number of open connections, including WebSockets. */
+  get connections(): number {
+    return this.#cluster.listConnections(this.#process).length
+  }
+
+  /** Number of open WebSockets. */
+  get webSockets(): number {
+    return this.#cluster.listConnections(this.#process).filter(({ isWebSocket }) => isWebSocket).length
   }
 }
 
-const values = 12
-
 /**
- * A retired WebSocket stays open until its last stream has ended. Over HTTP, each value may have a connection
- * to each URL.
+ * Keeps a dashboard open for the rest of the run, and checks every second that it stays within its budget.
  */
-const openMax = { webSockets: 6, connections: 6 * values }
+export async function checkDashboard({ options, random, signal, run }: CallerContext): Promise<void> {
+  // With several URLs, all streams fail over together. Behind a balancer, each must notice the failure
+  // separately.
+  const balancerOptions = { ...options, urls: run.cluster.urls('balancer'), webSocket: true }
+  const dashboard = new Dashboard(run.cluster, random.oneIn(3) ? options : balancerOptions)
+  await dashboard.subscribe(valueCount)
 
-/**
- * Requests that each value may cost: at the start of a fault, and in each second until the client has
- * recovered.
- */
-const requestsMax = { perFault: 15, perSecond: 4 }
-
-/** A client notices a silent connection, and replaces it, within this many milliseconds. */
-const recoveryMs = 30_000
-
-/** The action of a caller that checks the cost of a dashboard each second. */
-export async function checkDashboard({ options, random, signal, run }: Acting<Simulated>): Promise<void> {
-  // With several URLs, all streams move together. Behind one address, each must notice a failure on its own.
-  const balanced = { ...options, urls: run.cluster.urls('balancer'), webSocket: true }
-  const dashboard = new Dashboard(run.cluster, random.oneIn(3) ? options : balanced)
-  await dashboard.subscribe(values)
-  for (let faultySeconds = 0; !signal.aborted; await sleep(1_000)) {
+  let disruptedSeconds = 0
+  while (!signal.aborted) {
     const sinceMs = performance.now() - recoveryMs
-    if (run.faults.some(({ untilMs }) => untilMs === null || untilMs > sinceMs)) faultySeconds += 1
-    const { open, requests } = dashboard
-    const retriesMax = run.faults.length * requestsMax.perFault + faultySeconds * requestsMax.perSecond
-    assert.ok(requests <= values * (1 + retriesMax), `${values} live values have cost ${requests} requests`)
-    assert.ok(open.webSockets <= openMax.webSockets, `One client has ${open.webSockets} WebSockets`)
-    assert.ok(open.connections <= openMax.connections, `One client has ${open.connections} connections`)
+    const hasRecentFault = run.faults.some(({ untilMs }) => untilMs === null || untilMs > sinceMs)
+    if (hasRecentFault) disruptedSeconds += 1
+
+    const retriesPerValue = run.faults.length * retriesMax.perFault + disruptedSeconds * retriesMax.perSecond
+    const requestsMax = valueCount * (1 + retriesPerValue)
+
+    const { requests, webSockets, connections } = dashboard
+    assert.ok(requests <= requestsMax, `${valueCount} live values have cost ${requests} requests`)
+    assert.ok(webSockets <= webSocketsMax, `One client has ${webSockets} WebSockets`)
+    assert.ok(connections <= connectionsMax, `One client has ${connections} connections`)
+
+    await sleep(1_000)
   }
 }

@@ -1,108 +1,134 @@
-// Two guarantees that all services share. Whichever node is asked, a query or a new watch includes each
-// command that was confirmed before. And a client that gives up early still tells the true outcome.
+// The workload for two guarantees that all services share:
+//
+// - Reads are fresh: on any node, a query or a new watch includes every command confirmed before it.
+// - A client that gives up early still reports the true outcome of its command.
 
 import { strict as assert } from 'node:assert'
 import { type ClientOptions, type Connection, connect, ServiceError, StoreClient } from '@quorate/client'
-import type { Acting, SimulatedCaller } from '@quorate/testkit/service'
-import { type Action, takeFirst, takeTurns } from './callers.ts'
+import type { ServiceCluster } from '@quorate/testkit/internal/simulation'
+import type { SimulatedRun } from '@quorate/testkit/service'
+import { cycleThrough, readFirst } from './callers.ts'
 import { Claims } from './claims.ts'
-import type { Simulated, Workload } from './service.ts'
+import type { CallerContext, Callers, Simulated, Workload } from './service.ts'
 
-export function createFreshnessWorkload(): Workload {
-  const claims = new Claims()
-  /** The highest confirmed count of the ledger, and revision of the key `fresh`. */
-  const confirmed = { count: 0, revision: 0 }
-  let lastId = 0
+/** A number that only grows: the ledger's entry count, or the store's revision. */
+type Counter = 'count' | 'revision'
 
-  const mustBeFresh =
-    (
-      what: string,
-      kind: keyof typeof confirmed,
-      read: (client: Connection<Simulated>) => Promise<number | undefined>,
-    ): Action<Connection<Simulated>> =>
-    async (client) => {
-      const before = confirmed[kind]
-      const found = (await read(client)) ?? 0
-      assert.ok(found >= before, `${what} has the ${kind} ${found}, although ${before} was confirmed before`)
-    }
+/** One way to read a counter. */
+interface Probe {
+  /** Names the read in a failure message. */
+  readonly subject: string
 
-  const reads = [
-    mustBeFresh('A query', 'count', (client) => client.part('ledger').query.count()),
-    mustBeFresh('A new watch', 'count', (client) => takeFirst(client.part('ledger').watch.count())),
-    mustBeFresh(
-      'A get',
-      'revision',
-      async (client) => (await client.part('store').query.get({ key: 'fresh' }))?.revision,
-    ),
-    mustBeFresh(
-      'A list',
-      'revision',
-      async (client) => (await client.part('store').query.list({ limit: 1 })).revision,
-    ),
-  ]
+  readonly counter: Counter
+  readonly read: (client: Connection<Simulated>) => Promise<number | undefined>
+}
 
-  async function write({ client }: Acting<Simulated>): Promise<void> {
+/** A client with a short deadline, behind a dedicated balancer that can be told to lose responses. */
+interface ImpatientClient {
+  readonly balancer: ServiceCluster['balancer']
+  readonly store: StoreClient
+}
+
+const balancerPort = 9090
+
+const probes: readonly Probe[] = [
+  {
+    subject: 'A query',
+    counter: 'count',
+    read: (client) => client.part('ledger').query.count(),
+  },
+  {
+    subject: 'A new watch',
+    counter: 'count',
+    read: (client) => readFirst(client.part('ledger').watch.count()),
+  },
+  {
+    subject: 'A get',
+    counter: 'revision',
+    async read(client) {
+      const entry = await client.part('store').query.get({ key: 'fresh' })
+      return entry?.revision
+    },
+  },
+  {
+    subject: 'A list',
+    counter: 'revision',
+    async read(client) {
+      const page = await client.part('store').query.list({ limit: 1 })
+      return page.revision
+    },
+  },
+]
+
+export class FreshnessWorkload implements Workload {
+  /** The highest value of each counter that this workload's writes have returned. */
+  readonly #confirmed: Record<Counter, number> = { count: 0, revision: 0 }
+
+  readonly #claims = new Claims()
+  #lastId = 0
+
+  readonly callers: Callers = {
+    'fresh-reader': { act: (context) => this.#readAfterWrite(context) },
+    impatient: {
+      burst: 10,
+      act: cycleThrough(openImpatientClient, [(client, context) => this.#putImpatiently(client, context)]),
+    },
+  }
+
+  async check({ applied }: SimulatedRun): Promise<void> {
+    const puts = applied.filter(({ name, caller }) => name === 'store/put' && caller === 'impatient')
+    const appliedIds = puts.map(({ input }) => Buffer.from((input as { value: string }).value).toString())
+    this.#claims.check('The put', appliedIds)
+  }
+
+  async #readAfterWrite(context: CallerContext): Promise<void> {
+    const { options, random } = context
+    const { cluster } = context.run
+
+    // A client sticks to the node that last responded, so it takes a new client to reach a random node.
+    await using reader = connect<Simulated>(cluster.urls('direct', random.pick(cluster.nodes)), options)
+
+    // Open the connection first, so that the reads follow the write as closely as possible.
+    await reader.admin.query.time()
+    await this.#write(context)
+    await Promise.all(probes.map((probe) => this.#checkIsFresh(reader, probe)))
+  }
+
+  async #write({ client }: CallerContext): Promise<void> {
+    this.#lastId += 1
     const [count, { revision }] = await Promise.all([
-      client.part('ledger').submit.add(`fresh-${++lastId}`),
+      client.part('ledger').submit.add(`fresh-${this.#lastId}`),
       client.part('store').submit.put({ key: 'fresh', value: 'x' }),
     ])
-    confirmed.count = Math.max(confirmed.count, count)
-    confirmed.revision = Math.max(confirmed.revision, revision)
+
+    this.#confirmed.count = Math.max(this.#confirmed.count, count)
+    this.#confirmed.revision = Math.max(this.#confirmed.revision, revision)
   }
 
-  /**
-   * A client stays with the node that has last responded. So each action has a new one, which asks a random
-   * node first.
-   */
-  const reader: SimulatedCaller<Simulated> = {
-    async act(acting) {
-      const {
-        options,
-        random,
-        run: { cluster },
-      } = acting
-      await using client = connect<Simulated>(cluster.urls('direct', random.pick(cluster.nodes)), options)
-      // The next command is confirmed while this client is already connected, so the reads follow it closely.
-      await client.admin.query.time()
-      await write(acting)
-      await Promise.all(reads.map((read) => read(client, acting)))
-    },
+  async #checkIsFresh(client: Connection<Simulated>, { subject, counter, read }: Probe): Promise<void> {
+    const confirmed = this.#confirmed[counter]
+    const actual = (await read(client)) ?? 0
+    assert.ok(
+      actual >= confirmed,
+      `${subject} has the ${counter} ${actual}, although ${confirmed} was confirmed before`,
+    )
   }
 
-  /** This caller has its own balancer, which often fails after it has passed a request on. */
-  function openImpatient(options: ClientOptions, { run }: Acting<Simulated>) {
-    const balancer = run.cluster.addBalancer(9090)
-    return {
-      balancer,
-      store: new StoreClient({ ...options, urls: [balancer.url], webSocket: false, deadlineMs: 300 }),
-    }
-  }
+  async #putImpatiently({ balancer, store }: ImpatientClient, { random, run }: CallerContext): Promise<void> {
+    // The balancer then fails after forwarding the request, so a put that failed may still be applied.
+    balancer.losesResponses = random.oneIn(10)
 
-  return {
-    callers: {
-      'fresh-reader': reader,
-      impatient: {
-        burst: 10,
-        act: takeTurns(openImpatient, [
-          async ({ balancer, store }, { random, run }) => {
-            balancer.losesResponses = random.oneIn(10)
-            await claims
-              .send((id) => store.put('impatient', id))
-              .catch((error) => {
-                if (!(error instanceof ServiceError)) throw error
-                run.count(`impatient call ${error.outcome}`)
-              })
-          },
-        ]),
-      },
-    },
-
-    async check({ applied }) {
-      const puts = applied.filter(({ name, caller }) => name === 'store/put' && caller === 'impatient')
-      claims.check(
-        'The put',
-        puts.map(({ input }) => Buffer.from((input as { value: string }).value).toString()),
-      )
-    },
+    await this.#claims
+      .send((id) => store.put('impatient', id))
+      .catch((error) => {
+        if (!(error instanceof ServiceError)) throw error
+        run.count(`impatient call ${error.outcome}`)
+      })
   }
+}
+
+function openImpatientClient(options: ClientOptions, { run }: CallerContext): ImpatientClient {
+  const balancer = run.cluster.addBalancer(balancerPort)
+  const store = new StoreClient({ ...options, urls: [balancer.url], webSocket: false, deadlineMs: 300 })
+  return { balancer, store }
 }

@@ -1,180 +1,257 @@
-// `JobClient` and its handlers: no run is lost or doubled in silence.
+// The workload for `JobClient`. A scheduler starts runs of one job and two workers execute them, while an
+// operator exercises the rest of the API. No run may be silently lost or duplicated.
+//
+// In this file, a run is always a job's run. It consists of attempts, which the group records. An execution
+// is an attempt as the worker sees it: one call of the handler.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JobClient } from '@quorate/client'
-import type { SimulatedCaller } from '@quorate/testkit/service'
-import { type Action, collect, takeFirst, takeTurns, violate } from './callers.ts'
-import { isExplained, type Simulated, type Workload } from './service.ts'
+import { type ClientOptions, JobClient, type Work } from '@quorate/client'
+import type { SimulatedRun } from '@quorate/testkit/service'
+import { collect, cycleThrough, failSimulation, readFirst } from './callers.ts'
+import {
+  type CallerContext,
+  type Callers,
+  isExplainedByFault,
+  type OperatorOptions,
+  type Workload,
+} from './service.ts'
+
+type JobRun = NonNullable<Awaited<ReturnType<JobClient['getRun']>>>
+
+interface WorkerProcess {
+  /** False while the process is paused. */
+  readonly isRunning: boolean
+}
 
 interface Execution {
   readonly run: number
   readonly attempt: number
   readonly startMs: number
   readonly signal: AbortSignal
-  /** False while its process is paused. Its signal then fires before its handler continues. */
-  isAwake(): boolean
-  end: 'completed' | 'aborted' | null
+  readonly process: WorkerProcess
+  status: 'running' | 'completed' | 'aborted'
 }
 
-/** Each action has its own job, whose handler nobody offers. */
-const operatorActions: readonly Action<JobClient>[] = [
-  async (jobs, { random }) => {
-    const name = `own/${random.bits32()}`
-    await jobs.checkChange(name, { handler: 'nobody' })
-    await jobs.put(name, { handler: 'nobody' }, { condition: 'absent' }).catch((error) => {
-      assert.notEqual(error.code, 'revision-mismatch', 'A retry has collided with its own first copy')
-      throw error
-    })
-    const [run = 0] = await jobs.run(name)
-    await jobs.stop(run)
-    const last = (await collect(jobs.follow(run))).at(-1)
-    assert.equal(last?.type === 'end' && last.run.status, 'stopped')
-    assert.equal((await collect(jobs.runs({ job: name }))).length, 1, 'One call has started several runs')
-    assert.ok(await jobs.get(name))
-    assert.ok(await jobs.delete(name))
-    assert.equal(await jobs.get(name), null)
-  },
-  async (jobs, { random }) => {
-    const name = `own/${random.bits32()}`
-    const countRuns = async (): Promise<number> =>
-      (await collect(jobs.runs({ job: name }))).filter(({ status }) => status !== 'skipped').length
-    await jobs.put(name, { handler: 'nobody', every: '2s', overlap: 'allow' })
-    await jobs.schedule({ limit: 5 })
-    await sleep(3_000)
-    await jobs.pause(name)
-    const count = await countRuns()
-    await sleep(3_000)
-    assert.equal(await countRuns(), count, 'A paused job has run')
-    assert.equal((await collect(jobs.list(name))).length, 1)
-    await jobs.delete(name)
-  },
-  async (jobs, { client }) => {
-    assert.equal(await jobs.resumeRestored(), false)
-    await client.part('jobs').query.totals()
-    await takeFirst(client.part('jobs').watch.changes())
-  },
-]
+const runIntervalMs = 4_000
+const finishTimeoutMs = 120_000
+const pollIntervalMs = 2_000
 
-export function createJobWorkload(): Workload {
-  const executions: Execution[] = []
-  const confirmed: number[] = []
-  /** The latest end of a lease that a node has granted, by the token of its attempt. */
-  const grantedUntilMs = new Map<number, number>()
+/**
+ * After a process was paused, the timer that aborts its handler may fire just after the timer of our check.
+ */
+const abortGraceMs = 5
 
-  /**
-   * The handler must stop before its lease ends at the node, however long the node's response has travelled.
-   */
-  async function guardLease(execution: Execution, token: number): Promise<void> {
-    const findLeftMs = (): number => (grantedUntilMs.get(token) ?? 0) - performance.now()
-    while (findLeftMs() > 0 && execution.end === null) await sleep(findLeftMs())
-    // After a pause of the process, the lease's own timer may come second.
-    await sleep(5)
-    if (execution.end === null && !execution.signal.aborted) {
-      violate(`The handler of run ${execution.run} still runs after its lease has ended`)
+/** No worker offers this handler, so the runs of the operator's jobs never execute. */
+const unservedHandler = 'nobody'
+
+export class JobWorkload implements Workload {
+  readonly #executions: Execution[] = []
+  readonly #confirmedRunIds: number[] = []
+
+  /** The latest lease expiry that a node has granted, by the attempt's token. */
+  readonly #leaseExpiriesMs = new Map<number, number>()
+
+  #schedulerClient: JobClient | undefined
+  #hasCreatedJob = false
+
+  readonly callers: Callers = {
+    'worker-1': { act: (context) => this.#work(context) },
+    'worker-2': { act: (context) => this.#work(context) },
+    'job-operator': {
+      role: 'operator',
+      act: cycleThrough(openClient, [startAndStopRun, pauseScheduledJob, callOtherOperations]),
+    },
+    scheduler: { role: 'operator', act: (context) => this.#startRun(context) },
+  }
+
+  /** Records each lease at the moment when a node grants it. */
+  onCallServed(path: string, input: unknown, response: unknown): void {
+    if (path !== '/commands/jobs/renewAttempt') return
+
+    const { token } = input as { token: number }
+    const { leaseMs } = JSON.parse(`${response}`).result
+    const previousExpiryMs = this.#leaseExpiriesMs.get(token) ?? 0
+    this.#leaseExpiriesMs.set(token, Math.max(previousExpiryMs, performance.now() + leaseMs))
+  }
+
+  /** Waits for every confirmed run to finish, and compares the group's record with what the workers did. */
+  async check(simulation: SimulatedRun, operator: OperatorOptions): Promise<void> {
+    await using client = openClient(operator)
+
+    for (const id of this.#confirmedRunIds) {
+      let run = await client.getRun(id)
+      const deadlineMs = performance.now() + finishTimeoutMs
+      while (run?.endedMs === null) {
+        assert.ok(performance.now() < deadlineMs, `Run ${id} does not end: ${run.status}, ${run.message}`)
+        await sleep(pollIntervalMs)
+        run = await client.getRun(id)
+      }
+
+      assert.ok(run, `The group has forgotten run ${id}`)
+      simulation.count(`run ${run.status}`)
+
+      const executions = this.#findExecutions(id)
+      if (run.status === 'succeeded') {
+        const hasCompleted = executions.some(({ status }) => status === 'completed')
+        assert.ok(hasCompleted, `Run ${id} has succeeded without its handler`)
+        assert.match(await client.output(id), /^attempt \d+$/m)
+      } else {
+        assert.ok(simulation.isHarsh, `Run ${id} has ended as ${run.status}: ${run.message}`)
+      }
+
+      for (const execution of executions) checkRecordedAttempt(simulation, run, execution)
     }
   }
 
-  const worker: SimulatedCaller<Simulated> = {
-    async act({ options, random, signal: stop, run: { cluster } }) {
-      const process = cluster.clock.current
-      await new JobClient(options).work(
-        {
-          async task({ run, attempt, token, signal, log }) {
-            log(`attempt ${attempt}`)
-            cluster.note(`attempt ${attempt} of run ${run} starts`)
-            const others = executions.filter((each) => each.run === run)
-            if (others.some((each) => each.attempt === attempt)) {
-              violate(`Attempt ${attempt} of run ${run} has started twice`)
-            }
-            if (others.some((each) => each.end === null && !each.signal.aborted && each.isAwake())) {
-              violate(`Run ${run} is performed twice concurrently`)
-            }
-            const execution: Execution = {
-              run,
-              attempt,
-              startMs: performance.now(),
-              signal,
-              isAwake: () => process.isRunning,
-              end: null,
-            }
-            executions.push(execution)
-            void guardLease(execution, token)
-            execution.end = await sleep(
-              random.below(random.oneIn(3) ? 45_000 : 15_000),
-              'completed' as const,
-              { signal },
-            ).catch(() => 'aborted' as const)
-            if (execution.end === 'aborted') {
-              cluster.note(`attempt ${attempt} of run ${run} is aborted: ${signal.reason}`)
-            }
-          },
-        },
-        { signal: stop },
-      )
-    },
+  async #startRun({ options }: CallerContext): Promise<void> {
+    this.#schedulerClient ??= openClient(options)
+    const jobs = this.#schedulerClient
+
+    if (!this.#hasCreatedJob) {
+      await jobs.put('task', { handler: 'task', overlap: 'allow' })
+      this.#hasCreatedJob = true
+    }
+
+    const runIds = await jobs.run('task')
+    this.#confirmedRunIds.push(...runIds)
+    await sleep(runIntervalMs)
   }
 
-  let jobs: JobClient | undefined
-  let hasJob = false
-  return {
-    callers: {
-      'worker-1': worker,
-      'worker-2': worker,
-      'job-operator': {
-        role: 'operator',
-        act: takeTurns((options) => new JobClient(options), operatorActions),
-      },
-      scheduler: {
-        role: 'operator',
-        async act({ options }) {
-          jobs ??= new JobClient(options)
-          if (!hasJob) await jobs.put('task', { handler: 'task', overlap: 'allow' })
-          hasJob = true
-          confirmed.push(...(await jobs.run('task')))
-          await sleep(4_000)
-        },
-      },
-    },
-    served(path, input, result) {
-      if (path !== '/commands/jobs/renewAttempt') return
-      const { token } = input as { token: number }
-      const untilMs = performance.now() + JSON.parse(`${result}`).result.leaseMs
-      grantedUntilMs.set(token, Math.max(grantedUntilMs.get(token) ?? 0, untilMs))
-    },
-    async check(simulated, operator) {
-      await using client = new JobClient(operator)
-      for (const id of confirmed) {
-        let run = await client.getRun(id)
-        for (
-          const endMs = performance.now() + 120_000;
-          run?.endedMs === null;
-          run = await client.getRun(id)
-        ) {
-          assert.ok(performance.now() < endMs, `Run ${id} does not end: ${run.status}, ${run.message}`)
-          await sleep(2_000)
-        }
-        assert.ok(run, `The group has forgotten run ${id}`)
-        simulated.count(`run ${run.status}`)
-        const own = executions.filter((each) => each.run === id)
-        assert.ok(
-          run.status !== 'succeeded' || own.some(({ end }) => end === 'completed'),
-          `Run ${id} has succeeded without its handler`,
-        )
-        assert.ok(
-          run.status === 'succeeded' || simulated.isHarsh,
-          `Run ${id} has ended as ${run.status}: ${run.message}`,
-        )
-        if (run.status === 'succeeded') assert.match(await client.output(id), /^attempt \d+$/m)
-        for (const { attempt, startMs } of own) {
-          const recorded = run.attempts.find((each) => each.attempt === attempt)
-          assert.ok(recorded, `Attempt ${attempt} of run ${id} is not recorded`)
-          assert.ok(
-            recorded.status === 'succeeded' || isExplained(simulated, startMs, recorded.node),
-            `Attempt ${attempt} of run ${id} was ${recorded.status} on the healthy node ${recorded.node}: ${recorded.message}`,
-          )
-        }
-      }
-    },
+  async #work(context: CallerContext): Promise<void> {
+    const process = context.run.cluster.clock.current
+    const task = (work: Work): Promise<void> => this.#execute(work, process, context)
+    await openClient(context.options).work({ task }, { signal: context.signal })
   }
+
+  /** The job's handler, which sleeps for a random time unless it is aborted. */
+  async #execute(work: Work, process: WorkerProcess, context: CallerContext): Promise<void> {
+    const { run, attempt, token, signal, log } = work
+    const { random } = context
+    const { cluster } = context.run
+
+    log(`attempt ${attempt}`)
+    cluster.note(`attempt ${attempt} of run ${run} starts`)
+    this.#checkMayStart(run, attempt)
+
+    const execution: Execution = {
+      run,
+      attempt,
+      startMs: performance.now(),
+      signal,
+      process,
+      status: 'running',
+    }
+    this.#executions.push(execution)
+    void this.#checkStopsWithinLease(execution, token)
+
+    const durationMs = random.below(random.oneIn(3) ? 45_000 : 15_000)
+    execution.status = await sleep(durationMs, 'completed' as const, { signal }).catch(
+      () => 'aborted' as const,
+    )
+    if (execution.status === 'aborted') {
+      cluster.note(`attempt ${attempt} of run ${run} is aborted: ${signal.reason}`)
+    }
+  }
+
+  #checkMayStart(run: number, attempt: number): void {
+    const executions = this.#findExecutions(run)
+    if (executions.some((execution) => execution.attempt === attempt)) {
+      failSimulation(`Attempt ${attempt} of run ${run} has started twice`)
+    }
+
+    // A handler in a paused process does not count, because its signal fires before it can continue.
+    if (executions.some((execution) => isActive(execution) && execution.process.isRunning)) {
+      failSimulation(`Run ${run} is performed twice concurrently`)
+    }
+  }
+
+  /**
+   * A handler must stop before its lease expires at the node, however long the node's response was in
+   * transit.
+   */
+  async #checkStopsWithinLease(execution: Execution, token: number): Promise<void> {
+    const remainingMs = (): number => (this.#leaseExpiriesMs.get(token) ?? 0) - performance.now()
+    while (remainingMs() > 0 && execution.status === 'running') await sleep(remainingMs())
+
+    await sleep(abortGraceMs)
+    if (isActive(execution)) {
+      failSimulation(`The handler of run ${execution.run} still runs after its lease has ended`)
+    }
+  }
+
+  #findExecutions(runId: number): Execution[] {
+    return this.#executions.filter(({ run }) => run === runId)
+  }
+}
+
+function openClient(options: ClientOptions): JobClient {
+  return new JobClient(options)
+}
+
+function isActive({ status, signal }: Execution): boolean {
+  return status === 'running' && !signal.aborted
+}
+
+/** The group must know about every execution, and only a fault may keep one from succeeding. */
+function checkRecordedAttempt(simulation: SimulatedRun, run: JobRun, execution: Execution): void {
+  const subject = `Attempt ${execution.attempt} of run ${execution.run}`
+  const recorded = run.attempts.find(({ attempt }) => attempt === execution.attempt)
+
+  assert.ok(recorded, `${subject} is not recorded`)
+  assert.ok(
+    recorded.status === 'succeeded' || isExplainedByFault(simulation, execution.startMs, recorded.node),
+    `${subject} was ${recorded.status} on the healthy node ${recorded.node}: ${recorded.message}`,
+  )
+}
+
+async function startAndStopRun(jobs: JobClient, { random }: CallerContext): Promise<void> {
+  const name = `own/${random.bits32()}`
+  await jobs.checkChange(name, { handler: unservedHandler })
+  await jobs.put(name, { handler: unservedHandler }, { condition: 'absent' }).catch((error) => {
+    assert.notEqual(error.code, 'revision-mismatch', 'A retry has collided with its own first copy')
+    throw error
+  })
+
+  const [runId = 0] = await jobs.run(name)
+  await jobs.stop(runId)
+
+  const events = await collect(jobs.follow(runId))
+  const lastEvent = events.at(-1)
+  assert.equal(lastEvent?.type === 'end' && lastEvent.run.status, 'stopped')
+
+  const runs = await collect(jobs.runs({ job: name }))
+  assert.equal(runs.length, 1, 'One call has started several runs')
+
+  assert.ok(await jobs.get(name))
+  assert.ok(await jobs.delete(name))
+  assert.equal(await jobs.get(name), null)
+}
+
+async function pauseScheduledJob(jobs: JobClient, { random }: CallerContext): Promise<void> {
+  const name = `own/${random.bits32()}`
+  await jobs.put(name, { handler: unservedHandler, every: '2s', overlap: 'allow' })
+  await jobs.schedule({ limit: 5 })
+  await sleep(3_000)
+
+  await jobs.pause(name)
+  const countWhenPaused = await countRuns(jobs, name)
+  await sleep(3_000)
+  assert.equal(await countRuns(jobs, name), countWhenPaused, 'A paused job has run')
+
+  const listed = await collect(jobs.list(name))
+  assert.equal(listed.length, 1)
+  await jobs.delete(name)
+}
+
+async function countRuns(jobs: JobClient, job: string): Promise<number> {
+  const runs = await collect(jobs.runs({ job }))
+  return runs.filter(({ status }) => status !== 'skipped').length
+}
+
+/** Covers the operations that no other action calls. */
+async function callOtherOperations(jobs: JobClient, { client }: CallerContext): Promise<void> {
+  assert.equal(await jobs.resumeRestored(), false)
+  await client.part('jobs').query.totals()
+  await readFirst(client.part('jobs').watch.changes())
 }

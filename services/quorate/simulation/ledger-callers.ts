@@ -1,178 +1,257 @@
-// `connect` on a user's service: outcomes, permissions, watches, events and effects.
+// The workload for an application's own service, reached through `connect`. It uses the ledger to check the
+// outcomes of commands, permissions, watches, events and effects.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, ServiceError } from '@quorate/client'
-import type { Acting, SimulatedRun } from '@quorate/testkit/service'
+import { type Connection, connect, ServiceError } from '@quorate/client'
+import type { SimulatedRun } from '@quorate/testkit/service'
+import type { Random } from './board.ts'
+import { failSimulation } from './callers.ts'
 import { Claims } from './claims.ts'
 import { EventReader } from './event-reader.ts'
-import { isExplained, type Simulated, type Workload } from './service.ts'
+import type { TaskHandler } from './ledger.ts'
+import {
+  type CallerContext,
+  type Callers,
+  isExplainedByFault,
+  type OperatorOptions,
+  type Simulated,
+  type Workload,
+} from './service.ts'
 
-export function createLedgerWorkload(): Workload & { task(key: string, signal: AbortSignal): Promise<void> } {
-  const claims = new Claims()
-  const copy = new Map<string, string>()
-  const events = new EventReader()
-  let confirmed = 0
-  let watchedCount = 0
-  let seen: SimulatedRun | undefined
-  const running = new Map<string, AbortSignal>()
+type Ledger = ReturnType<typeof ledgerOf>
 
-  /** A watch must leave a node whose daemon hangs, although that node still sends heartbeats. */
-  function expectInWatches(count: number, { faults, isHarsh, cluster }: SimulatedRun): void {
-    const fault = faults.at(-1)
-    if (isHarsh || fault?.name !== 'daemon-pause') return
-    const check = (): void =>
-      assert.ok(fault.untilMs !== null || Math.min(copy.size, watchedCount) >= count, 'A watch stays stale')
-    setTimeout(check, Math.max(15_000, 3 * cluster.failureDetectionMs) + 6_000)
+const taskDurationMs = 8_000
+const catchUpTimeoutMs = 30_000
+
+/** Longer than a command stays valid, and longer than the group remembers it. */
+const suspensionMs = 72_000
+
+/** Time allowed for a watch to move, once its node has noticed that its daemon hangs. */
+const watchFailoverMs = 6_000
+
+export class LedgerWorkload implements Workload {
+  readonly #claims = new Claims()
+  readonly #watches = new LedgerWatches()
+  readonly #eventReader = new EventReader()
+
+  /** The abort signal of each running task, by key. */
+  readonly #runningTasks = new Map<string, AbortSignal>()
+
+  /** The highest entry count that `#add` has seen confirmed. */
+  #confirmedCount = 0
+
+  /** Set by the first caller that acts, because a task has no other access to the run. */
+  #run: SimulatedRun | undefined
+
+  readonly callers: Callers = {
+    ann: { act: (context) => this.#makeRandomCall(context) },
+    bob: { act: (context) => this.#makeRandomCall(context), burst: 20 },
+    cruncher: { burst: 150, act: consumeCpu },
+    laptop: { act: suspendBetweenCommands },
+    'table-watcher': { act: (context) => this.#watches.followEntries(context) },
+    'event-reader': { act: (context) => this.#followEvents(context) },
+    'value-watcher': { act: (context) => this.#watches.followCount(context) },
   }
 
-  async function act({ client, random, run }: Acting<Simulated>): Promise<void> {
-    seen = run
-    const { submit, query } = client.part('ledger')
-    const mustFail = (call: Promise<unknown>, code: string, isUnapplied: () => boolean): Promise<unknown> =>
-      call.then(
-        () => assert.fail(`A call has succeeded instead of failing with '${code}'`),
-        (error) => {
-          if (error?.code !== code) throw error
-          assert.ok(error.outcome === 'unapplied' || !isUnapplied(), `'${code}' has an unknown outcome`)
-        },
-      )
-    const add = (name: 'add' | 'addPolitely') => async () => {
-      const count = await claims.send((id) => submit[name](id))
-      confirmed = Math.max(confirmed, count)
-      expectInWatches(count, run)
-    }
-    await random.pick<() => Promise<unknown>>([
-      add('add'),
-      add('add'),
-      add('addPolitely'),
-      () =>
-        claims.send(async (id) => {
-          const send = () => submit.addPolitely(id, { idempotencyKey: id })
-          const counts = [...(await Promise.all([send(), send()])), await send()]
-          assert.equal(new Set(counts).size, 1, 'Calls with one key have different results')
-        }),
+  /** Performs the ledger's effect, which must not run twice concurrently or be aborted on a healthy node. */
+  readonly performTask: TaskHandler = async (key, signal) => {
+    const previousSignal = this.#runningTasks.get(key)
+    assert.ok(previousSignal === undefined || previousSignal.aborted, `The effect ${key} runs twice`)
+
+    const startMs = performance.now()
+    this.#runningTasks.set(key, signal)
+    await sleep(taskDurationMs, null, { signal }).catch(() => {
+      // Throwing here would only fail the effect.
+      if (this.#run && !isExplainedByFault(this.#run, startMs)) {
+        failSimulation(`The effect ${key} was aborted on a healthy node`)
+      }
+    })
+
+    // If this task was aborted, its successor may already have taken over the key.
+    if (this.#runningTasks.get(key) === signal) this.#runningTasks.delete(key)
+  }
+
+  async check({ cluster }: SimulatedRun, operator: OperatorOptions): Promise<void> {
+    await using client = connect<Simulated>(operator.urls, operator)
+    const entries = await readEntries(ledgerOf(client))
+    this.#claims.check('The command', [...entries.values()])
+
+    await cluster.until(
+      'the watches catch up',
+      () => this.#watches.haveReached(entries.size),
+      catchUpTimeoutMs,
+    )
+    await this.#eventReader.check(cluster, entries)
+    this.#watches.checkEntries(entries)
+  }
+
+  async #makeRandomCall({ client, random, run }: CallerContext): Promise<void> {
+    this.#run = run
+    const ledger = ledgerOf(client)
+    const { submit, query } = ledger
+    const invalidId = 7 as never
+
+    const call = random.pick<() => Promise<unknown>>([
+      // Listed twice to double its share of the calls.
+      () => this.#add(ledger, 'add', run),
+      () => this.#add(ledger, 'add', run),
+      () => this.#add(ledger, 'addPolitely', run),
+      () => this.#claims.send((id) => addRepeatedlyWithOneKey(ledger, id)),
       () => query.count(undefined, { stale: true }),
-      () => claims.send((id) => submit.take(id, { holdMs: 3_000 })),
+      () => this.#claims.send((id) => submit.take(id, { holdMs: 3_000 })),
       () => submit.give(),
-      () => mustFail(submit.refuse(), 'refused', () => true),
-      () => mustFail(submit.add(7 as never), 'bad-request', () => run.faults.length === 0),
+      () => assertFails(submit.refuse(), 'refused', { mustBeUnapplied: () => true }),
+      () =>
+        assertFails(submit.add(invalidId), 'bad-request', { mustBeUnapplied: () => run.faults.length === 0 }),
       () => submit.startTask(`${random.below(3)}`),
       () => submit.open().catch((error) => assert.ok(error.code === 'forbidden' || run.isHarsh, error)),
-      async () => {
-        const before = confirmed
-        assert.ok((await query.count()) >= before, 'A query has missed a confirmed command')
-      },
-      async () => {
-        if (random.oneIn(10)) {
-          await mustFail(
-            claims.send((id) => submit.addAndGive(id)),
-            'second-command',
-            () => false,
-          )
-        }
-      },
-    ])()
+      () => this.#checkQueryIsFresh(ledger),
+      () => this.#maybeTrySecondCommand(ledger, random),
+    ])
+    await call()
   }
 
-  return {
-    callers: {
-      ann: { act },
-      bob: { act, burst: 20 },
-      // Only its bursts cost much: 15 s on each replica. They start with cheap commands, which must not
-      // mislead the node.
-      cruncher: {
-        burst: 150,
-        async act({ client, random, run }) {
-          const { compute, skip } = client.part('ledger').submit
-          if (run.faults.at(-1)?.name !== 'burst') return random.oneIn(2) ? compute(0) : skip()
-          await Promise.all([skip(), skip()])
-          await compute(100)
-        },
-      },
-      laptop: {
-        async act({ client, run: { cluster } }) {
-          const { submit } = client.part('ledger')
-          const { current, root } = cluster.clock
-          await submit.give()
-          // This is longer than a command is valid, and than the group remembers it.
-          await cluster.clock.call(root, () => cluster.suspend(current, 72_000))
-          await submit.give()
-        },
-      },
-      'table-watcher': {
-        async act({ client, signal, run }) {
-          copy.clear()
-          const onStartOver = () => run.count('watch started over')
-          for await (const changes of client
-            .part('ledger')
-            .watch.entries(undefined, { signal, onStartOver })) {
-            const before = copy.size
-            for (const { key, after } of changes) {
-              copy.set(key, after ?? assert.fail(`The watch has deleted ${key}`))
-            }
-            // The entries are numbered from 1 on.
-            assert.ok(
-              copy.size >= before &&
-                (copy.size === 0 || copy.has(`${copy.size}`)) &&
-                !copy.has(`${copy.size + 1}`),
-              'The watch has a gap',
-            )
-          }
-        },
-      },
-      'event-reader': {
-        async act({ client, random, signal, run }) {
-          const upgrade = () => run.faults.find(({ name }) => name === 'upgrade')
-          const isUpgraded = upgrade()?.untilMs != null
-          const code = await events.read(client.part('ledger'), { random, signal })
-          run.count(`events ${code}`)
-          assert.ok(
-            code !== 'superseded' || (upgrade() && !isUpgraded),
-            'Events are superseded without a cause',
-          )
-        },
-      },
-      'value-watcher': {
-        async act({ client, signal }) {
-          for await (const count of client.part('ledger').watch.count(undefined, { signal })) {
-            assert.ok(count >= watchedCount, `The watch has gone back from ${watchedCount} to ${count}`)
-            watchedCount = count
-          }
-        },
-      },
-    },
+  async #add({ submit }: Ledger, command: 'add' | 'addPolitely', run: SimulatedRun): Promise<void> {
+    const count = await this.#claims.send((id) => submit[command](id))
+    this.#confirmedCount = Math.max(this.#confirmedCount, count)
+    this.#watches.scheduleFailoverCheck(count, run)
+  }
 
-    async task(key, signal) {
-      assert.ok(running.get(key)?.aborted !== false, `The effect ${key} runs twice`)
-      const startMs = performance.now()
-      running.set(key, signal)
-      await sleep(8_000, null, { signal }).catch(() => {
-        // A thrown error would only fail the effect.
-        if (seen && !isExplained(seen, startMs)) {
-          void Promise.reject(new Error(`The effect ${key} was aborted on a healthy node`))
-        }
-      })
-      if (running.get(key) === signal) running.delete(key)
-    },
+  async #checkQueryIsFresh({ query }: Ledger): Promise<void> {
+    const confirmedCount = this.#confirmedCount
+    const count = await query.count()
+    assert.ok(count >= confirmedCount, 'A query has missed a confirmed command')
+  }
 
-    async check({ cluster }, operator) {
-      await using client = connect<Simulated>(operator.urls, operator)
-      const read = async (): Promise<Map<string, string>> => {
-        for await (const rows of client.part('ledger').watch.entries()) {
-          return new Map(rows.map(({ key, after }) => [key, `${after}`]))
-        }
-        throw new ServiceError('unavailable', 'The watch has ended')
+  async #maybeTrySecondCommand({ submit }: Ledger, random: Random): Promise<void> {
+    if (!random.oneIn(10)) return
+
+    const call = this.#claims.send((id) => submit.addAndGive(id))
+    await assertFails(call, 'second-command', { mustBeUnapplied: () => false })
+  }
+
+  async #followEvents({ client, random, signal, run }: CallerContext): Promise<void> {
+    const findUpgrade = () => run.faults.find(({ name }) => name === 'upgrade')
+    const wasAlreadyUpgraded = findUpgrade()?.untilMs != null
+
+    const code = await this.#eventReader.read(ledgerOf(client), { random, signal })
+    run.count(`events ${code}`)
+
+    const overlapsUpgrade = findUpgrade() !== undefined && !wasAlreadyUpgraded
+    assert.ok(code !== 'superseded' || overlapsUpgrade, 'Events are superseded without a cause')
+  }
+}
+
+/** The ledger as its two watches have reported it. */
+class LedgerWatches {
+  readonly #entries = new Map<string, string>()
+  #count = 0
+
+  async followEntries({ client, signal, run }: CallerContext): Promise<void> {
+    const entries = this.#entries
+    entries.clear()
+
+    const onStartOver = () => run.count('watch started over')
+    for await (const changes of ledgerOf(client).watch.entries(undefined, { signal, onStartOver })) {
+      const previousSize = entries.size
+      for (const { key, after } of changes) {
+        entries.set(key, after ?? assert.fail(`The watch has deleted ${key}`))
       }
-      const entries = await read()
-      claims.check('The command', [...entries.values()])
-      await cluster.until(
-        'the watches catch up',
-        () => Math.min(copy.size, watchedCount) >= entries.size,
-        30_000,
-      )
-      await events.check(cluster, entries)
-      for (const [key, id] of entries) assert.equal(copy.get(key), id, `The watch has another entry ${key}`)
-    },
+
+      // Entries are numbered from 1, so the last number equals the size unless there is a gap.
+      const { size } = entries
+      const endsAtSize = (size === 0 || entries.has(`${size}`)) && !entries.has(`${size + 1}`)
+      assert.ok(size >= previousSize && endsAtSize, 'The watch has a gap')
+    }
   }
+
+  async followCount({ client, signal }: CallerContext): Promise<void> {
+    for await (const count of ledgerOf(client).watch.count(undefined, { signal })) {
+      assert.ok(count >= this.#count, `The watch has gone back from ${this.#count} to ${count}`)
+      this.#count = count
+    }
+  }
+
+  haveReached(count: number): boolean {
+    return this.#entries.size >= count && this.#count >= count
+  }
+
+  /**
+   * A watch must leave a node whose Corosync daemon hangs, even though that node still sends heartbeats.
+   * During such a fault, this checks that both watches reach `count` in time.
+   */
+  scheduleFailoverCheck(count: number, { faults, isHarsh, cluster }: SimulatedRun): void {
+    const fault = faults.at(-1)
+    if (isHarsh || fault?.name !== 'daemon-pause') return
+
+    const hangDetectionMs = Math.max(15_000, 3 * cluster.failureDetectionMs)
+    setTimeout(() => {
+      const isFaultOver = fault.untilMs !== null
+      assert.ok(isFaultOver || this.haveReached(count), 'A watch stays stale')
+    }, hangDetectionMs + watchFailoverMs)
+  }
+
+  checkEntries(expected: ReadonlyMap<string, string>): void {
+    for (const [key, id] of expected) {
+      assert.equal(this.#entries.get(key), id, `The watch has another entry ${key}`)
+    }
+  }
+}
+
+function ledgerOf(client: Connection<Simulated>) {
+  return client.part('ledger')
+}
+
+/** Reads all entries from the first result of a new watch, since the ledger has no query for them. */
+async function readEntries({ watch }: Ledger): Promise<Map<string, string>> {
+  for await (const rows of watch.entries()) {
+    return new Map(rows.map(({ key, after }) => [key, `${after}`]))
+  }
+  throw new ServiceError('unavailable', 'The watch has ended')
+}
+
+async function addRepeatedlyWithOneKey({ submit }: Ledger, id: string): Promise<void> {
+  const send = () => submit.addPolitely(id, { idempotencyKey: id })
+  const concurrentResults = await Promise.all([send(), send()])
+  const laterResult = await send()
+
+  const distinctResults = new Set([...concurrentResults, laterResult])
+  assert.equal(distinctResults.size, 1, 'Calls with one key have different results')
+}
+
+/** Sends cheap commands, except during a burst, which costs each replica 15 s of CPU time in total. */
+async function consumeCpu({ client, random, run }: CallerContext): Promise<void> {
+  const { compute, skip } = ledgerOf(client).submit
+  const isBurst = run.faults.at(-1)?.name === 'burst'
+  if (!isBurst) return random.oneIn(2) ? compute(0) : skip()
+
+  // The burst starts with cheap commands, which must not mislead the node about the cost of the rest.
+  await Promise.all([skip(), skip()])
+  await compute(100)
+}
+
+async function suspendBetweenCommands({ client, run }: CallerContext): Promise<void> {
+  const { submit } = ledgerOf(client)
+  const { cluster } = run
+  const { current, root } = cluster.clock
+
+  await submit.give()
+  await cluster.clock.call(root, () => cluster.suspend(current, suspensionMs))
+  await submit.give()
+}
+
+/** Asserts that a call fails with `code`. `mustBeUnapplied` is evaluated at the time of the failure. */
+function assertFails(
+  call: Promise<unknown>,
+  code: string,
+  { mustBeUnapplied }: { readonly mustBeUnapplied: () => boolean },
+): Promise<unknown> {
+  return call.then(
+    () => assert.fail(`A call has succeeded instead of failing with '${code}'`),
+    (error) => {
+      if (error?.code !== code) throw error
+      assert.ok(error.outcome === 'unapplied' || !mustBeUnapplied(), `'${code}' has an unknown outcome`)
+    },
+  )
 }

@@ -1,48 +1,65 @@
-// A service whose users log in and out, move to other organisations, and get banned. Each organisation has
-// one mailbox.
+// The mail service exists to test logins. Each organisation has one mailbox, and users may only read the
+// letters of their own organisation. Tests edit the `Directory` to ban users or to move them to another
+// organisation.
 
 import { type Caller, defineMachine, Table } from '@quorate/core'
 import { defineService, operationsOf, type User } from '@quorate/server'
 import { z } from 'zod'
 
-/** Stands for the token of a session, which only the directory can interpret. */
-export const createToken = (name: string, ttlMs = 3_600_000): string => `mail.${name}.${Date.now() + ttlMs}`
+const defaultTokenTtlMs = 3_600_000
 
-/** The login service, which all nodes ask. */
+/** CPU time that one call of the `costly` query consumes. */
+export const costlyQueryMs = 200
+
+/** Creates a stand-in for an opaque session token, which only the directory can interpret. */
+export function createToken(name: string, ttlMs = defaultTokenTtlMs): string {
+  return `mail.${name}.${Date.now() + ttlMs}`
+}
+
+/** An external identity provider, which all nodes consult. */
 export class Directory {
-  /** The organisation of each user, or `null` after a ban. Default: the user's name. */
+  /** Each user's organisation, or `null` if the user is banned. It defaults to the user's name. */
   readonly orgs = new Map<string, string | null>()
+
+  /** Set this to simulate an outage. */
   state: 'up' | 'failing' | 'hanging' = 'up'
-  /** Number of tokens that the nodes have asked about. */
+
+  /** Number of times that a node has asked about a mail token. */
   requests = 0
 
   readonly authenticate = async (token: string): Promise<User | null> => {
     const [issuer, name = '', expiry] = token.split('.')
     if (issuer !== 'mail') return null
+
     this.requests += 1
     if (this.state === 'failing') throw new Error('The directory is down')
     if (this.state === 'hanging') return new Promise(() => {})
+
     const org = this.orgs.get(name)
     const expiresAtMs = Number(expiry)
-    return org === null || Date.now() >= expiresAtMs
-      ? null
-      : { name, claims: { org: org ?? name }, expiresAtMs }
+    if (org === null || Date.now() >= expiresAtMs) return null
+
+    return { name, claims: { org: org ?? name }, expiresAtMs }
   }
 }
 
 const machine = defineMachine({
   name: 'mail',
   version: 1,
-  /** A letter's key is `ORG/ID`. Its row has the caller of each command that has sent it. */
+  /** A letter's key is `ORG/ID`. Its row lists the sender once for every time it was sent. */
   initial: () => ({ letters: new Table<readonly string[]>() }),
   inputs: { send: z.string() },
   reducers: {
-    send: ({ letters }, key, { caller }) =>
-      void letters.set(key, [...(letters.get(key) ?? []), `${caller?.name}`]),
+    send({ letters }, key, { caller }) {
+      const senders = letters.get(key) ?? []
+      letters.set(key, [...senders, `${caller?.name}`])
+    },
   },
 })
 
-const prefixOf = ({ claims }: Caller): string => `${claims?.org}/`
+function mailboxPrefix({ claims }: Caller): string {
+  return `${claims?.org}/`
+}
 
 const keys = operationsOf<typeof machine>().query({
   summary: "Lists the caller's letters, and waits until there are this many",
@@ -53,21 +70,28 @@ const keys = operationsOf<typeof machine>().query({
   run: (count, call) =>
     call.until(
       ({ letters }) => ({
-        items: [...letters.prefix(prefixOf(call.caller))].map(([key]) => key),
+        items: [...letters.prefix(mailboxPrefix(call.caller))].map(([key]) => key),
         cursor: null,
       }),
       ({ items }) => items.length >= count,
     ),
 })
 
-export const createMail = ({ authenticate }: Directory) =>
-  defineService({
+/** Blocks the node, which the simulation counts as CPU time. */
+function consumeCpu() {
+  const neverNotified = new Int32Array(new SharedArrayBuffer(4))
+  return Atomics.wait(neverNotified, 0, 0, costlyQueryMs)
+}
+
+export function createMail({ authenticate }: Directory) {
+  return defineService({
     machine,
     authenticate,
     commands: { send: 'client' },
-    queries: { keys, costly: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200) },
+    queries: { keys, costly: consumeCpu },
     watches: {
-      letters: ({ letters }, _, caller) => letters.prefix(prefixOf(caller)),
-      me: (_state, _, caller) => caller.name,
+      letters: ({ letters }, _input, caller) => letters.prefix(mailboxPrefix(caller)),
+      me: (_state, _input, caller) => caller.name,
     },
   })
+}

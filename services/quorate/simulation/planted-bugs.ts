@@ -1,10 +1,11 @@
-// Seeded faults without a scenario. Random seeds must notice each, which shows that the workloads and their
-// checks are sharp.
+// Mutation tests for the workloads. A planted bug is a source edit like those in seeded-faults.ts, except
+// that no scenario targets it. Random seeds must find each bug, which shows that the workloads and their
+// checks are sensitive enough.
 
 import type { SeededFault } from './seeded-faults.ts'
 
 interface PlantedBug extends Omit<SeededFault, 'scenario'> {
-  /** Matches the failure that it causes. Any other failure would only show that the simulation is broken. */
+  /** Matches the expected failure. Any other failure would only show that the simulation is broken. */
   readonly report: RegExp
 }
 
@@ -21,8 +22,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
         text: 'this.node.read(timed)',
         becomes: 'this.node.replica.status.primary ? timed(this.node.state) : this.node.read(timed)',
       },
-      // Watches share that method, and must keep their barrier. Otherwise, their checks could fail before
-      // those of queries.
+      // Watches use the same method. They keep their read barrier here, because their checks could otherwise
+      // fail before a stale query is detected.
       { file: `${dispatch}/watches/open-watch.ts`, text: 'await call.read(', becomes: 'await node.read(' },
     ],
   },
@@ -33,7 +34,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'watch-misses-deletions': {
     report: /instead of|fits no state|catches up/,
-    fault: 'A resumed watch leaves out the rows that were deleted while it was away.',
+    fault: 'A resumed watch leaves out the rows that were deleted while it was disconnected.',
     changes: [
       {
         file: `${dispatch}/watches/live-query.ts`,
@@ -54,7 +55,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'store-watch-keeps-deleted-keys': {
     report: /The watch has other keys/,
-    fault: 'After a compaction, the watch of the store does not report the keys that are gone.',
+    fault: 'After a compaction, a store watch does not report the keys that are gone.',
     changes: [
       {
         file: `${client}/store/watch.ts`,
@@ -65,19 +66,19 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'store-watch-repeats': {
     report: /The watch repeats/,
-    fault: 'The watch of the store repeats changes after a reconnect.',
+    fault: 'A store watch repeats changes after a reconnect.',
     changes: [{ file: `${client}/store/watch.ts`, text: 'revision = change.revision' }],
   },
   'position-survives-recovery': {
     report: /other rows than the recovered|The events have reported/,
-    fault: 'Watches and events continue from a position of the log that a recovery has replaced.',
+    fault: 'Watches and events continue from a position in a log that a recovery has replaced.',
     changes: [
       { file: 'packages/server/src/service/waits.ts', text: 'this.#replica.history.id', becomes: '0' },
     ],
   },
   'revision-survives-recovery': {
     report: /The revision has fallen/,
-    fault: 'The store uses the revisions of lost changes again.',
+    fault: 'The store reuses the revisions of lost changes.',
     changes: [
       {
         file: 'services/store/src/machine/compaction.ts',
@@ -99,7 +100,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'events-skip-the-gap': {
     report: /The events have reported/,
-    fault: 'Events that are older than the history continue with the newest entry.',
+    fault: 'An event stream that has fallen behind the history skips to the newest entry.',
     changes: [
       {
         file: `${dispatch}/watches/history-feed.ts`,
@@ -115,7 +116,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     changes: [{ file: `${client}/jobs/work.ts`, text: 'response.sentAtMs', becomes: 'performance.now()' }],
   },
   'live-value-survives-logout': {
-    fault: "A live value keeps the previous user's rows until those of the next arrive.",
+    fault: "A live value keeps the previous user's rows until the next user's rows arrive.",
     report: /sees the letter/,
     changes: [
       { file: `${client}/base/streams/live-values.ts`, text: 'for (const value of values) value.clear()' },
@@ -145,7 +146,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     ],
   },
   'streams-keep-their-claims': {
-    fault: 'A stream keeps the claims with which it has opened.',
+    fault: 'A stream keeps the claims that it was opened with.',
     report: /after a move/,
     changes: [
       {

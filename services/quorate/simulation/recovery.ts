@@ -1,6 +1,9 @@
-// An operator forces or restores the group while its clients run. Both lose confirmed commands, and the new
-// log then reuses their indexes. No client may mix the two histories: watches start over, events fail, and
-// tokens and revisions keep rising.
+// Simulates disaster recovery. While clients are running, an operator either forces the group to continue
+// with a single node or restores it from a backup.
+//
+// Both procedures lose confirmed commands, whose indexes the new log then reuses. No client may mix the two
+// histories: watches must start over, event streams must fail, and fencing tokens and revisions must keep
+// rising.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -11,70 +14,132 @@ import { newGroup } from '@quorate/core/internal/tools'
 import type { StorageWrite, Stored } from '@quorate/core/ports'
 import type { SimulationResult } from '@quorate/testkit'
 import { type ServiceCluster, ways } from '@quorate/testkit/internal/simulation'
-import { violate } from './callers.ts'
+import { failSimulation } from './callers.ts'
 import { Claims } from './claims.ts'
 import { EventReader } from './event-reader.ts'
 import { playScene, type Scene } from './scene.ts'
 import type { Simulated } from './service.ts'
 
-/** Each recovery loses the commands of a few seconds. It resolves when the new group has started. */
-const recoveries: Readonly<Record<string, (cluster: ServiceCluster, survivor: number) => Promise<void>>> = {
-  async force(cluster, survivor) {
-    const missing = cluster.nodes.filter((nodeid) => nodeid !== survivor)
-    await cluster.isolate(survivor)
-    await cluster.clock.advance(cluster.random.below(8_000))
-    for (const nodeid of missing) cluster.kill(nodeid)
-    await cluster.clock.advance(cluster.random.below(8_000))
-    await cluster.callNode(survivor, ({ replica }) => {
-      replica.admin.force({ missing, voters: [survivor] })
-      return replica.ready()
-    })
-    await cluster.clock.advance(cluster.random.below(15_000))
-    // The other hosts return with their old data, or with new disks.
-    for (const nodeid of missing) if (cluster.random.oneIn(2)) cluster.loseDisk(nodeid)
-    await cluster.repair()
-    await cluster.callNode(survivor, ({ replica }) => replica.admin.changeVoters({ add: missing }))
-  },
+/**
+ * Rebuilds the group from the survivor's data, losing a few seconds of commands. Resolves once the new group
+ * is running.
+ */
+type Recovery = (cluster: ServiceCluster, survivor: number) => Promise<void>
 
-  async restore(cluster, survivor) {
-    const disk = await cluster.callNode(survivor, async ({ replica }) =>
-      restore(await replica.admin.capture()),
-    )
-    await cluster.clock.advance(cluster.random.below(8_000))
-    for (const nodeid of cluster.nodes) cluster.loseDisk(nodeid, nodeid === survivor ? disk : undefined)
-    await cluster.clock.advance(cluster.random.below(8_000))
-    await cluster.repair()
-  },
+type Ledger = ReturnType<typeof openLedger>
+
+const recoveries: Readonly<Record<string, Recovery>> = { force: forceGroup, restore: restoreGroup }
+
+/** With several writers, the new log can overtake the old one before every reader has reconnected. */
+const ledgerWriterCount = 3
+
+const lockHolderCount = 2
+const keyCount = 20
+
+/** Long enough for the writers' last calls to reach their longest deadline. */
+const settleMs = 70_000
+
+/** Plays one seed with up to three recoveries, and throws if any check fails. */
+export async function playRecovery(seed: number): Promise<SimulationResult> {
+  const onError = (message: string, stack: string): void =>
+    failSimulation(`A node has logged: ${message}\n${stack}`)
+  return playScene({ seed, onError }, recoverRepeatedly)
+}
+
+async function recoverRepeatedly(scene: Scene): Promise<SimulationResult> {
+  const { cluster } = scene
+  const { random, clock } = cluster
+  const clients = new Clients(scene)
+  clients.start()
+
+  const recoveryCount = 1 + random.below(3)
+  for (let round = 0; round < recoveryCount; round++) {
+    await clock.advance(3_000 + random.below(10_000))
+
+    const [name, recover] = random.pick(Object.entries(recoveries))
+    const survivor = random.pick(cluster.nodes)
+    cluster.note(`${name} with the data of node ${survivor}`)
+    clients.count(`recovery ${name}`)
+    await recover(cluster, survivor)
+  }
+
+  await clients.stopAndCheck()
+  return { seeds: 1, steps: clock.steps, events: clients.counters, commands: {}, neverSucceeds: [] }
+}
+
+async function forceGroup(cluster: ServiceCluster, survivor: number): Promise<void> {
+  const { clock, random } = cluster
+  const missing = cluster.nodes.filter((nodeid) => nodeid !== survivor)
+
+  // The majority confirms commands that the survivor never sees, and then dies.
+  await cluster.isolate(survivor)
+  await clock.advance(random.below(8_000))
+  for (const nodeid of missing) cluster.kill(nodeid)
+  await clock.advance(random.below(8_000))
+
+  await cluster.callNode(survivor, ({ replica }) => {
+    replica.admin.force({ missing, voters: [survivor] })
+    return replica.ready()
+  })
+  await clock.advance(random.below(15_000))
+
+  // The other hosts come back, each with either its old data or a new disk.
+  for (const nodeid of missing) {
+    if (random.oneIn(2)) cluster.loseDisk(nodeid)
+  }
+  await cluster.repair()
+  await cluster.callNode(survivor, ({ replica }) => replica.admin.changeVoters({ add: missing }))
+}
+
+async function restoreGroup(cluster: ServiceCluster, survivor: number): Promise<void> {
+  const { clock, random } = cluster
+  const restoredDisk = await cluster.callNode(survivor, async ({ replica }) => {
+    const backup = await replica.admin.capture()
+    return createRestoredDisk(backup)
+  })
+
+  // The group confirms commands that the backup lacks, and then loses all its disks.
+  await clock.advance(random.below(8_000))
+  for (const nodeid of cluster.nodes) {
+    cluster.loseDisk(nodeid, nodeid === survivor ? restoredDisk : undefined)
+  }
+
+  await clock.advance(random.below(8_000))
+  await cluster.repair()
 }
 
 /** Returns the disk that `quorate restore` would write. */
-async function restore(stored: Stored): Promise<MemoryDisk> {
-  const { snapshot, start, entries } = stored
+async function createRestoredDisk(backup: Stored): Promise<MemoryDisk> {
+  const { snapshot, start, entries } = backup
   const disk = new MemoryDisk()
   const storage = disk.open()
-  const write: (each: StorageWrite) => Promise<void> = promisify(storage.write.bind(storage))
+  const write: (change: StorageWrite) => Promise<void> = promisify(storage.write.bind(storage))
+
   let offset = 0
   for await (const bytes of snapshot?.chunks ?? []) {
     await write({ chunk: { offset, bytes } })
     offset += bytes.length
   }
-  const at = snapshot && { index: snapshot.index, chain: snapshot.chain }
-  await write({ ...newGroup(stored), ...(at && { snapshot: at }), begin: start, append: entries })
+
+  const snapshotFields = snapshot && { snapshot: { index: snapshot.index, chain: snapshot.chain } }
+  await write({ ...newGroup(backup), ...snapshotFields, begin: start, append: entries })
   await storage.close()
   return disk
 }
 
-/** The clients of one run, each in its own process, and what they have seen. */
+/** The clients of one run, each in its own process, and what they have observed. */
 class Clients {
-  readonly events: Record<string, number> = {}
+  /** Statistics for the run's report. */
+  readonly counters: Record<string, number> = {}
+
   readonly #scene: Scene
-  readonly #claims = new Claims()
-  readonly #eventReader = new EventReader()
-  /** The ledger's entries and the store's keys, as the watches have reported them. */
-  readonly #entries = new Map<string, string>()
-  readonly #keys = new Map<string, string>()
   readonly #readers = new AbortController()
   readonly #writers = new AbortController()
+
+  readonly #claims = new Claims()
+  readonly #eventReader = new EventReader()
+  readonly #watchedEntries = new Map<string, string>()
+  readonly #watchedKeys = new Map<string, string>()
   #lastToken = 0
   #lastRevision = 0
 
@@ -82,86 +147,61 @@ class Clients {
     this.#scene = scene
   }
 
-  count(event: string): void {
-    this.events[event] = (this.events[event] ?? 0) + 1
+  count(name: string): void {
+    this.counters[name] = (this.counters[name] ?? 0) + 1
   }
 
   start(): void {
-    const { random } = this.#scene.cluster
-    const ledgerOf = (options: ClientOptions) => connect<Simulated>(options.urls, options).part('ledger')
-    const { signal } = this.#readers
-
-    // Several writers let the new log overtake the old one before every reader has returned.
-    for (const _ of [1, 2, 3]) {
-      this.#repeat(this.#writers, ledgerOf, ({ submit }) => this.#claims.send((id) => submit.add(id)))
+    for (let index = 0; index < ledgerWriterCount; index++) {
+      this.#spawn(this.#writers, openLedger, ({ submit }) => this.#claims.send((id) => submit.add(id)))
     }
-    this.#repeat(
-      this.#writers,
-      (options) => new StoreClient(options),
-      (store) => this.#change(store),
-    )
-    for (const _ of [1, 2]) {
-      this.#repeat(
-        this.#writers,
-        (options) => new LockClient(options),
-        (locks) => this.#hold(locks),
-      )
+    this.#spawn(this.#writers, openStore, (store) => this.#changeKey(store))
+    for (let index = 0; index < lockHolderCount; index++) {
+      this.#spawn(this.#writers, openLocks, (locks) => this.#holdLock(locks))
     }
 
-    this.#repeat(this.#readers, ledgerOf, async ({ watch }) => {
-      this.#entries.clear()
-      for await (const changes of watch.entries(undefined, { signal })) {
-        for (const { key, after } of changes) {
-          if (after === undefined) this.#entries.delete(key)
-          else this.#entries.set(key, after)
-        }
-      }
-    })
-    this.#repeat(this.#readers, ledgerOf, async (ledger) =>
-      this.count(`events ${await this.#eventReader.read(ledger, { random, signal })}`),
-    )
-    this.#repeat(
-      this.#readers,
-      (options) => new StoreClient(options),
-      async (store) => {
-        this.#keys.clear()
-        for await (const change of store.watch('', { signal })) {
-          if (change.type === 'put') this.#keys.set(change.key, change.value)
-          else if (change.type === 'delete') this.#keys.delete(change.key)
-        }
-      },
-    )
+    this.#spawn(this.#readers, openLedger, (ledger) => this.#watchLedger(ledger))
+    this.#spawn(this.#readers, openLedger, (ledger) => this.#readEvents(ledger))
+    this.#spawn(this.#readers, openStore, (store) => this.#watchStore(store))
   }
 
-  /** Checks that each client works again, and agrees with the surviving history. */
-  async check(): Promise<void> {
-    const { cluster } = this.#scene
-    const before = { count: this.#scene.state.ledger.count, token: this.#lastToken }
+  /** Checks that the clients make progress again, and that they agree with the surviving history. */
+  async stopAndCheck(): Promise<void> {
+    const scene = this.#scene
+    const { cluster } = scene
+
+    const before = { count: scene.state.ledger.count, token: this.#lastToken }
     await cluster.until(
       'the clients add entries and take locks again',
-      () => this.#scene.state.ledger.count > before.count && this.#lastToken > before.token,
+      () => scene.state.ledger.count > before.count && this.#lastToken > before.token,
     )
-    this.#writers.abort()
-    // The last calls may take their longest deadline.
-    await cluster.clock.advance(70_000)
 
-    assert.equal(this.#scene.state.locks.requests.size, 0, 'A lock that was released is held again')
-    const entries = new Map(this.#scene.state.ledger.entries)
+    this.#writers.abort()
+    await cluster.clock.advance(settleMs)
+    assert.equal(scene.state.locks.requests.size, 0, 'A lock that was released is held again')
+
+    const entries = new Map(scene.state.ledger.entries)
     this.#claims.check('The command', [...entries.values()], { mayLoseConfirmed: true })
-    assert.deepEqual(this.#entries, entries, 'The watch has other rows than the recovered ledger')
+    assert.deepEqual(this.#watchedEntries, entries, 'The watch has other rows than the recovered ledger')
     await this.#eventReader.check(cluster, entries)
-    await using store = new StoreClient(this.#scene.options)
+
+    await using store = openStore(scene.options)
     const keys = new Map<string, string>()
     for await (const { key, value } of store.list()) keys.set(key, value)
-    assert.deepEqual(this.#keys, keys, 'The watch has other keys than the recovered store')
+    assert.deepEqual(this.#watchedKeys, keys, 'The watch has other keys than the recovered store')
+
     this.#readers.abort()
   }
 
   /** A recovery can forget a put, but caches rely on its revision never being used again. */
-  async #change(store: StoreClient): Promise<void> {
+  async #changeKey(store: StoreClient): Promise<void> {
     const { random } = this.#scene.cluster
-    const key = `${random.below(20)}`
-    if (random.oneIn(3)) return void (await store.delete(key))
+    const key = `${random.below(keyCount)}`
+    if (random.oneIn(3)) {
+      await store.delete(key)
+      return
+    }
+
     const revision = await store.put(key, `${random.bits32()}`)
     assert.ok(
       revision > this.#lastRevision,
@@ -173,55 +213,85 @@ class Clients {
   /**
    * A recovery can forget a grant, so two holders may overlap. Their fencing tokens must still order them.
    */
-  async #hold(locks: LockClient): Promise<void> {
+  async #holdLock(locks: LockClient): Promise<void> {
     const lastToken = this.#lastToken
     await using lock = await locks.acquire('db', { waitMs: 5_000 })
     assert.ok(lock.token > lastToken, `The fencing token has fallen from ${lastToken} to ${lock.token}`)
+
     this.#lastToken = Math.max(this.#lastToken, lock.token)
     this.count('lock held')
     await sleep(this.#scene.cluster.random.below(3_000))
   }
 
-  /** Runs an action again and again with one client. Calls may fail, because the majority is lost. */
-  #repeat<Client>(
+  async #watchLedger({ watch }: Ledger): Promise<void> {
+    this.#watchedEntries.clear()
+
+    for await (const changes of watch.entries(undefined, { signal: this.#readers.signal })) {
+      for (const { key, after } of changes) {
+        if (after === undefined) {
+          this.#watchedEntries.delete(key)
+        } else {
+          this.#watchedEntries.set(key, after)
+        }
+      }
+    }
+  }
+
+  async #readEvents(ledger: Ledger): Promise<void> {
+    const { random } = this.#scene.cluster
+    const errorCode = await this.#eventReader.read(ledger, { random, signal: this.#readers.signal })
+    this.count(`events ${errorCode}`)
+  }
+
+  async #watchStore(store: StoreClient): Promise<void> {
+    this.#watchedKeys.clear()
+
+    for await (const change of store.watch('', { signal: this.#readers.signal })) {
+      if (change.type === 'put') this.#watchedKeys.set(change.key, change.value)
+      if (change.type === 'delete') this.#watchedKeys.delete(change.key)
+    }
+  }
+
+  /**
+   * Starts a process that repeats an action until it is aborted. Calls may fail, because the group loses its
+   * majority.
+   */
+  #spawn<Client>(
     { signal }: AbortController,
-    open: (options: ClientOptions) => Client,
-    act: (client: Client) => Promise<unknown>,
+    openClient: (options: ClientOptions) => Client,
+    action: (client: Client) => Promise<unknown>,
   ): void {
     const { cluster, options } = this.#scene
     const { random } = cluster
     const urls = cluster.urls(random.pick(ways), random.pick(cluster.nodes))
-    cluster.spawnClient(random.pick([0, 40])).deliver(async () => {
-      const client = open({ ...options, urls, webSocket: random.oneIn(2) })
+    const latencyMs = random.pick([0, 40])
+
+    const onError = (error: unknown): void => {
+      if (error instanceof ServiceError) {
+        this.count(`error ${error.code}`)
+      } else if (error !== signal.reason) {
+        throw error
+      }
+    }
+
+    cluster.spawnClient(latencyMs).deliver(async () => {
+      const client = openClient({ ...options, urls, webSocket: random.oneIn(2) })
       while (!signal.aborted) {
-        await act(client).catch((error) => {
-          if (error instanceof ServiceError) this.count(`error ${error.code}`)
-          else if (error !== signal.reason) throw error
-        })
+        await action(client).catch(onError)
         await sleep(random.below(1_000))
       }
     })
   }
 }
 
-export async function playRecovery(seed: number): Promise<SimulationResult> {
-  return playScene(
-    { seed, onError: (message, stack) => violate(`A node has logged: ${message}\n${stack}`) },
-    async (scene) => {
-      const { cluster } = scene
-      const { random, clock } = cluster
-      const clients = new Clients(scene)
-      clients.start()
-      for (let left = 1 + random.below(3); left > 0; left--) {
-        await clock.advance(3_000 + random.below(10_000))
-        const [name, recover] = random.pick(Object.entries(recoveries))
-        const survivor = random.pick(cluster.nodes)
-        cluster.note(`${name} with the data of node ${survivor}`)
-        clients.count(`recovery ${name}`)
-        await recover(cluster, survivor)
-      }
-      await clients.check()
-      return { seeds: 1, steps: clock.steps, events: clients.events, commands: {}, neverSucceeds: [] }
-    },
-  )
+function openLedger(options: ClientOptions) {
+  return connect<Simulated>(options.urls, options).part('ledger')
+}
+
+function openStore(options: ClientOptions): StoreClient {
+  return new StoreClient(options)
+}
+
+function openLocks(options: ClientOptions): LockClient {
+  return new LockClient(options)
 }

@@ -1,13 +1,13 @@
 // Plays the same short run for each seed, and counts the digest of its state as an event.
 
 import { simulateService } from '@quorate/testkit/service'
-import { createLockWorkload } from './lock-callers.ts'
+import { LockWorkload } from './lock-callers.ts'
 import { createBuilds } from './service.ts'
 
 export default () =>
   simulateService(createBuilds(async () => {}).service, {
     seed: 2,
     durationMs: 10_000,
-    callers: createLockWorkload().callers,
+    callers: new LockWorkload().callers,
     check: (_, run) => run.count(`digest ${run.cluster.service(1).replica.admin.inspect(0).digest}`),
   })

@@ -1,24 +1,25 @@
-// Small changes that each break one promise of the client, the server or a service. The simulation must
-// notice them.
+// Mutation tests for the scenarios. A seeded fault is a small source edit that breaks one guarantee of the
+// client, the server or a service. test/services/seeded-faults.all.test.ts builds a bundle with each fault,
+// and expects the named scenario to fail.
 
-/** Replaces a string that occurs once in a file. */
+/** Replaces a string that occurs exactly once in a file. */
 export interface SourceEdit {
-  /** Path below the root of the workspace. */
+  /** Path relative to the workspace root. */
   readonly file: string
 
   readonly text: string
 
-  /** Default: the text is removed. */
+  /** The replacement. By default, `text` is removed. */
   readonly becomes?: string
 }
 
 export interface SeededFault {
-  /** Behaviour with the fault. */
+  /** Describes the faulty behaviour. */
   readonly fault: string
 
   readonly changes: readonly SourceEdit[]
 
-  /** Start of the name of the scenario that notices it. */
+  /** The scenario that must detect the fault, identified by a unique prefix of its title. */
   readonly scenario: string
 }
 
@@ -29,7 +30,7 @@ const dispatch = 'packages/server/src/dispatch'
 export const seededFaults: Readonly<Record<string, SeededFault>> = {
   'forgets-lost-response': {
     fault: 'The rejection of a retry counts as unapplied, although an earlier copy got no response.',
-    scenario: 'a value of a lock is in doubt',
+    scenario: 'setValue is in doubt',
     changes: [
       {
         file: `${base}/errors.ts`,
@@ -52,7 +53,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
   },
   'trusts-keyless-rejection': {
     fault: "The group's rejection of one copy vouches for the others, although they share no key.",
-    scenario: 'a value of a lock is in doubt',
+    scenario: 'setValue is in doubt',
     changes: [{ file: `${base}/errors.ts`, text: ' && hasKey && ', becomes: ' && ' }],
   },
   'vouches-without-the-group': {
@@ -63,7 +64,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'own-key-is-fresh': {
-    fault: "The client takes the caller's idempotency key for a new one.",
+    fault: "The client assumes that the caller's idempotency key has never been used.",
     scenario: "with the caller's own key",
     changes: [
       {
@@ -156,13 +157,13 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'overlooks-sleep': {
-    fault: 'After a sleep of its host, a client sends a command that has already expired.',
-    scenario: 'the first command after a sleep',
+    fault: 'After its host wakes from sleep, a client sends a command that has already expired.',
+    scenario: 'the first command after the host wakes',
     changes: [{ file: `${base}/retry/cluster-clock.ts`, text: 'return hasSlept ||', becomes: 'return' }],
   },
   'trusts-a-gateway': {
-    fault: "A gateway's error counts as the response of a node if it is JSON.",
-    scenario: 'no body makes',
+    fault: "A gateway's error counts as a node's response if it is JSON.",
+    scenario: "a gateway's error never counts",
     changes: [
       {
         file: `${base}/channels/http-channel.ts`,
@@ -172,7 +173,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'any-node-ends-a-run': {
-    fault: 'A node that has not assigned an attempt says that it has ended.',
+    fault: 'A node reports an attempt as ended although a different node assigned it.',
     scenario: 'behind round robin',
     changes: [
       {
@@ -183,7 +184,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'renews-without-haste': {
-    fault: 'The attempts of a renewal get no shorter while the end of its lease nears.',
+    fault: 'Renewal attempts do not time out sooner as the lease approaches its expiry.',
     scenario: 'behind a balancer that does not notice',
     changes: [
       { file: 'packages/client/src/locks/keep-alive.ts', text: 'sentAtMs + safeMs', becomes: 'Infinity' },
@@ -195,7 +196,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [{ file: `${base}/retry/decide.ts`, text: ' || !isFromNode(reply)' }],
   },
   'waits-at-mistyped-url': {
-    fault: 'A worker waits for ever at a URL that is not that of a node.',
+    fault: 'A worker waits forever at a URL that does not lead to a node.',
     scenario: 'a URL that has never responded',
     changes: [
       { file: `${base}/retry/decide.ts`, text: '!hasMetNode && foreignResponses.size > 0', becomes: 'false' },
@@ -214,7 +215,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'short-handler-lease': {
-    fault: 'The lease of a handler is 5 s, whatever the TTL is.',
+    fault: "A handler's lease lasts 5 s regardless of the TTL.",
     scenario: 'a handler survives a pause',
     changes: [
       {
@@ -226,7 +227,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'attempt-ends-before-its-loan': {
-    fault: 'A run starts again while the lease of its unreachable handler still lasts (R14.5).',
+    fault: 'A run starts again while the lease of its unreachable handler is still valid (R14.5).',
     scenario: 'a job starts again only',
     changes: [
       {
@@ -237,7 +238,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'admits-all-commands': {
-    fault: 'A burst of costly commands is in the log ahead of all renewals.',
+    fault: 'A burst of costly commands enters the log ahead of all renewals.',
     scenario: 'a burst of costly commands',
     changes: [
       {
@@ -248,7 +249,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'shares-by-count': {
-    fault: 'A client with cheap commands gets one of them for each costly command of another.',
+    fault: 'Clients get an equal number of commands rather than an equal share of CPU time.',
     scenario: 'cheap commands get their share',
     changes: [
       {
@@ -280,12 +281,12 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'takes-late-response-of-another-request': {
-    fault: 'A session counts its lease from a later request than the one that has opened it.',
+    fault: 'A session counts its lease from a later request than the one that opened it.',
     scenario: 'the late response to an earlier id',
     changes: [{ file: `${base}/retry/loop.ts`, text: 'this.#lateResults = null' }],
   },
   'borrows-outcome-of-signal': {
-    fault: "An aborted command gets the outcome of the signal's reason, which is that of another command.",
+    fault: "An aborted command gets the outcome of the signal's reason, which belongs to another command.",
     scenario: 'a command is in doubt if the rejection of another',
     changes: [{ file: `${base}/retry/loop.ts`, text: 'inDoubt(signal.reason)', becomes: 'signal.reason' }],
   },
@@ -297,28 +298,28 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'ignores-old-index-key': {
-    fault: "A changed row's old index key wakes nobody.",
+    fault: "A change does not wake the readers of the row's old index key.",
     scenario: 'each command wakes',
     changes: [
       { file: `${machine}/history/reads/readers.ts`, text: '...oldTree.indexItemsForKey(keySpace, key), ' },
     ],
   },
   'ignores-new-index-key': {
-    fault: "A changed row's new index key wakes nobody.",
+    fault: "A change does not wake the readers of the row's new index key.",
     scenario: 'each command wakes',
     changes: [
       { file: `${machine}/history/reads/readers.ts`, text: ', ...newTree.indexItemsForKey(keySpace, key)' },
     ],
   },
   'ignores-fields': {
-    fault: 'A changed field of the state wakes nobody.',
+    fault: 'A change to a state field does not wake its readers.',
     scenario: 'each command wakes',
     changes: [
       { file: `${machine}/history/reads/readers.ts`, text: ' || hasFieldChanged(oldState, newState, field)' },
     ],
   },
   'missing-key-is-no-read': {
-    fault: 'A new row does not wake those who have found it missing.',
+    fault: 'A new row does not wake the readers that found it missing.',
     scenario: 'each command wakes',
     changes: [
       {
@@ -334,7 +335,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [{ file: `${machine}/tables/table.ts`, text: 'this.#owner.reads?.recordKeys({})' }],
   },
   'first-row-is-only-read': {
-    fault: 'A row before the first or after the last wakes nobody.',
+    fault: 'A new row at either end of a table does not wake the readers of `first` or `last`.',
     scenario: 'each command wakes',
     changes: [
       {
@@ -361,7 +362,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'ignores-digest-of-value': {
-    fault: 'A resumed watch takes it for granted that its client has the right value.',
+    fault: 'A resumed watch assumes that its client already has the right value.',
     scenario: 'a watch follows a refreshed',
     changes: [
       {
@@ -372,7 +373,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'keeps-half-a-list': {
-    fault: 'A client keeps the changes that have arrived before its watch started over.',
+    fault: 'A client keeps the changes that arrived before its watch started over.',
     scenario: 'a reader that stalls',
     changes: [
       {
@@ -388,7 +389,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     changes: [{ file: `${base}/streams/apply-batch.ts`, text: 'if (batch.isWhole)', becomes: 'if (false)' }],
   },
   'syncs-with-earlier-request': {
-    fault: 'A request that was sent before the call of `sync` counts for it.',
+    fault: 'A call to `sync` is satisfied by a request that was sent before it.',
     scenario: 'after sync',
     changes: [
       {
@@ -419,7 +420,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'expired-wait-leaves-its-node': {
-    fault: 'A wait whose token expires takes all streams to another node.',
+    fault: 'A wait whose token expires moves all streams to another node.',
     scenario: 'a live value stays live',
     changes: [
       { file: `${base}/channels/web-socket-channel.ts`, text: 'status === 401', becomes: 'status === 0' },
@@ -436,7 +437,7 @@ export const seededFaults: Readonly<Record<string, SeededFault>> = {
     ],
   },
   'outage-is-a-ban': {
-    fault: 'An error of `authenticate` closes the streams of its token.',
+    fault: 'If `authenticate` throws, the streams that use the token are closed.',
     scenario: 'if authenticate throws',
     changes: [
       {

@@ -1,19 +1,24 @@
-// The three services of `quorate` beside three of a user's own, in two builds.
+// Defines the service under simulation, and the interface of the workloads that exercise it.
+//
+// The service combines the three parts of `quorate` (locks, store and jobs) with three that stand in for an
+// application's code (board, mail and ledger). It comes in two builds, which differ in the ledger's version,
+// so that a run can include an upgrade.
 
 import type { Replica } from '@quorate/core'
 import { jobService } from '@quorate/jobs'
 import { lockService } from '@quorate/locks'
 import { combineServices } from '@quorate/server'
 import { storeService } from '@quorate/store'
-import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
+import type { Acting, SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
 import { board } from './board.ts'
-import { createLedgers } from './ledger.ts'
+import { createLedgers, type TaskHandler } from './ledger.ts'
 import { createMail, Directory } from './mail.ts'
 import type { CallListener } from './operations.ts'
 
-export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
+/** Creates the current build (`service`), the previous build, and the user directory that they share. */
+export function createBuilds(performTask: TaskHandler) {
   const directory = new Directory()
-  const { v1, v2 } = createLedgers(task)
+  const { v1, v2 } = createLedgers(performTask)
   const parts = {
     locks: lockService,
     store: storeService,
@@ -21,41 +26,63 @@ export function createBuilds(task: Parameters<typeof createLedgers>[0]) {
     board,
     mail: createMail(directory),
   }
+
   const previous = combineServices({ name: 'simulated', version: 1, parts: { ...parts, ledger: v1 } })
-  return {
-    directory,
+  const service = combineServices({
+    name: 'simulated',
+    version: 2,
     previous,
-    service: combineServices({ name: 'simulated', version: 2, previous, parts: { ...parts, ledger: v2 } }),
-  }
+    parts: { ...parts, ledger: v2 },
+  })
+  return { directory, previous, service }
 }
 
-export type Simulated = ReturnType<typeof createBuilds>['service']
+export type Builds = ReturnType<typeof createBuilds>
+export type Simulated = Builds['service']
+export type SimulatedReplica = Replica<Simulated['machine']>
 
-/** The callers of one service, and the checks of what they have seen. */
+/** Simulated client processes, by the name of their identity. */
+export type Callers = Readonly<Record<string, SimulatedCaller<Simulated>>>
+
+/** The argument of a caller's `act` function. */
+export type CallerContext = Acting<Simulated>
+
+/** Options for an operator's client that no fault has affected. */
+export interface OperatorOptions {
+  readonly urls: readonly string[]
+  readonly token: string
+}
+
+/** A set of callers that exercise one feature, together with the checks on what they observe. */
 export interface Workload {
-  readonly callers: Readonly<Record<string, SimulatedCaller<Simulated>>>
-  /** Called in a node's process after each of its starts. */
-  follow?(replica: Replica<Simulated['machine']>): void
-  readonly served?: CallListener
-  check(run: SimulatedRun, operator: Operator): Promise<void>
-}
+  readonly callers: Callers
 
-/** The options of a client that no fault has hit. */
-type Operator = { readonly urls: readonly string[]; readonly token: string }
+  /** Called in a node's process each time the node starts. */
+  onNodeStart?(replica: SimulatedReplica): void
+
+  /** Called in a node's process for each call that succeeds. */
+  readonly onCallServed?: CallListener
+
+  /** Runs the final checks, once the faults are over and all nodes are up to date. */
+  check(run: SimulatedRun, operator: OperatorOptions): Promise<void>
+}
 
 /**
- * Returns whether a fault explains that a node has lost its work.
+ * Returns whether a fault can explain why a node lost work that it started at `startMs`. This is always true
+ * in a harsh run, where faults may exceed what the cluster is designed to survive.
  *
- * @param nodeid `undefined` if the node is not known
+ * @param nodeid if the node is unknown, a fault on any node counts
  */
-export const isExplained = (
-  { isHarsh, faults }: SimulatedRun,
-  fromMs: number,
-  nodeid?: number | null,
-): boolean =>
-  isHarsh ||
-  faults.some(
-    (fault) =>
-      (fault.untilMs ?? fromMs) >= fromMs &&
-      (fault.name === 'upgrade' || (fault.nodeid !== null && fault.nodeid === (nodeid ?? fault.nodeid))),
-  )
+export function isExplainedByFault(
+  run: SimulatedRun,
+  startMs: number,
+  nodeid: number | null = null,
+): boolean {
+  if (run.isHarsh) return true
+
+  return run.faults.some((fault) => {
+    const overlapsWork = fault.untilMs === null || fault.untilMs >= startMs
+    const hitsNode = fault.nodeid !== null && (nodeid === null || fault.nodeid === nodeid)
+    return overlapsWork && (fault.name === 'upgrade' || hitsNode)
+  })
+}

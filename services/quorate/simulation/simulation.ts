@@ -1,84 +1,117 @@
-// Plays the clients of all services against their nodes. For many seeds:
+// The entry point of the service simulation, which runs real clients against real nodes on virtual time. A
+// seed determines the faults and the workloads, each of which exercises and checks one feature. To run many
+// seeds:
 //
 //   npm run simulate:services -- --seeds 1000
 
 import type { SimulationResult } from '@quorate/testkit'
 import { Random } from '@quorate/testkit/internal/simulation'
-import { type SimulateServiceOptions, simulateService } from '@quorate/testkit/service'
-import { createAdminWorkload } from './admin-callers.ts'
-import { createBoardWorkload } from './board-callers.ts'
-import { createFreshnessWorkload } from './freshness-callers.ts'
-import { createJobWorkload } from './job-callers.ts'
-import { createLedgerWorkload } from './ledger-callers.ts'
-import { createLockWorkload } from './lock-callers.ts'
-import { createLoginWorkload } from './login-callers.ts'
+import { type SimulatedRun, type SimulateServiceOptions, simulateService } from '@quorate/testkit/service'
+import { AdminWorkload } from './admin-callers.ts'
+import { BoardWorkload } from './board-callers.ts'
+import { FreshnessWorkload } from './freshness-callers.ts'
+import { JobWorkload } from './job-callers.ts'
+import { LedgerWorkload } from './ledger-callers.ts'
+import { LockWorkload } from './lock-callers.ts'
+import { LoginWorkload } from './login-callers.ts'
 import { ServedCalls } from './operations.ts'
 import { playRecovery } from './recovery.ts'
-import { createBuilds, type Simulated } from './service.ts'
-import { createStoreWorkload } from './store-callers.ts'
+import { createBuilds, type Simulated, type Workload } from './service.ts'
+import { StoreWorkload } from './store-callers.ts'
 
 interface PlayOptions extends Pick<SimulateServiceOptions<Simulated>, 'seed' | 'faults' | 'durationMs'> {
-  /** True: the run has all workloads. Default: the seed chooses some. */
+  /** Runs all workloads together. By default, the seed chooses a few. */
   readonly isComplete?: boolean
 }
 
 /**
- * Every ninth seed forces or restores its group. This is coprime to the number of workloads, so each keeps
- * its turns.
+ * Every ninth seed forces or restores its group. The interval is coprime to the number of workloads, so that
+ * recoveries displace all of them equally often.
  */
 const recoveryInterval = 9
 
+/** Each workload joins another workload's run with a chance of one in this many. */
+const joinOdds = 12
+
+/** With so little history, slow watches have to start over and slow event streams have to fail. */
+const shortHistory = { node: { history: { entriesMax: 32 } } }
+
+/** Plays one seed, and throws if any check fails. */
 export default async function play({
   isComplete = false,
   ...options
 }: PlayOptions): Promise<SimulationResult> {
   const { seed } = options
-  // A recovery loses confirmed commands, which the checks of the workloads forbid.
+
+  // A recovery needs a separate run, because the workloads do not tolerate the loss of confirmed commands.
   if (!isComplete && seed % recoveryInterval === 0) return playRecovery(seed)
-  const random = new Random(~seed >>> 0)
-  const ledger = createLedgerWorkload()
-  const { service, directory } = createBuilds(ledger.task)
-  const board = createBoardWorkload()
-  const store = createStoreWorkload(isComplete || random.oneIn(2))
-  // The admin's check comes first, because it resumes the nodes on which jobs must finish.
-  const all = [
-    createAdminWorkload(),
-    ledger,
-    store,
-    createFreshnessWorkload(),
-    createLockWorkload(),
-    createJobWorkload(),
-    board,
-    createLoginWorkload(directory),
-  ]
-  // Each workload has its turn, and others join it at random. With few, a run is short, and the faults hit
-  // each caller often.
-  const workloads = all.filter((_, place) => isComplete || place === seed % all.length || random.oneIn(12))
-  using calls = new ServedCalls((...call) => {
-    for (const each of workloads) each.served?.(...call)
+
+  const { service, workloads } = setUp({ seed, isComplete })
+  using calls = new ServedCalls((path, input, result) => {
+    for (const workload of workloads) workload.onCallServed?.(path, input, result)
   })
+
   const result = await simulateService(service, {
     ...options,
     // `addAndGive` has this bug on purpose.
     expectedErrors: [/a second command, 'give'/],
-    // With a short history, slow readers must start over, and events must fail.
-    ...([board, ledger].includes(workloads[0] as never) &&
-      seed % 3 > 0 && { node: { history: { entriesMax: 32 } } }),
+    ...(usesShortHistory(seed, workloads) && shortHistory),
     onStart({ replica }) {
-      for (const each of workloads) each.follow?.(replica as never)
+      for (const workload of workloads) workload.onNodeStart?.(replica as never)
     },
     callers: Object.assign({}, ...workloads.map(({ callers }) => callers)),
     // A few seeds may call `open` only in the older version, which forbids it.
     neverSucceeds: ['ledger/refuse', 'ledger/addAndGive', 'ledger/open'],
     invariant: (state) =>
       state.ledger.isBreached && 'A client has submitted a command that only operators may',
-    async afterFaults(run) {
-      const { cluster } = run
-      await cluster.callNode(1, ({ service }) =>
-        service.identities.addToken('checker', 'checker', { role: 'operator' }),
-      )
-      for (const each of workloads) await each.check(run, { urls: cluster.urls(), token: 'checker' })
-    },
+    afterFaults: (run) => checkWorkloads(run, workloads),
   })
-  return { ...result, neverRan: [...(result.neverRan ?? []), ...calls.listMissing()] }
+
+  const { neverRan = [] } = result
+  return { ...result, neverRan: [...neverRan, ...calls.listMissing()] }
+}
+
+/** Creates the service, and chooses the seed's workloads. */
+function setUp({ seed, isComplete }: PlayOptions): { service: Simulated; workloads: Workload[] } {
+  const random = new Random(~seed >>> 0)
+  const ledger = new LedgerWorkload()
+  const { service, directory } = createBuilds(ledger.performTask)
+
+  // The admin workload comes first, because its check resumes the drained nodes on which jobs must finish.
+  const candidates: Workload[] = [
+    new AdminWorkload(),
+    ledger,
+    new StoreWorkload({ compacts: isComplete || random.oneIn(2) }),
+    new FreshnessWorkload(),
+    new LockWorkload(),
+    new JobWorkload(),
+    new BoardWorkload(),
+    new LoginWorkload(directory),
+  ]
+  if (isComplete) return { service, workloads: candidates }
+
+  // Consecutive seeds rotate through the workloads, and others join at random. Having only a few keeps a run
+  // short, and lets the faults hit each caller often.
+  const mainIndex = seed % candidates.length
+  const workloads: Workload[] = []
+  for (const [index, workload] of candidates.entries()) {
+    if (index === mainIndex || random.oneIn(joinOdds)) workloads.push(workload)
+  }
+  return { service, workloads }
+}
+
+/** True for two out of three seeds whose first workload is the board or the ledger. */
+function usesShortHistory(seed: number, [first]: readonly Workload[]): boolean {
+  const hasSlowReaders = first instanceof BoardWorkload || first instanceof LedgerWorkload
+  return hasSlowReaders && seed % 3 > 0
+}
+
+async function checkWorkloads(run: SimulatedRun, workloads: readonly Workload[]): Promise<void> {
+  const { cluster } = run
+  const token = 'checker'
+  await cluster.callNode(1, ({ service }) =>
+    service.identities.addToken('checker', token, { role: 'operator' }),
+  )
+
+  for (const workload of workloads) await workload.check(run, { urls: cluster.urls(), token })
 }

@@ -1,20 +1,27 @@
-// A group whose disks or links are slow, but work, serves slowly (C2.7 of docs/internals/calls.md).
+// Scenarios for a group whose disks or network links are slow but working. Such a group must keep serving its
+// clients, however slowly (C2.7 of docs/internals/calls.md). Once the slowness is over, clients must fail
+// over as quickly as they did before.
 
 import { strict as assert } from 'node:assert'
 import { createHash } from 'node:crypto'
 import { connect, LockClient } from '@quorate/client'
-import { bothChannels, once, type Scene, scenario } from './scene.ts'
+import { bothChannels, once, playScene, type Scenarios, type Scene, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
 
-function slowDisks({ cluster }: Scene, ms = 2_200): void {
-  for (const nodeid of cluster.nodes) cluster.diskDelaysMs.set(nodeid, ms)
+/** Additional time that a commit takes in a slow group. */
+const commitDelayMs = 2_200
+
+function slowDownDisks({ cluster }: Scene, delayMs = commitDelayMs): void {
+  for (const nodeid of cluster.nodes) cluster.diskDelaysMs.set(nodeid, delayMs)
 }
 
-/** A commit takes two trips around the ring. */
-const slowLinks = ({ cluster }: Scene): void => cluster.delayRing(1_100)
+function slowDownLinks({ cluster }: Scene): void {
+  // A commit takes two trips around the ring.
+  cluster.delayRing(commitDelayMs / 2)
+}
 
-/** Makes one call of each kind, each of which must succeed with the client's default deadlines. */
-async function callAll(scene: Scene): Promise<void> {
+/** Checks that one call of each kind succeeds within the client's default deadlines. */
+async function checkCallsSucceed(scene: Scene): Promise<void> {
   const { admin, part } = scene.client
   const sha256 = createHash('sha256').update('bob').digest('hex')
   const calls: Record<string, () => Promise<unknown>> = {
@@ -25,7 +32,20 @@ async function callAll(scene: Scene): Promise<void> {
     drain: () => admin.submit.drain({ node: 3 }),
     lock: () => new LockClient(scene.options).acquire('free', { waitMs: 30_000 }),
   }
-  for (const [name, call] of Object.entries(calls)) assert.equal(await scene.attempt(call), 'ok', name)
+
+  for (const [name, call] of Object.entries(calls)) {
+    assert.equal(await scene.attempt(call), 'ok', name)
+  }
+}
+
+async function checkKeepsServing(scene: Scene, slowDown: (scene: Scene) => void): Promise<void> {
+  const lock = await scene.act(() => new LockClient(scene.options).acquire('held'))
+
+  slowDown(scene)
+  await checkCallsSucceed(scene)
+
+  await scene.cluster.clock.advance(30_000)
+  assert.equal(lock.signal.aborted, false, 'The lock is lost')
 }
 
 async function checkFailOverAfterSlowCommit(
@@ -33,58 +53,68 @@ async function checkFailOverAfterSlowCommit(
   followedBy: 'a fast commit' | 'idleness',
 ): Promise<void> {
   const { submit } = connect<Simulated>(scene.options.urls, scene.options).part('ledger')
-  const others = connect<Simulated>(scene.cluster.urls('direct', 2), scene.options).part('ledger')
+  const otherClient = connect<Simulated>(scene.cluster.urls('direct', 2), scene.options).part('ledger')
   await submit.add('a')
 
-  slowDisks(scene)
-  await others.submit.add('a')
+  slowDownDisks(scene)
+  await otherClient.submit.add('a')
   await scene.cluster.clock.advance(10_000)
   scene.cluster.diskDelaysMs.clear()
 
-  if (followedBy === 'a fast commit') await others.submit.add('a')
-  else await scene.cluster.clock.advance(10_000)
+  if (followedBy === 'a fast commit') {
+    await otherClient.submit.add('a')
+  } else {
+    await scene.cluster.clock.advance(10_000)
+  }
 
   await scene.cluster.pauseDaemon(1)
   const startMs = performance.now()
   await submit.add('a')
-  assert.ok(performance.now() - startMs < 2_500, `The fail-over took ${performance.now() - startMs} ms`)
+
+  const elapsedMs = performance.now() - startMs
+  assert.ok(elapsedMs < 2_500, `The fail-over took ${elapsedMs} ms`)
 }
 
-export const slownessScenarios: Readonly<Record<string, () => Promise<void>>> = {
-  ...Object.fromEntries(
-    Object.entries({ disks: slowDisks, links: slowLinks }).map(([name, slowDown]) => [
-      `with slow ${name}, calls succeed, and a lock stays held`,
-      scenario(bothChannels, async (scene) => {
-        const lock = await scene.act(() => new LockClient(scene.options).acquire('held'))
-        slowDown(scene)
-        await callAll(scene)
-        await scene.cluster.clock.advance(30_000)
-        assert.equal(lock.signal.aborted, false, 'The lock is lost')
-      }),
-    ]),
+export const slownessScenarios: Scenarios = {
+  'with slow disks, calls succeed, and a lock stays held': scenario(bothChannels, (scene) =>
+    checkKeepsServing(scene, slowDownDisks),
+  ),
+
+  'with slow links, calls succeed, and a lock stays held': scenario(bothChannels, (scene) =>
+    checkKeepsServing(scene, slowDownLinks),
   ),
 
   'a lock survives if the disks become slow just before its renewal': async () => {
-    for (const ms of [2_200, 3_000]) {
-      await scenario(once, async (scene) => {
+    for (const delayMs of [commitDelayMs, 3_000]) {
+      await playScene({}, async (scene) => {
         const lock = await scene.act(() => new LockClient(scene.options).acquire('held'))
-        slowDisks(scene, ms)
+
+        slowDownDisks(scene, delayMs)
         await scene.cluster.clock.advance(30_000)
-        assert.equal(lock.signal.aborted, false, `The lock is lost with disks of ${ms} ms`)
-      })()
+
+        assert.equal(lock.signal.aborted, false, `The lock is lost with disks of ${delayMs} ms`)
+      })
     }
   },
 
   'a thousand concurrent acquires finish on slow disks': scenario(once, async (scene) => {
+    // Open the client's session while the disks are still fast.
     const locks = new LockClient(scene.options)
-    await scene.act(async () => (await locks.acquire('first')).release())
-    slowDisks(scene)
+    await scene.act(async () => {
+      const lock = await locks.acquire('first')
+      return lock.release()
+    })
+    slowDownDisks(scene)
+
+    const names = Array.from({ length: 1_000 }, (_, index) => `${index}`)
     let grantCount = 0
-    void scene.act(() =>
-      Promise.all(Array.from({ length: 1_000 }, (_, n) => locks.acquire(`${n}`).then(() => grantCount++))),
-    )
+    const countGrant = (): void => {
+      grantCount += 1
+    }
+    void scene.act(() => Promise.all(names.map((name) => locks.acquire(name).then(countGrant))))
+
     await scene.cluster
-      .until('all locks are granted', () => grantCount === 1_000, 120_000)
+      .until('all locks are granted', () => grantCount === names.length, 120_000)
       .catch(() => assert.fail(`Only ${grantCount} locks are granted`))
   }),
 

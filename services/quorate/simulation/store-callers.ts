@@ -1,243 +1,214 @@
-// `StoreClient`: linearizable keys, true outcomes, atomic transactions, TTLs, and watches across compactions.
+// The workload for `StoreClient`. It checks that keys are linearizable, that transactions are atomic, that
+// TTLs are honoured, and that watches stay correct across compactions.
 
 import { strict as assert } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ClientOptions, type KeyChange, ServiceError, StoreClient } from '@quorate/client'
+import { type ClientOptions, type KeyChange, StoreClient } from '@quorate/client'
 import type { StateOf } from '@quorate/core'
-import {
-  checkLinearizable,
-  type RecordedOperation,
-  type RegisterInput,
-  type RegisterOutput,
-  registerModel,
-  unknownOutput,
-} from '@quorate/testkit'
-import type { Acting } from '@quorate/testkit/service'
-import { type Action, allow, collect, takeTurns } from './callers.ts'
-import type { Simulated, Workload } from './service.ts'
+import type { SimulatedCaller, SimulatedRun } from '@quorate/testkit/service'
+import { collect, cycleThrough, ignoreErrors } from './callers.ts'
+import type {
+  CallerContext,
+  Callers,
+  OperatorOptions,
+  Simulated,
+  SimulatedReplica,
+  Workload,
+} from './service.ts'
+import { Registers } from './store-registers.ts'
 
-/** `null` stands for a key that does not exist. */
-type Value = string | null
 type StoreState = StateOf<Simulated['machine']>['store']
 
-/** The calls on the keys below `r/`. Each value is written once, so it stands for its revision. */
-class Registers {
-  readonly #history = new Set<RecordedOperation<RegisterInput<Value>, RegisterOutput<Value>>>()
-  #count = 0
-
-  readonly read = async (store: StoreClient, { name, random }: Acting<Simulated>) => {
-    const key = `r/${random.below(3)}`
-    const invokedAt = performance.now()
-    const found = await store.get(key)
-    const output = found?.value ?? null
-    this.#history.add({
-      client: name,
-      input: { type: 'read', key },
-      output,
-      invokedAt,
-      returnedAt: performance.now(),
-    })
-    return { key, found }
-  }
-
-  /** Puts or deletes. */
-  readonly write: Action<StoreClient> = (store, { name, random }) => {
-    const key = `r/${random.below(3)}`
-    const value = random.oneIn(4) ? null : `${++this.#count}`
-    return this.#record(name, { type: 'write', key, value }, async () => {
-      await (value === null ? store.delete(key) : store.put(key, value))
-      return undefined
-    })
-  }
-
-  /** Puts or deletes, on the condition that the key is still as it was read. */
-  readonly swap: Action<StoreClient> = async (store, acting) => {
-    const { key, found } = await this.read(store, acting)
-    await sleep(acting.random.below(500))
-    const value = found !== null && acting.random.oneIn(3) ? null : `${++this.#count}`
-    const options = { condition: found?.revision ?? 'absent' } as const
-    const input = { type: 'compare-and-set', key, expected: found?.value ?? null, value } as const
-    await this.#record(acting.name, input, async () => {
-      const changing = value === null ? store.delete(key, options) : store.put(key, value, options)
-      return Boolean(await changing.catch(allow('revision-mismatch')))
-    })
-  }
-
-  /**
-   * A call that claims to be `unapplied` leaves the history. If somebody reads its value, the check fails.
-   */
-  async #record(
-    client: string,
-    input: RegisterInput<Value>,
-    call: () => Promise<RegisterOutput<Value>>,
-  ): Promise<void> {
-    const open = { client, input, output: unknownOutput, invokedAt: performance.now() } as const
-    this.#history.add(open)
-    try {
-      const output = await call()
-      this.#history.delete(open)
-      this.#history.add({ ...open, output, returnedAt: performance.now() })
-    } catch (error) {
-      if (error instanceof ServiceError && error.outcome === 'unapplied') this.#history.delete(open)
-      throw error
-    }
-  }
-
-  check(): void {
-    const result = checkLinearizable([...this.#history], registerModel<Value>(null))
-    if (result.verdict !== 'ok') assert.fail(result.explanation)
-  }
+interface StoreWorkloadOptions {
+  /** Whether a caller compacts the history. Without compaction, no watch may ever start over. */
+  readonly compacts: boolean
 }
 
-/** The states that the nodes have reached. */
-class Truth {
-  /** The keys at each revision with which an entry has ended. */
-  readonly keysAt = new Map<number, StoreState['keys']>()
-  compacted = 0
-
-  add({ revision, keys, compacted }: StoreState): void {
-    this.keysAt.set(revision, keys)
-    this.compacted = Math.max(this.compacted, compacted)
-  }
-}
-
-/** The caller's side of one watch of all keys. */
-class Copy {
-  /** The revision of each key. */
-  readonly keys = new Map<string, number>()
-  readonly #truth: Truth
-  /** The revision of the last `current`; `null` during the first list. */
-  #position: number | null = null
-  /** The revision of the last change. */
-  #last = 0
-
-  constructor(truth: Truth) {
-    this.#truth = truth
-  }
-
-  take(change: KeyChange): void {
-    const { revision } = change
-    if (change.type === 'current') {
-      this.#position = this.#last = revision
-      const stored = this.#truth.keysAt.get(revision)
-      if (stored !== undefined) {
-        assert.deepEqual(
-          [...this.keys.keys()].sort(),
-          [...stored].map(([key]) => key),
-          `The watch has other keys than revision ${revision}`,
-        )
-      }
-      return
-    }
-    // After a compaction, the watch may list all keys again.
-    if (this.#position !== null && this.#truth.compacted <= this.#position) {
-      const isNew = revision > this.#position && this.keys.get(change.key) !== revision
-      assert.ok(isNew && revision >= this.#last, `The watch repeats revision ${revision} of ${change.key}`)
-      assert.ok(revision <= this.#last + 1, `The watch skips from revision ${this.#last} to ${revision}`)
-    }
-    this.#last = revision
-    if (change.type === 'put') this.keys.set(change.key, revision)
-    else this.keys.delete(change.key)
-  }
-}
-
+const expiringPrefix = 't/'
 const ttlMs = 3_000
+const expiryToleranceMs = 10
 
-/**
- * One caller owns the keys below `t/` and `p/`. Each action has new ones, which a late copy of a call cannot
- * touch.
- */
-const ownerActions: readonly Action<StoreClient>[] = [
-  async (store, { client, random }) => {
-    const key = `t/${random.bits32()}`
-    let safeUntilMs = performance.now() + ttlMs
-    await store.put(key, 'x', { ttlMs })
-    await sleep(random.below(ttlMs / 2))
-    const sentAtMs = performance.now()
-    if (await client.part('store').submit.renew({ key, ttlMs }).catch(allow('not-found'))) {
-      safeUntilMs = sentAtMs + ttlMs
+const settleTimeoutMs = 120_000
+const pollIntervalMs = 2_000
+
+export class StoreWorkload implements Workload {
+  readonly callers: Callers
+
+  readonly #registers = new Registers()
+  readonly #history = new StoreHistory()
+  readonly #mirrors = new Set<Mirror>()
+
+  constructor({ compacts }: StoreWorkloadOptions) {
+    const { read, write, compareAndSet } = this.#registers
+    const callers: Callers = {
+      'writer-1': { act: cycleThrough(openClient, [read, write, compareAndSet]), burst: 10 },
+      'writer-2': { act: cycleThrough(openClient, [read, write, compareAndSet]) },
+      // This caller only reads, because a command would drive it away from a node that has fallen behind.
+      'key-reader': { act: cycleThrough(openClient, [read]) },
+      // These actions use new keys each time, which late copies of earlier calls cannot touch.
+      'key-owner': { act: cycleThrough(openClient, [renewExpiringKey, writeTransaction]) },
+      'key-watcher-1': { act: (context) => this.#watch(context) },
+      'key-watcher-2': { act: (context) => this.#watch(context) },
     }
-    await sleep(random.below(ttlMs))
-    assert.ok(
-      (await store.get(key)) !== null || performance.now() >= safeUntilMs - 10,
-      `${key} has expired early`,
-    )
-  },
-  async (store, { client, random }) => {
-    const prefix = `p/${random.bits32()}/`
-    await store.checkRoom({ keys: 2, bytes: 100 })
-    const revision = await store.putAll(['a', 'b'].map((name) => ({ key: prefix + name, value: name })))
-    const listed = await collect(store.list(prefix))
-    assert.deepEqual(
-      listed.map((each) => each.revision),
-      [revision, revision],
-      'A transaction is not atomic',
-    )
-    assert.equal((await client.part('store').query.folder({ prefix })).items.length, 2)
-    assert.equal((await collect(store.history(`${prefix}a`))).length, 1, 'A transaction was applied twice')
-    await sleep(random.below(2_000))
-    assert.equal(await store.deletePrefix(prefix), 2)
-  },
-]
 
-/** @param compacts false: the history stays, so no watch may ever start over */
-export function createStoreWorkload(compacts: boolean): Workload {
-  const registers = new Registers()
-  const truth = new Truth()
-  const copies = new Set<Copy>()
-  const open = (options: ClientOptions) => new StoreClient(options)
-  const createWriter = () => takeTurns(open, [registers.read, registers.write, registers.swap])
+    this.callers = compacts ? { ...callers, compactor: createCompactor() } : callers
+  }
 
-  async function watch({ options, random, signal }: Acting<Simulated>): Promise<void> {
-    await using store = open(options)
-    const copy = new Copy(truth)
-    copies.add(copy)
-    using _ = { [Symbol.dispose]: () => void copies.delete(copy) }
-    for await (const change of store.watch('', { signal })) {
-      copy.take(change)
-      if (random.oneIn(100)) await sleep(random.below(5_000))
+  onNodeStart(replica: SimulatedReplica): void {
+    replica.part('store').history.follow(({ entries }) => {
+      for (const { state } of entries) this.#history.record(state)
+    })
+  }
+
+  async check({ cluster }: SimulatedRun, operator: OperatorOptions): Promise<void> {
+    this.#registers.check()
+
+    await using store = openClient(operator)
+    const deadlineMs = performance.now() + settleTimeoutMs
+    while (!(await this.#isSettled(store))) {
+      assert.ok(performance.now() < deadlineMs, 'A key with a TTL does not expire, or a watch stays behind')
+      await cluster.clock.advance(pollIntervalMs)
     }
   }
 
-  return {
-    callers: {
-      'writer-1': { act: createWriter(), burst: 10 },
-      'writer-2': { act: createWriter() },
-      // No command drives this one away from a node that has fallen behind.
-      'key-reader': { act: takeTurns(open, [registers.read]) },
-      'key-owner': { act: takeTurns(open, ownerActions) },
-      'key-watcher-1': { act: watch },
-      'key-watcher-2': { act: watch },
-      ...(compacts && {
-        compactor: {
-          role: 'operator',
-          act: takeTurns(open, [(store) => store.compact(), () => sleep(1_000)]),
-        },
-      }),
-    },
+  /** Returns whether all keys with a TTL have expired, and all open watches have caught up. */
+  async #isSettled(store: StoreClient): Promise<boolean> {
+    const entries = await collect(store.list())
+    if (entries.some(({ key }) => key.startsWith(expiringPrefix))) return false
 
-    follow(replica) {
-      replica.part('store').history.follow(({ entries }) => {
-        for (const { state } of entries) truth.add(state)
-      })
-    },
-
-    async check({ cluster }, operator) {
-      registers.check()
-      await using store = open(operator)
-      const isSettled = async (): Promise<boolean> => {
-        const stored = await collect(store.list())
-        const isEqual = ({ keys }: Copy): boolean =>
-          keys.size === stored.length && stored.every(({ key, revision }) => keys.get(key) === revision)
-        return !stored.some(({ key }) => key.startsWith('t/')) && [...copies].every(isEqual)
-      }
-      for (
-        const endMs = performance.now() + 120_000;
-        !(await isSettled());
-        await cluster.clock.advance(2_000)
-      ) {
-        assert.ok(performance.now() < endMs, 'A key with a TTL does not expire, or a watch stays behind')
-      }
-    },
+    return [...this.#mirrors].every((mirror) => mirror.matches(entries))
   }
+
+  async #watch({ options, random, signal }: CallerContext): Promise<void> {
+    await using store = openClient(options)
+    const mirror = new Mirror(this.#history)
+    this.#mirrors.add(mirror)
+
+    try {
+      for await (const change of store.watch('', { signal })) {
+        mirror.checkAndApply(change)
+        if (random.oneIn(100)) await sleep(random.below(5_000))
+      }
+    } finally {
+      this.#mirrors.delete(mirror)
+    }
+  }
+}
+
+/** The states that the nodes went through, which are the reference for the watches. */
+class StoreHistory {
+  /** The keys after each log entry. Revisions from the middle of an entry are missing. */
+  readonly keysByRevision = new Map<number, StoreState['keys']>()
+
+  compactedRevision = 0
+
+  record({ revision, keys, compacted }: StoreState): void {
+    this.keysByRevision.set(revision, keys)
+    this.compactedRevision = Math.max(this.compactedRevision, compacted)
+  }
+}
+
+/** A client's copy of all keys, built from the changes that one watch reports. */
+class Mirror {
+  readonly #history: StoreHistory
+  readonly #revisionsByKey = new Map<string, number>()
+
+  /** The revision at which the watch last said that it was current; `null` during the initial listing. */
+  #syncedRevision: number | null = null
+
+  /** The revision of the last change of any type. */
+  #lastRevision = 0
+
+  constructor(history: StoreHistory) {
+    this.#history = history
+  }
+
+  checkAndApply(change: KeyChange): void {
+    const { revision } = change
+
+    if (change.type === 'current') {
+      this.#checkKeysAt(revision)
+      this.#syncedRevision = revision
+    } else if (change.type === 'put') {
+      this.#checkOrder(change.key, revision)
+      this.#revisionsByKey.set(change.key, revision)
+    } else {
+      this.#checkOrder(change.key, revision)
+      this.#revisionsByKey.delete(change.key)
+    }
+
+    this.#lastRevision = revision
+  }
+
+  matches(entries: readonly { key: string; revision: number }[]): boolean {
+    if (entries.length !== this.#revisionsByKey.size) return false
+    return entries.every(({ key, revision }) => this.#revisionsByKey.get(key) === revision)
+  }
+
+  #checkKeysAt(revision: number): void {
+    const stored = this.#history.keysByRevision.get(revision)
+    if (stored === undefined) return
+
+    const actual = [...this.#revisionsByKey.keys()].sort()
+    const expected = [...stored].map(([key]) => key)
+    assert.deepEqual(actual, expected, `The watch has other keys than revision ${revision}`)
+  }
+
+  /** Asserts that a change neither repeats nor skips a revision. */
+  #checkOrder(key: string, revision: number): void {
+    // Listings are exempt. A watch lists all keys when it starts, and may do so again after a compaction.
+    if (this.#syncedRevision === null || this.#history.compactedRevision > this.#syncedRevision) return
+
+    const previous = this.#lastRevision
+    const isNew = revision > this.#syncedRevision && this.#revisionsByKey.get(key) !== revision
+    assert.ok(isNew && revision >= previous, `The watch repeats revision ${revision} of ${key}`)
+    assert.ok(revision <= previous + 1, `The watch skips from revision ${previous} to ${revision}`)
+  }
+}
+
+function openClient(options: ClientOptions): StoreClient {
+  return new StoreClient(options)
+}
+
+function createCompactor(): SimulatedCaller<Simulated> {
+  return { role: 'operator', act: cycleThrough(openClient, [(store) => store.compact(), () => sleep(1_000)]) }
+}
+
+/** A key must live for its full TTL, counted from when its put or its last successful renewal was sent. */
+async function renewExpiringKey(store: StoreClient, { client, random }: CallerContext): Promise<void> {
+  const key = `${expiringPrefix}${random.bits32()}`
+  let safeUntilMs = performance.now() + ttlMs
+  await store.put(key, 'x', { ttlMs })
+  await sleep(random.below(ttlMs / 2))
+
+  const sentAtMs = performance.now()
+  const renewal = await client.part('store').submit.renew({ key, ttlMs }).catch(ignoreErrors('not-found'))
+  if (renewal) safeUntilMs = sentAtMs + ttlMs
+  await sleep(random.below(ttlMs))
+
+  const entry = await store.get(key)
+  assert.ok(
+    entry !== null || performance.now() >= safeUntilMs - expiryToleranceMs,
+    `${key} has expired early`,
+  )
+}
+
+/** A transaction must write all of its keys at one revision, and exactly once. */
+async function writeTransaction(store: StoreClient, { client, random }: CallerContext): Promise<void> {
+  const prefix = `p/${random.bits32()}/`
+  await store.checkRoom({ keys: 2, bytes: 100 })
+  const revision = await store.putAll(['a', 'b'].map((name) => ({ key: prefix + name, value: name })))
+
+  const entries = await collect(store.list(prefix))
+  const revisions = entries.map((entry) => entry.revision)
+  assert.deepEqual(revisions, [revision, revision], 'A transaction is not atomic')
+
+  const folder = await client.part('store').query.folder({ prefix })
+  assert.equal(folder.items.length, 2)
+
+  const versions = await collect(store.history(`${prefix}a`))
+  assert.equal(versions.length, 1, 'A transaction was applied twice')
+
+  await sleep(random.below(2_000))
+  assert.equal(await store.deletePrefix(prefix), 2)
 }

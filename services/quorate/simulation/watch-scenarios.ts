@@ -1,17 +1,28 @@
-// The promises of watches and live values. They are part of the scenarios of scenarios.ts.
+// Scenarios for watches and live values, played on the board service.
+//
+// A watch is a stream of a query's results. A live value wraps a watch and keeps its latest result as a
+// snapshot, whose `isLive` flag says whether the stream is still working.
 
 import { strict as assert } from 'node:assert'
 import { type Change, type ClientOptions, connect, type LiveSnapshot } from '@quorate/client'
 import { createToken, toComparable, type WatchName } from './board.ts'
-import { checkWakeUps } from './board-callers.ts'
-import { bothChannels, once, type Scene, scenario } from './scene.ts'
+import { bothChannels, once, type Scenarios, type Scene, scenario } from './scene.ts'
 import type { Simulated } from './service.ts'
+import { checkWakeUps } from './wake-ups.ts'
 
 const input = { from: 'a/1', below: 'b/1', rank: 0 }
 
-/** Sets a row whose organisation is the start of its key. */
-const put = (scene: Scene, key: string, rank = 0): Promise<number> =>
-  scene.client.part('board').submit.edit([{ kind: 'put', key, org: key.slice(0, 1), rank, length: 1 }])
+/** Writes a card that belongs to the organisation named by the first letter of its key. */
+function put(scene: Scene, key: string, rank = 0): Promise<number> {
+  const org = key.slice(0, 1)
+  return scene.client.part('board').submit.edit([{ kind: 'put', key, org, rank, length: 1 }])
+}
+
+/** Returns the keys of a snapshot's rows, or its plain value. */
+function summarize(snapshot: LiveSnapshot<unknown>): unknown {
+  const value = toComparable(snapshot.value)
+  return value instanceof Map ? [...value.keys()] : value
+}
 
 /** Subscribes to a live value in the client's process, and waits for its first result. */
 async function subscribe(scene: Scene, name: WatchName, options: Partial<ClientOptions> = {}) {
@@ -21,14 +32,17 @@ async function subscribe(scene: Scene, name: WatchName, options: Partial<ClientO
     ...options,
   })
   const live = user.part('board').live[name](input)
+
   const snapshots: LiveSnapshot<unknown>[] = []
-  const stop = await scene.act(() => live.subscribe(() => snapshots.push(live.getSnapshot())))
+  const unsubscribe = await scene.act(() => live.subscribe(() => snapshots.push(live.getSnapshot())))
   await scene.act(() => user.sync())
-  return { user, live, snapshots, stop, rows: () => live.getSnapshot().value as ReadonlyMap<string, unknown> }
+
+  const rows = () => live.getSnapshot().value as ReadonlyMap<string, unknown>
+  return { user, live, snapshots, unsubscribe, rows }
 }
 
-export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
-  'each command wakes all watches that it concerns': scenario(once, ({ cluster }) =>
+export const watchScenarios: Scenarios = {
+  'each command wakes all the watches that it affects': scenario(once, ({ cluster }) =>
     checkWakeUps(cluster, 100),
   ),
 
@@ -36,32 +50,35 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
     await Promise.all([put(scene, 'a/1', 1), put(scene, 'b/1', 2)])
     const expiresAtMs = Date.now() + 2_000
     const token = () => (Date.now() < expiresAtMs ? createToken('a', expiresAtMs) : createToken('b'))
-    const all = await Promise.all(
-      (['prefix', 'where', 'get'] as const).map((name) => subscribe(scene, name, { token })),
-    )
-    const read = () =>
-      all
-        .map(({ live }) => toComparable(live.getSnapshot().value))
-        .map((each) => (each instanceof Map ? [...each.keys()] : each))
+
+    const names = ['prefix', 'where', 'get'] as const
+    const subscriptions = await Promise.all(names.map((name) => subscribe(scene, name, { token })))
+    const read = () => subscriptions.map(({ live }) => summarize(live.getSnapshot()))
     assert.deepEqual(read(), [['a/1'], ['a/1'], 1])
+
     await scene.cluster.clock.advance(4_000)
     assert.deepEqual(read(), [['b/1'], ['b/1'], 2])
   }),
 
-  'a reader that stalls within a list for longer than the history lasts gets the current rows': scenario(
+  'a reader that stalls mid-list until the history has moved on gets the current rows': scenario(
     [{ node: { history: { entriesMax: 8 } } }],
     async (scene) => {
       const { submit, watch } = scene.client.part('board')
       const keys = [...'abcdefgh']
-      const inChanges = watch.table(input)
-      const inFirstList = watch.table(input)
-      await inChanges.next()
+      const stalledInChanges = watch.table(input)
+      const stalledInListing = watch.table(input)
+
+      // Large cards stall one stream in a list of changes, and the other in its initial listing.
+      await stalledInChanges.next()
       await submit.edit(keys.map((key) => ({ kind: 'put', key, org: 'a', rank: 0, length: 100_000 })))
-      await inFirstList.start()
+      await stalledInListing.start()
       await scene.cluster.clock.advance(1_000)
+
+      // Push the positions of both streams out of the history.
       await submit.edit([{ kind: 'delete', key: 'a' }])
-      for (let count = 0; count < 20; count++) await put(scene, 'b', count)
-      for (const stream of [inChanges, inFirstList]) {
+      for (let rank = 0; rank < 20; rank++) await put(scene, 'b', rank)
+
+      for (const stream of [stalledInChanges, stalledInListing]) {
         const changes = (await stream.next()).value as readonly Change<{ rank: number }>[]
         const ranks = new Map(changes.map(({ key, after }) => [key, after?.rank]))
         assert.deepEqual(
@@ -80,18 +97,19 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
       await put(scene, 'b/1')
       await scene.act(() => user.sync())
       snapshots.length = 0
+
       for (const rank of [1, 2, 3]) {
-        // This request reaches the node before the command, and so cannot serve the second call.
-        const earlier = scene.act(() => user.sync())
-        for (const { peer } of scene.cluster.listConnections(scene.process)) {
-          if (peer) peer.arrivalMs = performance.now() + 500
-        }
+        // This request reaches the node before the command, so it must not satisfy the second `sync`.
+        const earlierSync = scene.act(() => user.sync())
+        scene.delayResponses(500)
         await scene.cluster.clock.advance(50)
+
         await put(scene, 'a/1', rank)
         const seen = await scene.act(() => user.sync().then(() => live.getSnapshot().value))
         assert.equal(seen, rank)
-        await earlier
+        await earlierSync
       }
+
       assert.ok(snapshots.every(({ isLive }) => isLive))
     },
   ),
@@ -99,6 +117,7 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
   'sync finishes while further calls keep coming, and fails if it cannot': scenario(once, async (scene) => {
     const { cluster } = scene
     const { user } = await subscribe(scene, 'table')
+
     let finished = 0
     for (let calls = 0; calls < 100; calls++) {
       void scene.act(() => user.sync()).then(() => finished++)
@@ -106,12 +125,14 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
     }
     assert.ok(finished > 50, `Only ${finished} calls have finished`)
     await scene.act(() => user.sync())
+
     for (const nodeid of cluster.nodes) cluster.kill(nodeid)
     assert.equal(await scene.attempt(() => user.sync()), 'unavailable (unknown)')
     await assert.rejects(
       scene.act(() => user.sync({ signal: AbortSignal.timeout(100) })),
       { name: 'TimeoutError' },
     )
+
     const outcome = scene.attempt(() => user.sync())
     await scene.act(() => user.close())
     assert.equal(await outcome, 'unavailable (unknown)')
@@ -120,36 +141,48 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
   'a live value says when it is not live, and keeps its rows': scenario(bothChannels, async (scene) => {
     const { cluster } = scene
     await put(scene, 'a/1')
-    const { live, rows, snapshots } = await subscribe(scene, 'prefix', { urls: cluster.urls().slice(0, 1) })
-    const first = rows()
+    const { live, rows, snapshots } = await subscribe(scene, 'prefix', { urls: scene.firstUrlOnly })
+    const initialRows = rows()
+
     await cluster.clock.advance(20_000)
     assert.equal(snapshots.length, 1, 'An idle value has changed')
-    const outages: Record<string, [cause: () => unknown, noticedMs: number]> = {
-      'all nodes are down': [() => cluster.nodes.map((nodeid) => cluster.kill(nodeid)), 500],
-      'its node has no majority': [() => cluster.isolate(1), 500],
-      'its node is silent': [() => cluster.powerOff(1), 15_500],
-    }
-    for (const [outage, [cause, noticedMs]] of Object.entries(outages)) {
+
+    const outages = [
+      {
+        outage: 'all nodes are down',
+        cause: () => cluster.nodes.map((nodeid) => cluster.kill(nodeid)),
+        detectionMs: 500,
+      },
+      { outage: 'its node has no majority', cause: () => cluster.isolate(1), detectionMs: 500 },
+      { outage: 'its node is silent', cause: () => cluster.powerOff(1), detectionMs: 15_500 },
+    ]
+
+    for (const { outage, cause, detectionMs } of outages) {
       await cause()
-      await cluster.until(`the value notices that ${outage}`, () => !live.getSnapshot().isLive, noticedMs)
-      const count: number = snapshots.length
+      await cluster.until(`the value notices that ${outage}`, () => !live.getSnapshot().isLive, detectionMs)
+
+      const snapshotCount: number = snapshots.length
       await cluster.clock.advance(3_000)
-      assert.equal(snapshots.length, count, `The value has changed while ${outage}`)
+      assert.equal(snapshots.length, snapshotCount, `The value has changed while ${outage}`)
+
       await cluster.repair()
       // A simulated host never accepts a connection that was opened while it was off. Such an attempt takes
       // `deadlineMs`.
       await cluster.until('the value is live again', () => live.getSnapshot().isLive, 35_000)
     }
-    assert.ok(snapshots.every(({ value, error }) => value === first && error === undefined))
+
+    assert.ok(snapshots.every(({ value, error }) => value === initialRows && error === undefined))
   }),
 
   'a live value is not live while its sync gets no response': scenario(
     [{ webSocket: false }],
     async (scene) => {
       const { user, live } = await subscribe(scene, 'size', { silenceMs: 6_000 })
+
       // This leaves an idle connection, which the next request uses. The probes get through on another.
       await scene.act(() => user.admin.query.time())
       scene.loseResponses()
+
       const outcome = scene.attempt(() => user.sync())
       await scene.cluster.until('the value notices the silence', () => !live.getSnapshot().isLive, 6_500)
       assert.deepEqual([await outcome, live.getSnapshot().isLive], ['ok', true])
@@ -157,12 +190,13 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
   ),
 
   'rows are sorted, and keep their identity even if the watch starts over': scenario(
-    [{ isPrevious: true }],
+    [{ usesPreviousBuild: true }],
     async (scene) => {
       const { cluster } = scene
       for (const key of ['a/2', 'a/3']) await put(scene, key)
       const { user, rows } = await subscribe(scene, 'prefix')
       const before = rows()
+
       await put(scene, 'a/1')
       await scene.act(() => user.sync())
       assert.deepEqual(
@@ -172,6 +206,8 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
           ['a/1', 'a/2', 'a/3'],
         ],
       )
+
+      // Upgrading the group while the client is away forces its watch to start over.
       scene.process.pause()
       await scene.client.part('board').submit.edit([{ kind: 'delete', key: 'a/3' }])
       scene.resetConnections()
@@ -180,6 +216,7 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
         await cluster.repair()
       }
       await cluster.until('the group has upgraded', () => cluster.service(1).replica.version === 2)
+
       scene.process.continue(cluster.random)
       await scene.act(() => user.sync())
       assert.deepEqual([...rows().keys()], ['a/1', 'a/2'])
@@ -190,14 +227,17 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
   'equal live values share one stream, which closes after the last subscriber': scenario(
     [{ node: { limits: { streamsPerClientMax: 1 } } }],
     async (scene) => {
-      const urls = scene.cluster.urls().slice(0, 1)
-      const { user, live, stop } = await subscribe(scene, 'size', { urls })
+      const urls = scene.firstUrlOnly
+      const { user, live, unsubscribe } = await subscribe(scene, 'size', { urls })
+
+      // Inputs are equal regardless of the order of their properties.
       const { from, ...rest } = input
       assert.equal(user.part('board').live.size({ ...rest, from }), live)
       const snapshot = live.getSnapshot()
-      // React does this in StrictMode.
-      const stopAgain = await scene.act(() => {
-        stop()
+
+      // Unsubscribe and immediately resubscribe, as React does in StrictMode.
+      const unsubscribeAgain = await scene.act(() => {
+        unsubscribe()
         return live.subscribe(() => {})
       })
       await scene.cluster.clock.advance(1_000)
@@ -210,7 +250,8 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
         () => other.getSnapshot().error !== undefined,
       )
       assert.equal(other.getSnapshot().error?.code, 'too-many-streams')
-      await scene.act(stopAgain)
+
+      await scene.act(unsubscribeAgain)
       await scene.cluster.until('the second value recovers', () => other.getSnapshot().isLive, 5_000)
       assert.deepEqual([other.getSnapshot().error, live.getSnapshot().value], [undefined, undefined])
     },
@@ -222,8 +263,10 @@ export const watchScenarios: Readonly<Record<string, () => Promise<void>>> = {
       token: createToken('a', Date.now() + 2_000),
     })
     assert.equal(rows().size, 1)
+
     await scene.cluster.clock.advance(4_000)
     await scene.act(() => user.sync())
+
     const { value, isLive, error } = live.getSnapshot()
     assert.deepEqual([value, isLive, error?.code], [undefined, false, 'unauthorized'])
   }),

@@ -1,8 +1,12 @@
-// A lock request that fails is withdrawn in the background (C4.9).
+// Scenarios for withdrawals (C4.9 of docs/internals/calls.md).
+//
+// When an acquire fails or is aborted, its request may still be queued in the group, so the session withdraws
+// it in the background. That must never delay the failed call. The session's next request for the same lock
+// does wait for the withdrawal, but only until its own deadline.
 
 import { strict as assert } from 'node:assert'
-import { LockClient } from '@quorate/client'
-import { bothChannels, once, type Scene, scenario } from './scene.ts'
+import { LockClient, type Session } from '@quorate/client'
+import { bothChannels, once, type Scenarios, type Scene, scenario } from './scene.ts'
 
 const waitMs = 2_000
 const deadlineMs = 10_000
@@ -10,38 +14,51 @@ const deadlineMs = 10_000
 /** A call gives up at the first failure after its deadline, which can be one backoff later (C3.6). */
 const backoffMsMax = 1_100
 
-const openClient = ({ options }: Scene) =>
-  new LockClient({ ...options, urls: options.urls.slice(0, 1), deadlineMs })
+/** An acquire that cannot reach the group must fail within this time. */
+const acquireMsMax = waitMs + deadlineMs + backoffMsMax
 
-/** Returns a session that survives the outages of these scenarios. */
-const openSession = (scene: Scene) => scene.act(() => openClient(scene).openSession({ ttlMs: 300_000 }))
+/** Long enough for a session to survive the outages in these scenarios. */
+const sessionTtlMs = 300_000
+
+/**
+ * Opens a client that only knows node 1, so that isolating this node cuts the client off from the majority.
+ */
+function openClient({ options, firstUrlOnly }: Scene): LockClient {
+  return new LockClient({ ...options, urls: firstUrlOnly, deadlineMs })
+}
+
+function openSession(scene: Scene): Promise<Session> {
+  return scene.act(() => openClient(scene).openSession({ ttlMs: sessionTtlMs }))
+}
 
 async function assertFailsWithin(scene: Scene, limitMs: number, call: () => Promise<unknown>): Promise<void> {
   const startMs = performance.now()
   await assert.rejects(scene.act(call))
-  const tookMs = performance.now() - startMs
-  assert.ok(tookMs <= limitMs, `The call took ${tookMs} ms`)
+
+  const elapsedMs = performance.now() - startMs
+  assert.ok(elapsedMs <= limitMs, `The call took ${elapsedMs} ms`)
 }
 
-export const withdrawalScenarios: Readonly<Record<string, () => Promise<void>>> = {
+export const withdrawalScenarios: Scenarios = {
   'without a majority, a withdrawal delays neither its own acquire nor the next': scenario(
     bothChannels,
     async (scene) => {
       const { cluster } = scene
       const session = await openSession(scene)
       await scene.act(() => session.acquire('a'))
-      const failInTime = () =>
+
+      const assertAcquiresFailInTime = () =>
         Promise.all([
           assertFailsWithin(scene, 1_010, () => session.acquire('a', { signal: AbortSignal.timeout(1_000) })),
-          assertFailsWithin(scene, waitMs + deadlineMs + backoffMsMax, () =>
-            session.acquire('a', { waitMs }),
-          ),
+          assertFailsWithin(scene, acquireMsMax, () => session.acquire('a', { waitMs })),
         ])
 
-      const failing = failInTime()
+      const failing = assertAcquiresFailInTime()
       await cluster.until('the requests wait', () => scene.state.locks.waiting === 2)
       await Promise.all([failing, cluster.isolate(1)])
-      await failInTime()
+
+      // The withdrawals of the first two requests are now pending.
+      await assertAcquiresFailInTime()
 
       await cluster.repair()
       await cluster.until('the requests are withdrawn', () => scene.state.locks.waiting === 0, 10_000)
@@ -54,13 +71,15 @@ export const withdrawalScenarios: Readonly<Record<string, () => Promise<void>>> 
     const holder = new LockClient(await scene.addIdentity('bob', 'client'))
     const held = await holder.acquire('a')
     const session = await openSession(scene)
-    const impatient = new AbortController()
-    const { signal } = impatient
+
+    const controller = new AbortController()
+    const { signal } = controller
     const calls = Array.from({ length: 30 }, () => scene.act(() => session.acquire(['a', 'b'], { signal })))
     await cluster.until('the requests wait', () => scene.state.locks.waiting === calls.length)
 
     await cluster.isolate(1)
-    await Promise.allSettled([...calls, scene.act(() => impatient.abort())])
+    await Promise.allSettled([...calls, scene.act(() => controller.abort())])
+
     // The first abandoned request gets both locks, while the withdrawals back off.
     await held.release()
     await cluster.clock.advance(10_000)
@@ -71,7 +90,7 @@ export const withdrawalScenarios: Readonly<Record<string, () => Promise<void>>> 
 
   'a stall extends the wait for a withdrawal, as it extends any other call': scenario(once, async (scene) => {
     const { cluster, options } = scene
-    const session = await scene.act(() => new LockClient(options).openSession({ ttlMs: 300_000 }))
+    const session = await scene.act(() => new LockClient(options).openSession({ ttlMs: sessionTtlMs }))
 
     const stalling = cluster.stall(deadlineMs + 3_000)
     await assert.rejects(scene.act(() => session.acquire('a', { signal: AbortSignal.timeout(100) })))
@@ -85,7 +104,7 @@ export const withdrawalScenarios: Readonly<Record<string, () => Promise<void>>> 
     const held = await scene.act(() => locks.acquire('a'))
     await scene.cluster.isolate(1)
 
-    await assertFailsWithin(scene, waitMs + deadlineMs + backoffMsMax, () => locks.acquire('b', { waitMs }))
+    await assertFailsWithin(scene, acquireMsMax, () => locks.acquire('b', { waitMs }))
     assert.ok(held.signal.aborted)
   }),
 }
