@@ -1,5 +1,6 @@
-// The work that the golden files record. It runs each command of the machine, and leaves an entry in each
-// table.
+// The activity that the golden files record. It submits every command of the machine and leaves a row in
+// every table, so that an incompatible change to any of them fails the golden tests. Most keys, locks and
+// jobs are named after the state in which they end up.
 
 import type { Work } from '@quorate/client'
 import { Table } from '@quorate/core'
@@ -9,7 +10,21 @@ import { waitUntil } from '@quorate/test-support/wait-until'
 import { service } from '../src/serve.ts'
 import type { Group } from './group.ts'
 
-/** Uses all services, with names that begin with `prefix`. Some work is still running when it returns. */
+const minuteMs = 60_000
+const hourMs = 60 * minuteMs
+
+/** The caller of the store commands that bypass the client and go straight to the replica. */
+const caller = { name: 'ann', hasShare: false }
+
+/**
+ * Tables that may be empty. `locks.ended` only has rows while a session with thousands of requests is being
+ * cleared.
+ */
+const transientTables = ['locks.ended']
+
+/**
+ * Exercises all services, using names that start with `prefix`. One job keeps running until `signal` fires.
+ */
 export async function exerciseServices(group: Group, prefix: string, signal: AbortSignal): Promise<void> {
   await exerciseStore(group, prefix)
   await exerciseLocks(group, prefix)
@@ -18,12 +33,13 @@ export async function exerciseServices(group: Group, prefix: string, signal: Abo
 
 async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<void> {
   const { submit } = nodes[0].replica.part('store')
-  const caller = { name: 'ann', hasShare: false }
   await submit.$settings({ keysPerRequestMax: 5_000 })
   await submit.setAlarm(false)
+
   await store.put(`${prefix}compacted`, 'soon')
   await store.deletePrefix(`${prefix}compacted`)
   await store.compact()
+
   const imported = {
     content: { key: `${prefix}imported`, value: 'old' },
     createRevision: 2,
@@ -31,13 +47,16 @@ async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<v
     version: 2,
   }
   await store.import({ revision: 3, keys: [imported], leases: [] })
+
   await store.put(`${prefix}deleted`, 'soon')
   await store.delete(`${prefix}deleted`)
   await store.put(`${prefix}long`, 'x'.repeat(600))
-  await store.put(`${prefix}renewed`, 'alive', { ttlMs: 60_000 })
-  await submit.renew({ key: `${prefix}renewed`, condition: 'any', ttlMs: 3_600_000, caller })
+
+  await store.put(`${prefix}renewed`, 'alive', { ttlMs: minuteMs })
+  await submit.renew({ key: `${prefix}renewed`, condition: 'any', ttlMs: hourMs, caller })
+
   for (const name of ['leased', 'revoked']) {
-    const { id } = await submit.grant({ id: null, ttlMs: 3_600_000, caller })
+    const { id } = await submit.grant({ id: null, ttlMs: hourMs, caller })
     const key = prefix + name
     await submit.transact({
       comparisons: [{ range: { from: key, below: `${key}\0` }, field: 'version', is: '=', than: 0 }],
@@ -45,88 +64,123 @@ async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<v
       failure: [{ type: 'delete', range: { from: key } }],
       caller,
     })
-    await (name === 'leased' ? submit.keepAlive({ id, caller }) : submit.revoke({ id, caller }))
+
+    if (name === 'leased') {
+      await submit.keepAlive({ id, caller })
+    } else {
+      await submit.revoke({ id, caller })
+    }
   }
+
   await store.put(`${prefix}expired`, 'soon', { ttlMs: 1 })
   await waitUntil(async () => (await store.get(`${prefix}expired`)) === null)
 }
 
 async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   const { submit } = nodes[0].replica.part('locks')
+
+  // Session ids.
   const holder = `${prefix}1`
   const waiter = `${prefix}2`
   const closed = `${prefix}3`
   const ended = `${prefix}4`
+
   const acquire = (session: string, id: string, waitMs: number | null = 0) => {
     const wants = [
       { mode: 'exclusive', lock: prefix + id },
       { mode: 'shared', lock: `${prefix}shared` },
       { mode: 'permits', lock: `${prefix}semaphore`, count: 1, of: 100 },
     ] as const
-    const rest = { owner: id, reentrant: false, detectDeadlock: true, value: null }
-    return submit.acquire({ session, id, wants, waitMs, ...rest })
+    const options = { owner: id, reentrant: false, detectDeadlock: true, value: null }
+    return submit.acquire({ session, id, wants, waitMs, ...options })
   }
+
   await submit.$settings({ locksMax: 5_000 })
   await submit.pause({ paused: false, by: 'ann' })
+
   for (const id of [holder, waiter, closed, ended]) {
-    await submit.openSession({ id, client: 'ann', ttlMs: 600_000, lockDelayMs: 60_000 })
+    await submit.openSession({ id, client: 'ann', ttlMs: 10 * minuteMs, lockDelayMs: minuteMs })
   }
   await submit.keepAlive([holder, waiter])
+
   for (const id of ['held', 'released', 'forced']) await acquire(holder, id)
   await submit.proclaim({ session: holder, id: 'held', value: 'leader' })
   const value = `${nodes[0].replica.state.locks.lastToken}`
   await submit.setValue({ session: holder, id: 'held', lock: `${prefix}held`, name: 'token', value })
+
+  // The waiter is granted `released`, and stays in the queue for `held`.
   await acquire(closed, 'held', 1)
-  for (const id of ['held', 'released']) await acquire(waiter, id, 600_000)
+  for (const id of ['held', 'released']) await acquire(waiter, id, 10 * minuteMs)
   await submit.release({ session: holder, id: 'released' })
   await submit.forceRelease({ lock: `${prefix}forced`, by: 'ann' })
   await submit.closeSession(closed)
+
+  // Ending a session by force leaves its lock in the lock delay.
   await acquire(ended, 'delayed')
   await submit.endSession({ session: ended, by: 'ann' })
 }
 
 async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: AbortSignal): Promise<void> {
   const handler = prefix.replace('/', '')
-  const perform = async ({ input, log, signal }: Work): Promise<void> => {
-    log(input)
-    if (input === 'failed') throw new Error('as planned')
-    if (input !== 'succeeded') await new Promise((resolve) => signal.addEventListener('abort', resolve))
-  }
-  void jobs.work({ [handler]: perform }, { signal })
+  void jobs.work({ [handler]: handleRun }, { signal })
+
   const { submit } = nodes[0].replica.part('jobs')
   await submit.$settings({ jobsMax: 5_000 })
+
   await jobs.put(`${prefix}paused`, { cron: '0 2 * * *', timeZone: 'Europe/Berlin', handler })
   await jobs.pause(`${prefix}paused`)
   await jobs.resumeRestored()
+
   const spec = { cron: '0 2 1 * *', handler }
   await submit.put({ name: `${prefix}monthly`, spec, condition: 'any', by: 'bob', hasShare: true })
+
   await jobs.put(`${prefix}deleted`, { every: '1h', handler })
   await jobs.delete(`${prefix}deleted`)
+
   for (const status of ['succeeded', 'failed', 'stopped', 'running']) {
     await jobs.put(prefix + status, { handler, input: status, lock: prefix + status })
-    const [run = 0] = await jobs.run(prefix + status)
-    await waitUntil(async () => (await jobs.output(run)).includes(status))
-    if (status === 'stopped') await jobs.stop(run)
-    await waitUntil(async () => (await jobs.getRun(run))?.status === status)
+    const [runId = 0] = await jobs.run(prefix + status)
+    await waitUntil(async () => (await jobs.output(runId)).includes(status))
+
+    if (status === 'stopped') await jobs.stop(runId)
+    await waitUntil(async () => (await jobs.getRun(runId))?.status === status)
   }
 }
 
-/** This table has entries only while a session with thousands of requests is being cleared. */
-const transient = ['locks.ended']
+/** The job handler. Its input is the status that the run is meant to reach. */
+async function handleRun({ input, log, signal }: Work): Promise<void> {
+  log(input)
+  if (input === 'succeeded') return
+  if (input === 'failed') throw new Error('as planned')
 
-/**
- * Returns the tables that are empty in the backup, and the commands that the log lacks after its snapshot.
- */
-export function findUnrecorded(backedUp: unknown, { snapshot, start, entries }: Stored): string[] {
-  const empty = Object.entries(backedUp as Record<string, object>).flatMap(([part, fields]) =>
-    Object.entries(fields)
-      .filter(([, value]) => value instanceof Table && value.size === 0)
-      .map(([name]) => `${part}.${name}`),
-  )
-  const logged = entries
-    .slice((snapshot?.index ?? 0) - start.index)
-    .flatMap(({ body }) => (body.type === 'commands' ? [...commandsOf(body)] : []))
-    .map(({ name }) => name)
-  const missing = [...service.machine.functions.reducers.keys()].filter((name) => !logged.includes(name))
-  return [...empty.filter((name) => !transient.includes(name)), ...missing]
+  await new Promise((resolve) => signal.addEventListener('abort', resolve))
+}
+
+/** Returns the names of the tables and commands that a recording fails to cover. */
+export function findUnrecorded(backupState: unknown, log: Stored): string[] {
+  const tables = findEmptyTables(backupState).filter((name) => !transientTables.includes(name))
+  return [...tables, ...findMissingCommands(log)]
+}
+
+function findEmptyTables(state: unknown): string[] {
+  const names: string[] = []
+  for (const [part, fields] of Object.entries(state as Record<string, object>)) {
+    for (const [field, value] of Object.entries(fields)) {
+      if (value instanceof Table && value.size === 0) names.push(`${part}.${field}`)
+    }
+  }
+  return names
+}
+
+/** Only the entries after the snapshot count, because earlier entries are not replayed. */
+function findMissingCommands({ snapshot, start, entries }: Stored): string[] {
+  const snapshotIndex = snapshot?.index ?? 0
+  const loggedNames = new Set<string>()
+
+  for (const { body } of entries.slice(snapshotIndex - start.index)) {
+    if (body.type !== 'commands') continue
+    for (const { name } of commandsOf(body)) loggedNames.add(name)
+  }
+
+  return [...service.machine.functions.reducers.keys()].filter((name) => !loggedNames.has(name))
 }

@@ -1,4 +1,6 @@
-// The group of `quorate serve` that writes the golden files, and that later runs on them.
+// Runs the services of `quorate serve` as a three-node group in one process. A release uses this group to
+// record its golden files, and later versions start the same group on those files to prove that they can
+// still read them.
 
 import { join } from 'node:path'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
@@ -12,41 +14,65 @@ import { type Services, service } from '../src/serve.ts'
 
 export const group = 'golden'
 export const voters = [1, 2, 3]
-/** Access token of the operator `ann`. Only the golden files know it. */
+export const learnerNodeid = 4
+
+/** Access token of the operator `ann`. It is only valid in the golden files. */
 export const token = 'golden'
 
-/** Starts the three voters. Each has its storage in the folder with its node id. */
+/**
+ * Identifies a state. Versions that can share a group must compute the same digest at the same index (R13.1).
+ */
+export interface StateSummary {
+  readonly index: number
+  readonly digest: number
+}
+
+/** Starts the voters, and a client for each service. Each voter's data directory is `folder/NODEID`. */
 export async function openGroup(folder: string) {
-  const network = new MemoryNetwork({ nodes: [...voters, 4] })
-  const open = async (nodeid: number): Promise<OpenNode<Services>> => {
-    const storage = await openStorage({ path: join(folder, `${nodeid}`) })
-    const limits = { deadlineMs: timeouts.deadlineMs }
-    return openNode(service, { group, voters, transport: network.node(nodeid), storage, limits, log: null })
-  }
-  const nodes = await Promise.all([open(1), open(2), open(3)])
+  const network = new MemoryNetwork({ nodes: [...voters, learnerNodeid] })
+  const nodes = await Promise.all([
+    openVoter(network, folder, 1),
+    openVoter(network, folder, 2),
+    openVoter(network, folder, 3),
+  ])
   await Promise.all(nodes.map(({ replica }) => replica.ready()))
-  const options = { urls: [await nodes[0].listen(0)], token, ...timeouts }
+
+  const url = await nodes[0].listen(0)
+  const options = { urls: [url], token, ...timeouts }
   const store = new StoreClient(options)
   const locks = new LockClient(options)
   const jobs = new JobClient(options)
+
   const close = async (): Promise<void> => {
     for (const client of [store, locks, jobs]) await client.close()
     await Promise.all(nodes.map((node) => node.close()))
   }
+
   return { network, nodes, store, locks, jobs, [Symbol.asyncDispose]: close }
 }
 
 export type Group = Awaited<ReturnType<typeof openGroup>>
 
-/** Applies the stored log. Versions that can share a group must compute the same digest (R13.1). */
-export async function summarize(stored: Stored | null): Promise<{ index: number; digest: number }> {
+async function openVoter(
+  network: MemoryNetwork,
+  folder: string,
+  nodeid: number,
+): Promise<OpenNode<Services>> {
+  const storage = await openStorage({ path: join(folder, `${nodeid}`) })
+  const limits = { deadlineMs: timeouts.deadlineMs }
+  return openNode(service, { group, voters, transport: network.node(nodeid), storage, limits, log: null })
+}
+
+/** Replays a stored log, and summarizes the resulting state. */
+export async function summarize(stored: Stored | null): Promise<StateSummary> {
   if (stored === null) throw new Error('The storage is empty')
+
   const { index, digest } = await stateAtEnd(service.machine, stored)
   return { index, digest }
 }
 
-/** Applies the log that node 1 has stored in `folder`. */
-export async function summarizeStorage(folder: string): ReturnType<typeof summarize> {
+/** Summarizes the state in node 1's data directory under `folder`. */
+export async function summarizeStorage(folder: string): Promise<StateSummary> {
   await using reader = await readStorage(join(folder, '1'))
   return await summarize(await reader.load())
 }

@@ -1,4 +1,10 @@
-// `npm run golden`: records the golden files of this version (docs/operations/compatibility.md).
+// `npm run golden` records this version's golden files, which later versions must be able to read (see
+// docs/operations/compatibility.md). It creates a folder named after the version, containing:
+//
+// - storages.tar.gz: the data directories of three voters
+// - backup: a backup of their group
+// - exchange.jsonl: the events that a learner received from them
+// - states.json: the log index and state digest that each of these must produce
 
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, writeFileSync } from 'node:fs'
@@ -14,63 +20,70 @@ import { service } from '../src/serve.ts'
 import { version } from '../src/version.ts'
 import { exerciseServices, findUnrecorded } from './activity.ts'
 import { recordLearner } from './exchange.ts'
-import { openGroup, summarize, summarizeStorage, token, voters } from './group.ts'
+import { learnerNodeid, openGroup, summarize, summarizeStorage, token, voters } from './group.ts'
 
-/** Uses all services, while a learner joins. Returns the learner's events, and the state that it reaches. */
-async function runGroup(dataDirectories: string, backup: string) {
+/**
+ * Exercises all services before and after a learner joins. Returns the learner's events and its final state.
+ */
+async function runGroup(dataDirectories: string, backupFile: string) {
   await using group = await openGroup(dataDirectories)
   const { network, nodes, store } = group
-  const stop = new AbortController()
-  // The voters store snapshots early, and retain so few entries that the learner needs a snapshot, too.
+  const workers = new AbortController()
+
+  // The first round ends up in snapshots. The voters retain so few entries that the learner needs a snapshot
+  // to catch up.
   for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 1, retainedEntriesMax: 2 } })
   await nodes[0].service.identities.addToken('ann', token, { role: 'operator' })
   await store.put('text', 'grüße')
   await store.put('bytes', Uint8Array.of(0, 255))
-  await exerciseServices(group, 'a/', stop.signal)
+  await exerciseServices(group, 'a/', workers.signal)
 
-  const learner = await recordLearner(network.node(4))
+  const learner = await recordLearner(network.node(learnerNodeid))
   await learner.replica.ready()
-  // The same work again stays in the log.
-  for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 2 ** 20 } })
-  await exerciseServices(group, 'b/', stop.signal)
 
-  await backUp(nodes[0].replica, backup)
+  // The second round repeats the same activity, but stays in the log.
+  for (const { replica } of nodes) replica.admin.tune({ limits: { logBytesMax: 2 ** 20 } })
+  await exerciseServices(group, 'b/', workers.signal)
+
+  await backUp(nodes[0].replica, backupFile)
+
+  // An empty read waits for the learner to catch up.
   await learner.replica.read(() => {})
   const exchange = await learner.finish()
-  stop.abort()
+  workers.abort()
   return { lines: learner.lines, exchange }
 }
 
-/** @throws {Error} a table or a command is not recorded, so that no test would notice a change of it */
-async function checkComplete(dataDirectories: string, backup: string): Promise<void> {
+/** Throws if the recording misses a table or a command, because no test would then notice a change to it. */
+async function checkComplete(dataDirectories: string, backupFile: string): Promise<void> {
   await using reader = await readStorage(join(dataDirectories, '1'))
-  const { stored, close } = await openBackup(backup)
+  const { stored, close } = await openBackup(backupFile)
   const { state } = await stateAtEnd(service.machine, stored).finally(close)
+
   const unrecorded = findUnrecorded(state, (await reader.load()) as Stored)
-  if (unrecorded.length > 0) throw new Error(`Let golden/activity.ts use these: ${unrecorded.join(', ')}`)
+  if (unrecorded.length > 0) throw new Error(`Extend golden/activity.ts to cover: ${unrecorded.join(', ')}`)
+}
+
+/** Compresses the data directories, whose log segments are 4 MiB of mostly zeros. */
+function archiveDataDirectories(dataDirectories: string, archiveFile: string): void {
+  const folders = voters.map((nodeid) => `${nodeid}/storage`)
+  const anonymousOwner = ['--owner=0', '--group=0', '--numeric-owner']
+  execFileSync('tar', ['-czf', archiveFile, ...anonymousOwner, '-C', dataDirectories, ...folders])
 }
 
 async function record(target: string): Promise<void> {
   if (existsSync(target)) {
     throw new UsageError(`${target} exists. If this version is not released yet, remove the folder first.`)
   }
+
   const dataDirectories = temporaryFolder('golden')
   const backupFile = join(dataDirectories, 'backup')
   const { lines, exchange } = await runGroup(dataDirectories, backupFile)
   await checkComplete(dataDirectories, backupFile)
+
   cpSync(backupFile, join(target, 'backup'))
   writeFileSync(join(target, 'exchange.jsonl'), `${lines.join('\n')}\n`)
-  // Segments are 4 MiB of mostly zeros, so the data directories are compressed.
-  const folders = voters.map((nodeid) => `${nodeid}/storage`)
-  const anonymous = ['--owner=0', '--group=0', '--numeric-owner']
-  execFileSync('tar', [
-    '-czf',
-    join(target, 'storages.tar.gz'),
-    ...anonymous,
-    '-C',
-    dataDirectories,
-    ...folders,
-  ])
+  archiveDataDirectories(dataDirectories, join(target, 'storages.tar.gz'))
 
   const { stored, close } = await openBackup(backupFile)
   const storage = await summarizeStorage(dataDirectories)
