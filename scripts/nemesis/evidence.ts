@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { RunReport } from '@quorate/testkit'
-import { type FinalState, judge, type Recorded } from '../../test/nemesis/registers/history.ts'
+import { checkHistory, type FinalState, type Recorded } from '../../test/nemesis/registers/history.ts'
 import { finalStateFile } from '../../test/nemesis/registers/workload.ts'
 import { historyFile } from '../../test/nemesis/workload.ts'
 
@@ -34,7 +34,7 @@ export function judgeEvidence(folder: string): string[] {
   const operations = lines.map((line) => JSON.parse(line) as Recorded)
   const finalState = JSON.parse(read(finalStateFile)) as FinalState
 
-  return judge(operations, finalState)
+  return checkHistory(operations, finalState)
 }
 
 export function explainEvidence(folder: string): string {

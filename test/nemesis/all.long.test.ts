@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import type { AllStats } from './all/workload.ts'
-import { runAndJudge } from './program.ts'
+import { runAndCheck } from './program.ts'
 
 const test = clusterTest('nemesis of all services')
 
 test('keys, watches, locks, jobs and backups are correct while an operator works on the group', async () => {
-  await runAndJudge<AllStats>(['--service', 'all', '--minutes', '0.5', '--seed', '1'], (result, stderr) => {
+  await runAndCheck<AllStats>(['--service', 'all', '--minutes', '0.5', '--seed', '1'], (result, stderr) => {
     const { responded, events, leases, grants, attempts, faults } = result
     const tasks = ['backup', 'drain', 'restart', 'change-voters'].map((task) => faults[task] ?? 0)
     // Otherwise the run would prove nothing.

@@ -1,18 +1,20 @@
-// The wrong clocks of all nodes. clock.ts applies them in each service.
+// Controls the wall clocks of the nodes. Each clock's skew is stored in a file, which clock.ts reads inside
+// the node's service.
 
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ServiceOptions } from '../support/service-process.ts'
 import { clockVariable } from './clock.ts'
 import { setBackMs } from './jobs/verdict.ts'
-import type { Setting } from './workload.ts'
+import type { WorkloadContext } from './workload.ts'
 
 export const hourMs = 3_600_000
 
-/** The clock of one node, which is kept in a file. */
+/** The clock of one node. It initially shows the real time. */
 export class Clock {
-  /** The options of a `ServiceProcess` that uses this clock. */
+  /** The options that make a `ServiceProcess` use this clock. */
   readonly options: Required<Pick<ServiceOptions, 'preloaded' | 'env'>>
+
   readonly #path: string
 
   constructor(path: string) {
@@ -21,48 +23,57 @@ export class Clock {
     this.set(0)
   }
 
-  /** @param swingMs the clock is this much further ahead and behind, in turn */
+  /** @param swingMs an additional error, which is alternately added and subtracted */
   set(aheadMs: number, swingMs = 0): void {
-    writeFileSync(`${this.#path}.new`, JSON.stringify([aheadMs, swingMs]))
-    renameSync(`${this.#path}.new`, this.#path)
+    // Replace the file atomically, because the service may read it at any time.
+    const temporaryPath = `${this.#path}.new`
+    writeFileSync(temporaryPath, JSON.stringify([aheadMs, swingMs]))
+    renameSync(temporaryPath, this.#path)
   }
 }
 
+/**
+ * The clocks of all nodes. They move together, except that one of them, chosen by the seed, is alternately an
+ * hour ahead of the rest and an hour behind.
+ */
 export class Clocks {
-  /**
-   * Milliseconds by which the clocks are ahead of the right time. One node's is an hour ahead of that, or
-   * behind.
-   */
+  /** How far the clocks are ahead of the real time. Negative if they are behind. */
   aheadMs = 0
-  readonly #setting: Setting
-  readonly #clocks: readonly Clock[]
-  #nudgeMs = setBackMs
 
-  constructor(setting: Setting, aheadMs = 0) {
-    this.#setting = setting
-    this.#clocks = setting.cluster.nodes.map(({ id }) => new Clock(join(setting.folder, `${id}.clock`)))
-    this.turn(aheadMs)
+  readonly #context: WorkloadContext
+  readonly #clocks: readonly Clock[]
+  #nextNudgeMs = -setBackMs
+
+  constructor(context: WorkloadContext, aheadMs = 0) {
+    this.#context = context
+    this.#clocks = context.cluster.nodes.map(({ id }) => new Clock(join(context.folder, `${id}.clock`)))
+    this.shift(aheadMs)
   }
 
-  of(nodeid: number): Clock {
+  forNode(nodeid: number): Clock {
     return this.#clocks[nodeid - 1] as Clock
   }
 
-  turn(byMs: number): void {
-    const { seed, journal } = this.#setting
+  /** Sets all clocks forward, or back if `byMs` is negative. */
+  shift(byMs: number): void {
+    const { seed, journal } = this.#context
+    const swingingIndex = seed % this.#clocks.length
+
     this.aheadMs += byMs
-    for (const [place, clock] of this.#clocks.entries()) {
-      clock.set(this.aheadMs, place === seed % this.#clocks.length ? hourMs : 0)
+    for (const [index, clock] of this.#clocks.entries()) {
+      clock.set(this.aheadMs, index === swingingIndex ? hourMs : 0)
     }
+
     journal.note(`the clocks are ahead by ${this.aheadMs} ms`)
   }
 
   /**
-   * Sets the clocks back and forward in turn. The group does not notice the changes of a node that is cut
-   * off. If they added up, its time of day could later jump by more than `judge` allows for.
+   * Shifts the clocks slightly, alternating between back and forward. The shifts must not accumulate: the
+   * group does not notice them on a node that is cut off, so its time of day could later jump further than
+   * `checkJobs` tolerates.
    */
   nudge(): void {
-    this.#nudgeMs = -this.#nudgeMs
-    this.turn(this.#nudgeMs)
+    this.shift(this.#nextNudgeMs)
+    this.#nextNudgeMs = -this.#nextNudgeMs
   }
 }

@@ -1,38 +1,44 @@
-// Checks linearizable reads beside a workload that has none. Each node writes and reads one key of the store.
-// Meanwhile, connections break, and no put may be applied twice.
+// Adds two checks on the store to workloads that make no linearizable reads themselves:
+//
+// - No read is stale. A client for each node keeps writing and reading one shared key. Revisions only grow,
+//   so a read must return at least the highest revision that any call returned before the read started.
+// - No put is applied twice, even though connections break and the clients retry.
 
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceError, StoreClient } from '@quorate/client'
 import type { Journal } from '@quorate/testkit'
 import { breakConnections } from './broken-connections.ts'
-import type { Setting } from './workload.ts'
+import type { WorkloadContext } from './workload.ts'
 
-const key = 'nemesis/fresh-reads'
+const sharedKey = 'nemesis/fresh-reads'
 const readPauseMs = 100
 const writePauseMs = 500
 
-/**
- * Versions only grow. So a read must return at least the highest revision that any call returned before it
- * started.
- */
+/** Runs the checks in the background until it is closed, and reports violations to the journal. */
 export class FreshReads {
-  /** Number of reads that have returned. */
+  /** Number of reads that were checked. */
   count = 0
+
   readonly #journal: Journal
   readonly #clients: readonly StoreClient[]
-  #revision = 0
+  #highestRevision = 0
   #isClosed = false
 
-  /** @param urls the operator's socket of each node, which no partition cuts. A balancer replaces each */
-  constructor(urls: readonly string[], { journal, balancer }: Setting) {
+  /**
+   * @param urls each node's operator socket, which stays reachable during a partition. If there is a
+   * balancer, all clients connect to it instead
+   */
+  constructor(urls: readonly string[], { journal, balancer }: WorkloadContext) {
     breakConnections()
     this.#journal = journal
     this.#clients = urls.map((url) => new StoreClient({ urls: [balancer?.socketUrl ?? url] }))
-    for (const [place, client] of this.#clients.entries()) {
-      void this.#repeat(writePauseMs, () => client.put(key, ''))
-      void this.#repeat(writePauseMs, () => this.#create(client))
-      void this.#repeat(readPauseMs, () => this.#read(client, balancer ? 'A node' : `Node ${place + 1}`))
+
+    for (const [index, client] of this.#clients.entries()) {
+      const nodeName = balancer ? 'A node' : `Node ${index + 1}`
+      void this.#repeat(writePauseMs, () => this.#writeSharedKey(client))
+      void this.#repeat(writePauseMs, () => this.#createUniqueKey(client))
+      void this.#repeat(readPauseMs, () => this.#readSharedKey(client, nodeName))
     }
   }
 
@@ -41,36 +47,49 @@ export class FreshReads {
     for (const client of this.#clients) await client.close()
   }
 
-  /** If the group applied a repeated put again, its condition would fail. */
-  async #create(client: StoreClient): Promise<number> {
-    const name = `${key}/${randomUUID()}`
-    await client.put(name, '', { condition: 'absent' }).catch((error) => {
-      if (error.code !== 'revision-mismatch') throw error
-      this.#journal.addViolation(`The put of '${name}' was applied twice.`)
-    })
-    return 0
+  async #writeSharedKey(client: StoreClient): Promise<void> {
+    const revision = await client.put(sharedKey, '')
+    this.#recordRevision(revision)
   }
 
-  async #read(client: StoreClient, name: string): Promise<number> {
-    const before = this.#revision
-    const revision = (await client.get(key))?.revision ?? 0
+  async #readSharedKey(client: StoreClient, nodeName: string): Promise<void> {
+    const revisionMin = this.#highestRevision
+    const entry = await client.get(sharedKey)
+    const revision = entry?.revision ?? 0
+
     this.count += 1
-    if (revision < before) {
-      this.#journal.addViolation(`${name} read revision ${revision} of '${key}' after revision ${before}.`)
+    if (revision < revisionMin) {
+      this.#journal.addViolation(
+        `${nodeName} read revision ${revision} of '${sharedKey}' after revision ${revisionMin}.`,
+      )
     }
-    return revision
+    this.#recordRevision(revision)
   }
 
-  /** @param call returns a revision of the key */
-  async #repeat(pauseMs: number, call: () => Promise<number>): Promise<void> {
+  #recordRevision(revision: number): void {
+    this.#highestRevision = Math.max(this.#highestRevision, revision)
+  }
+
+  async #createUniqueKey(client: StoreClient): Promise<void> {
+    const key = `${sharedKey}/${randomUUID()}`
+
+    // Nobody else knows the key, so the condition can only fail if the group applies a retried put again.
+    await client.put(key, '', { condition: 'absent' }).catch((error) => {
+      if (error.code !== 'revision-mismatch') throw error
+      this.#journal.addViolation(`The put of '${key}' was applied twice.`)
+    })
+  }
+
+  async #repeat(pauseMs: number, operation: () => Promise<void>): Promise<void> {
     while (!this.#isClosed) {
       try {
-        const revision = await call()
-        this.#revision = Math.max(this.#revision, revision)
+        await operation()
       } catch (error) {
-        // Faults make calls fail.
-        if (!(error instanceof ServiceError) && !this.#isClosed) this.#journal.addTrouble(error as Error)
+        // Calls fail during faults, and when their client is closed.
+        const isExpected = error instanceof ServiceError || this.#isClosed
+        if (!isExpected) this.#journal.addTrouble(error as Error)
       }
+
       await sleep(pauseMs)
     }
   }

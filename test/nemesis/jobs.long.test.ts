@@ -3,12 +3,12 @@
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import type { JobStats } from './jobs/workload.ts'
-import { runAndJudge } from './program.ts'
+import { runAndCheck } from './program.ts'
 
 const test = clusterTest('nemesis of jobs')
 
 test('every job runs as its policy says', async () => {
-  await runAndJudge<JobStats>(
+  await runAndCheck<JobStats>(
     ['--service', 'jobs', '--balancer', '--minutes', '0.3'],
     ({ runs, handled, bystanders }, stderr) =>
       // If no job had succeeded, or no bystander was judged, the nemesis would prove nothing.

@@ -4,13 +4,13 @@
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import type { LockStats } from './locks/workload.ts'
-import { runAndJudge } from './program.ts'
+import { runAndCheck } from './program.ts'
 
 const test = clusterTest('nemesis of the lock service')
 
 test('no two clients hold a lock at the same time, outdated tokens are refused, and no lock gets stuck', async () => {
   const args = ['--service', 'locks', '--balancer', '--minutes', '0.25']
-  await runAndJudge<LockStats>(args, ({ grants, accesses, bystanders }, stderr) =>
+  await runAndCheck<LockStats>(args, ({ grants, accesses, bystanders }, stderr) =>
     // A run without grants or bystanders would prove nothing.
     ok(grants > 0 && accesses > 0 && bystanders.judged >= 4, stderr),
   )

@@ -5,7 +5,7 @@ import { is, match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { networksBelow, processesIn } from '../support/processes.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import { exitCode, type NemesisProcess, runAndJudge, start } from './program.ts'
+import { type NemesisProcess, runAndCheck, spawnNemesis, waitForExit } from './program.ts'
 import type { RegisterStats } from './registers/workload.ts'
 
 const test = clusterTest('nemesis')
@@ -20,7 +20,7 @@ async function untilSaid(ran: NemesisProcess, pattern: RegExp): Promise<void> {
 
 /** Runs the nemesis for a minute. */
 const run = (...args: string[]): Promise<void> =>
-  runAndJudge<RegisterStats>(
+  runAndCheck<RegisterStats>(
     ['--minutes', '1', ...args],
     ({ operations, faults, troubles, durable }, stderr) => {
       // A run without faults or commits would prove nothing.
@@ -42,12 +42,12 @@ test('after 60 s of faults, the history is linearizable, and the replicas are eq
 })
 
 test('an interrupt ends the run and leaves nothing behind', async () => {
-  const ran = start('--minutes', '5')
+  const ran = spawnNemesis('--minutes', '5')
   await untilSaid(ran, /\d s {2}\S/)
   const networks = networksBelow(ran.child.pid ?? 0)
   ok(processesIn(networks).length > 0)
   ran.child.kill('SIGINT')
-  is(await exitCode(ran), 130)
+  is(await waitForExit(ran), 130)
   await waitUntil(
     () => processesIn(networks).length === 0,
     () => JSON.stringify(processesIn(networks)),
@@ -55,8 +55,8 @@ test('an interrupt ends the run and leaves nothing behind', async () => {
 })
 
 test('wrong arguments are refused, and the error says what is allowed', async () => {
-  const ran = start('--nodes', '2')
-  is(await exitCode(ran), 2)
+  const ran = spawnNemesis('--nodes', '2')
+  is(await waitForExit(ran), 2)
   match(ran.stderr, /--nodes.*whole number from 3 to 9/)
 })
 

@@ -2,13 +2,13 @@
 
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
-import { runAndJudge } from './program.ts'
+import { runAndCheck } from './program.ts'
 import type { StoreStats } from './store/workload.ts'
 
 const test = clusterTest('nemesis of the store')
 
 test('the history is linearizable, and watches report exactly the changes of their keys', async () => {
-  await runAndJudge<StoreStats>(['--service', 'store', '--balancer', '--minutes', '0.5'], (result, stderr) =>
+  await runAndCheck<StoreStats>(['--service', 'store', '--balancer', '--minutes', '0.5'], (result, stderr) =>
     // Otherwise the run would prove nothing.
     ok(
       result.revision > 10 &&

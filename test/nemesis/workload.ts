@@ -1,40 +1,55 @@
-// The parts that all workloads of `npm run nemesis` have in common.
+// Types and helpers that all workloads of `npm run nemesis` share. A workload consists of the processes on
+// the nodes, their clients, and the rules that their history must satisfy. Its *evidence* is the set of files
+// that a failed run leaves behind for investigation.
 
 import type { ClusterOptions, CorosyncCluster, Journal, Workload } from '@quorate/testkit'
 import type { Balancer } from './balancer.ts'
 
-export interface Setting<SeededFault extends string = string> {
+/** The environment in which a workload runs, and the options from the command line. */
+export interface WorkloadContext<SeededFault extends string = string> {
   readonly cluster: CorosyncCluster
   readonly journal: Journal
   readonly seed: number
-  /** Duration of the random faults. */
+
+  /** How long random faults are injected. */
   readonly durationMs: number
+
   /** An empty folder, which is deleted after the run. */
   readonly folder: string
-  /** True with `--storage`. Services have disks anyway. */
+
+  /** Set by `--storage`. It only affects the register workload, because services always have disks. */
   readonly hasStorage: boolean
-  /** True with `--change-voters`. */
+
+  /** Set by `--change-voters`. */
   readonly changesVoters: boolean
+
   /** `null` without `--balancer`. */
   readonly balancer: Balancer | null
+
+  /** Set by `--fault`. */
   readonly seededFault: SeededFault | undefined
 }
 
-/** One choice of `--service`. */
+/** Defines a workload that `--service` can select. */
 export interface WorkloadKind<SeededFault extends string = string> {
   readonly cluster: Omit<ClusterOptions, 'nodes'>
-  /** Bugs that `--fault` adds on purpose. The run should notice them. */
+
+  /** Bugs that `--fault` can add on purpose, to prove that the run detects them. */
   readonly seededFaults: readonly SeededFault[]
-  /** True if a run that passes keeps its files, too. */
+
+  /** Whether the evidence is kept even if the run passes. */
   readonly keepsEvidence?: boolean
-  create(setting: Setting<SeededFault>): Workload
+
+  create(context: WorkloadContext<SeededFault>): Workload
 }
 
 export const historyFile = 'history.jsonl'
 
-export const formatLines = (records: readonly unknown[]): string =>
-  records.map((record) => `${JSON.stringify(record)}\n`).join('')
+export function formatJsonLines(records: readonly unknown[]): string {
+  return records.map((record) => `${JSON.stringify(record)}\n`).join('')
+}
 
-export const formatHistory = (operations: readonly unknown[]): Record<string, string> => ({
-  [historyFile]: formatLines(operations),
-})
+/** Returns the history as evidence: the contents of its file, keyed by the file's name. */
+export function formatHistory(operations: readonly unknown[]): Record<string, string> {
+  return { [historyFile]: formatJsonLines(operations) }
+}

@@ -1,4 +1,5 @@
-// Takes a backup, and reads the keys in it. The store's checker judges them as it judges a client's read.
+// Downloads a backup and reads the store's keys from it, so that the store's checker can verify the backup
+// just as it verifies a client's read.
 
 import { rmSync } from 'node:fs'
 import { downloadBackup } from '@quorate/client'
@@ -10,28 +11,34 @@ import { readKey } from '@quorate/store/internal'
 import type { Services } from 'quorate'
 import type { KeyValue, StoreResponse } from '../store/model.ts'
 
-/** @throws {ServiceError} the node does not deliver the whole backup */
-export async function takeBackup(url: string, file: string): Promise<void> {
+/** @throws {ServiceError} if the node does not deliver the whole backup */
+export async function saveBackup(url: string, file: string): Promise<void> {
   rmSync(file, { force: true })
   await writeBackup(file, downloadBackup({ urls: [url] }))
 }
 
 /**
- * Returns the answer that a group would give to a read of all keys, if it was restored from this backup.
+ * Returns the response that a group restored from this backup would give to a read of all keys.
  *
- * @throws {QuorateError} the backup is damaged
+ * @throws {QuorateError} if the backup is damaged
  */
 export async function readBackup(file: string): Promise<StoreResponse> {
-  // The other workloads do not need the whole server.
+  // Imported lazily, because the other workloads do not need the whole server.
   const { service } = await import('quorate')
+
   const backup = await openBackup(file)
   const { state } = await stateAtEnd(service.machine, backup.stored).finally(() => backup.close())
   const { store } = state as StateOf<Services>
-  const keys = [...store.keys].flatMap(([key]): KeyValue[] => {
-    const found = readKey(store, key)
-    if (found === undefined) return []
-    const { value, createRevision, modRevision, version } = found
-    return [{ key, value: Number(`${Buffer.from(value)}`), createRevision, modRevision, version }]
-  })
+
+  const keys: KeyValue[] = []
+  for (const [key] of store.keys) {
+    const entry = readKey(store, key)
+    if (entry === undefined) continue
+
+    const { createRevision, modRevision, version } = entry
+    const value = Number(Buffer.from(entry.value).toString())
+    keys.push({ key, value, createRevision, modRevision, version })
+  }
+
   return { revision: store.revision, hasChanged: false, keys }
 }

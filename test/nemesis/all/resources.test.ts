@@ -20,7 +20,7 @@ function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean,
     add(steadyNode, heapMbAt(minute) + (minute % 3))
     add(steadyNode + 1, minute)
   }
-  return [resources.heapMbPerMinute !== null, resources.judge(minutes * 60_000).isViolation]
+  return [resources.heapMbPerMinute !== null, resources.checkHeapGrowth(minutes * 60_000).isViolation]
 }
 
 test('a heap that grows by more than 0.1 MB a minute misses the goal', () => {
@@ -49,7 +49,7 @@ test('the goal is missed if the steady node falls silent, or is restarted', () =
   const resources = new Resources()
   const add = (minute: number, pid: number): void =>
     resources.add(minute * 60_000, steadyNode, { heap: 0, code: 0, resident: 0, files: 0, pid }, 0)
-  const isMissed = (minute: number): boolean => resources.judge(minute * 60_000).isViolation
+  const isMissed = (minute: number): boolean => resources.checkHeapGrowth(minute * 60_000).isViolation
   add(10, 1)
   equal([isMissed(11), isMissed(120)], [false, true])
   add(11, 2)

@@ -1,6 +1,9 @@
-// The workload for long runs: keys, watches, locks and jobs on one cluster of `quorate serve`, while an
-// operator works on it. Its history is judged and dropped in rounds, so the run can last for hours. See
-// docs/internals/nemesis.md.
+// The workload for long runs. It exercises keys, watches, locks and jobs on one cluster of `quorate serve`,
+// while a simulated operator does maintenance. See docs/internals/nemesis.md.
+//
+// The run is divided into *rounds*, each of which starts with an empty store, and ends by checking and
+// discarding its history. This lets the run last for hours, which is long enough to reveal a memory leak on
+// the *steady node*, whose service is never restarted.
 
 import { join } from 'node:path'
 import { JobClient, type JobSpec, StoreClient } from '@quorate/client'
@@ -11,16 +14,17 @@ import { Clocks } from '../clocks.ts'
 import { jobNames } from '../jobs/jobs.ts'
 import { jobs, longFaultMs } from '../jobs/workload.ts'
 import { locks } from '../locks/workload.ts'
-import { root } from '../store/clients.ts'
-import { seedFault, store } from '../store/workload.ts'
-import type { Setting, WorkloadKind } from '../workload.ts'
+import { rootPrefix } from '../store/clients.ts'
+import { store, withSeededFault } from '../store/workload.ts'
+import type { WorkloadContext, WorkloadKind } from '../workload.ts'
 import { Operator } from './operator.ts'
 import { parseReport, probeVariable } from './probe.ts'
-import { measureFolder, Resources, steadyNode } from './resources.ts'
-import { findFault, Round, type RoundFigures } from './round.ts'
+import { measureDiskUse, Resources, steadyNode } from './resources.ts'
+import { findSeededFault, Round, type RoundStats } from './round.ts'
 
-export interface AllStats extends RoundFigures {
+export interface AllStats extends RoundStats {
   readonly rounds: number
+
   /** Growth of the steady node's heap after 30 minutes; `null` if the run was too short. */
   readonly heapMbPerMinute: number | null
 }
@@ -37,98 +41,113 @@ export const all: WorkloadKind = {
   // `short-sessions` concerns only bystanders, and this workload has none.
   seededFaults: [store, locks, jobs]
     .flatMap((kind): readonly string[] => kind.seededFaults)
-    .filter((each) => each !== 'short-sessions'),
+    .filter((fault) => fault !== 'short-sessions'),
   keepsEvidence: true,
-  create: (setting) => new AllWorkload(setting),
+  create: (context) => new AllWorkload(context),
 }
 
-/** A round ends with the first episode after this time. Short runs have shorter rounds. */
+/** A round ends at the first break between episodes after this time. */
 const roundMsMax = 180_000
 
-/** Outlasts the rounds, so that only `keepRuns` bounds its history. It also has output, and a lock. */
-const lastingJob: JobSpec = { every: '3s', command: 'date', lock: 'lasting', keepRuns: 20 }
+/** A short run has shorter rounds, so that it aims for this many. */
+const roundsPerShortRun = 10
 
-const objection = (fault: Fault): string | null =>
-  fault.kind === 'kill-all' || (killsReplica(fault) && fault.node === steadyNode)
-    ? `node ${steadyNode} runs throughout`
-    : null
+/** A job that survives all rounds, so that only `keepRuns` bounds its history. It has output and a lock. */
+const permanentJob: JobSpec = { every: '3s', command: 'date', lock: 'lasting', keepRuns: 20 }
+
+/** With this timeout, some commands finish during the drain before a restart, and others are aborted. */
+const drainTimeoutS = 10
 
 type Counts = Readonly<Record<string, number>>
 
-const addCounts = <Some extends Counts>(before: Counts, added: Some): Some =>
-  ({
-    ...before,
-    ...Object.fromEntries(Object.entries(added).map(([name, count]) => [name, count + (before[name] ?? 0)])),
-  }) as Some
+interface Totals {
+  readonly stats: RoundStats
+  readonly faults: Counts
+}
 
 class AllWorkload implements Workload<AllStats> {
   readonly nemesis: Nemesis<ServiceProcess>
-  readonly #setting: Setting
+
+  readonly #context: WorkloadContext
   readonly #sockets: readonly string[]
   readonly #clocks: Clocks
   readonly #operator: Operator
   readonly #resources = new Resources()
-  /** `null` between two rounds. */
-  #round: Round | null = null
-  #rounds = 0
-  #roundEndMs = 0
-  /** Sums of the rounds that have ended. */
-  #stats: RoundFigures = { responded: 0, events: 0, leases: 0, grants: 0, attempts: 0 }
-  #faults: Counts = {}
-  #plot = ''
+  #resourcesSvg = ''
 
-  constructor(setting: Setting) {
-    const { cluster, journal, seed, folder } = setting
-    this.#setting = setting
-    this.#clocks = new Clocks(setting)
+  /** `null` before the first round, and between rounds. */
+  #round: Round | null = null
+
+  #roundNumber = 0
+  #roundEndMs = 0
+  #finishedRoundTotals: Totals = {
+    stats: { responded: 0, events: 0, leases: 0, grants: 0, attempts: 0 },
+    faults: {},
+  }
+
+  constructor(context: WorkloadContext) {
+    const { cluster, journal, seed, folder } = context
+    this.#context = context
+    this.#clocks = new Clocks(context)
     this.#sockets = cluster.nodes.map(({ id }) => join(folder, `${id}.socket`))
-    const serviceOn = (node: ClusterNode): ServiceProcess => this.#startService(node)
+
     this.nemesis = new Nemesis(cluster, {
       seed,
       journal,
       durable: true,
       longMs: longFaultMs,
-      objection,
-      serviceOn,
+      objection: vetoKillOfSteadyNode,
+      serviceOn: (node) => this.#startService(node),
     })
+
     this.#operator = new Operator({
       nemesis: this.nemesis,
       journal,
       seed: mixSeeds(seed, 0),
       urls: this.#sockets.map((socket) => `unix:${socket}`),
       backupFile: join(folder, 'backup'),
-      onBackup: (read) => this.#round?.parts.store.add(read),
+      onBackup: (read) => this.#round?.workloads.store.addOperation(read),
     })
   }
 
   start(): Promise<void> {
-    return this.#beginRound()
+    return this.#startRound()
   }
 
-  /**
-   * The operator's work overlaps one episode. So its time limits are not used up by one fault after another.
-   */
   async beforeEpisode(episode: number): Promise<void> {
-    const { journal } = this.#setting
-    await this.#operator.finish()
+    const { journal } = this.#context
+
+    // The operator's tasks overlap only one episode, because a long series of faults would time them out.
+    await this.#operator.finishTasks()
+
     const isRoundOver = journal.nowMs >= this.#roundEndMs
-    if (isRoundOver) await this.#nextRound()
-    if (journal.isFine) await this.#round?.beforeEpisode(episode)
-    if (journal.isFine) this.#operator.begin(isRoundOver || episode === 1 ? 'all' : 'one')
+    if (isRoundOver) await this.#advanceToNextRound()
+    if (!journal.isFine) return
+
+    await this.#round?.beforeEpisode(episode)
+    if (!journal.isFine) return
+
+    const isFirstEpisodeOfRound = isRoundOver || episode === 1
+    this.#operator.startTasks(isFirstEpisodeOfRound ? 'all' : 'one')
   }
 
   async recover(): Promise<void> {
-    await this.#operator.finish()
+    await this.#operator.finishTasks()
     await this.#round?.recover()
   }
 
   async judge(): Promise<void> {
-    const { journal } = this.#setting
-    await this.#operator.finish().catch((error) => journal.giveUp(error))
+    const { journal } = this.#context
+    await this.#operator.finishTasks().catch((error) => journal.giveUp(error))
     await this.#round?.judge()
-    const { text, isViolation } = this.#resources.judge(journal.nowMs)
-    if (isViolation) journal.violations.push(`The growth of the heap of node ${steadyNode} is ${text}.`)
-    this.#plot = await this.#resources.draw()
+
+    const { description, isViolation } = this.#resources.checkHeapGrowth(journal.nowMs)
+    if (isViolation) {
+      journal.violations.push(`The growth of the heap of node ${steadyNode} is ${description}.`)
+    }
+
+    // Plot now, because `evidence` is synchronous.
+    this.#resourcesSvg = await this.#resources.plot()
   }
 
   async close(): Promise<void> {
@@ -136,14 +155,16 @@ class AllWorkload implements Workload<AllStats> {
   }
 
   findings(): Findings<AllStats> {
-    const { stats, faults } = this.#sum()
+    const { stats, faults } = this.#computeTotals()
     const { responded, events, leases, grants, attempts } = stats
     const work = `${responded} requests, ${events} events, ${leases} leases, ${grants} locks, ${attempts} attempts of jobs`
+    const resourceUse = this.#resources.describeSteadyNode()
+
     return {
-      stats: { ...stats, rounds: this.#rounds, heapMbPerMinute: this.#resources.heapMbPerMinute },
+      stats: { ...stats, rounds: this.#roundNumber, heapMbPerMinute: this.#resources.heapMbPerMinute },
       summary: {
-        [`Round ${this.#rounds}`]: `${work} so far. Node ${steadyNode}: ${this.#resources.latest}`,
-        'Heap growth': this.#resources.judge(this.#setting.journal.nowMs).text,
+        [`Round ${this.#roundNumber}`]: `${work} so far. Node ${steadyNode}: ${resourceUse}`,
+        'Heap growth': this.#resources.checkHeapGrowth(this.#context.journal.nowMs).description,
       },
       faults: { ...faults, ...this.#operator.counts },
     }
@@ -153,81 +174,113 @@ class AllWorkload implements Workload<AllStats> {
     return {
       ...this.#round?.evidence(),
       'resources.csv': this.#resources.formatCsv(),
-      'resources.svg': this.#plot,
+      'resources.svg': this.#resourcesSvg,
     }
   }
 
-  #sum(): { stats: RoundFigures; faults: Counts } {
-    const { stats = {}, faults = {} } = this.#round?.findings() ?? {}
-    return { stats: addCounts(stats, this.#stats), faults: addCounts(faults, this.#faults) }
+  /** Returns the totals of all rounds, including the current one. */
+  #computeTotals(): Totals {
+    const finished = this.#finishedRoundTotals
+    if (this.#round === null) return finished
+
+    const { stats, faults = {} } = this.#round.findings()
+    return { stats: addCounts(stats, finished.stats), faults: addCounts(faults, finished.faults) }
   }
 
   #startService(node: ClusterNode): ServiceProcess {
-    const { folder, journal } = this.#setting
+    const { folder, journal } = this.#context
     const storage = join(folder, `${node.id}`)
-    const { preloaded, env } = seedFault(findFault(store, this.#setting), this.#clocks.of(node.id))
-    const { note, onCrash } = reportTo(journal, node)
+    const socket = this.#sockets[node.id - 1] as string
+
+    const storeFault = findSeededFault(store, this.#context)
+    const { preloaded, env } = withSeededFault(this.#clocks.forNode(node.id).options, storeFault)
+    const { note: log, onCrash } = reportTo(journal, node)
+
     return new ServiceProcess(node, {
       storage,
-      // Some commands end within the drain before a restart, and others are aborted.
       options: [
         '--operator',
-        this.#sockets[node.id - 1] as string,
+        socket,
         '--job-kinds',
         'command,handler',
         '--drain-timeout',
-        '10',
+        `${drainTimeoutS}`,
       ],
       preloaded: [...preloaded, new URL('./probe.ts', import.meta.url)],
       env: { ...env, [probeVariable]: '' },
       onCrash,
       note: (line) => {
         const report = parseReport(line)
-        if (report === undefined) note(line)
-        else this.#resources.add(journal.nowMs, node.id, report, measureFolder(storage))
+        if (report === undefined) {
+          log(line)
+        } else {
+          this.#resources.add(journal.nowMs, node.id, report, measureDiskUse(storage))
+        }
       },
     })
   }
 
-  /** A round with a violation stays, because it is the evidence. */
-  async #nextRound(): Promise<void> {
-    const { journal } = this.#setting
+  async #advanceToNextRound(): Promise<void> {
     const round = this.#round as Round
     await this.nemesis.untilFaultless()
     await round.recover()
     await round.judge()
-    if (!journal.isFine) return
+
+    // Keep a round that has a violation, because its history is the evidence.
+    if (!this.#context.journal.isFine) return
+
     await round.close()
-    ;({ stats: this.#stats, faults: this.#faults } = this.#sum())
+    this.#finishedRoundTotals = this.#computeTotals()
     this.#round = null
-    await this.#beginRound()
+
+    await this.#startRound()
   }
 
-  async #beginRound(): Promise<void> {
-    const { journal, seed, durationMs } = this.#setting
-    const first = await this.nemesis.ask('the keys and jobs of the last round to be deleted', () =>
-      this.#clear(),
+  async #startRound(): Promise<void> {
+    const { journal, seed, durationMs } = this.#context
+    const baseRevision = await this.nemesis.ask('the keys and jobs of the last round to be deleted', () =>
+      this.#resetServices(),
     )
-    journal.print(`round ${++this.#rounds} begins at revision ${first}`)
+
+    this.#roundNumber += 1
+    journal.print(`round ${this.#roundNumber} begins at revision ${baseRevision}`)
+
     this.#round = new Round(
-      { ...this.#setting, seed: mixSeeds(seed, this.#rounds) },
-      this.nemesis,
-      this.#sockets,
-      first,
-      this.#clocks,
+      { ...this.#context, seed: mixSeeds(seed, this.#roundNumber) },
+      { nemesis: this.nemesis, clocks: this.#clocks, sockets: this.#sockets, baseRevision },
     )
     await this.#round.start()
-    this.#roundEndMs = journal.nowMs + Math.min(roundMsMax, durationMs / 10)
+    this.#roundEndMs = journal.nowMs + Math.min(roundMsMax, durationMs / roundsPerShortRun)
   }
 
-  /** Deletes the keys and jobs of a round, with their histories. Returns the revision of the empty store. */
-  async #clear(): Promise<number> {
+  /**
+   * Deletes the previous round's keys and jobs along with their histories, and makes sure that the permanent
+   * job exists. Returns the revision of the empty store.
+   */
+  async #resetServices(): Promise<number> {
     const urls = [`unix:${this.#sockets[steadyNode - 1]}`]
-    await using jobs = new JobClient({ urls })
-    await using store = new StoreClient({ urls })
-    for (const name of jobNames) await jobs.delete(name)
-    await jobs.put('lasting', lastingJob)
-    await store.deletePrefix(root)
-    return await store.compact()
+    await using jobClient = new JobClient({ urls })
+    await using storeClient = new StoreClient({ urls })
+
+    for (const name of jobNames) await jobClient.delete(name)
+    await jobClient.put('lasting', permanentJob)
+
+    await storeClient.deletePrefix(rootPrefix)
+    return await storeClient.compact()
   }
+}
+
+/** Returns the reason to skip a fault, or `null` to allow it. */
+function vetoKillOfSteadyNode(fault: Fault): string | null {
+  const killsSteadyNode = fault.kind === 'kill-all' || (killsReplica(fault) && fault.node === steadyNode)
+  return killsSteadyNode ? `node ${steadyNode} runs throughout` : null
+}
+
+function addCounts<T extends Counts>(left: T, right: T): T {
+  const sums: Record<string, number> = { ...left }
+
+  for (const [name, count] of Object.entries(right)) {
+    sums[name] = (sums[name] ?? 0) + count
+  }
+  return sums as T
 }

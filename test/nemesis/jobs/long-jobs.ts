@@ -1,71 +1,93 @@
-// The bystanders of the job service: on each node, one job with a lock and one without. Their commands run
-// until a file appears. A run that is lost does not start again, so only a command that was never ended
-// succeeds.
+// The job service's *bystanders*: long-running work that a fault on another host must not interrupt.
+//
+// Each node gets one job with a lock and one without, whose commands run until a marker file appears. A lost
+// run is not retried, so a run can only succeed if its command was never killed.
 
 import { existsSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { JobClient, RunInfo } from '@quorate/client'
+import type { JobClient, JobSpec, RunInfo } from '@quorate/client'
 import type { Bystander, Bystanders, ControlledProcess, Nemesis } from '@quorate/testkit'
 
-/** Returns the tag that only this node has. */
+type RequestRetrier = Pick<Nemesis<ControlledProcess>, 'ask'>
+
+interface LongJob {
+  readonly name: string
+  readonly node: number
+  readonly hasLock: boolean
+}
+
+/** Name of the file whose appearance makes all commands exit. */
+const finishMarker = 'finish'
+
+/** Returns the tag that pins a job to this node. */
 export const nodeTag = (node: number): string => `node-${node}`
 
-type Asking = Pick<Nemesis<ControlledProcess>, 'ask'>
-
-/** Each object serves for one fault. */
+/** The bystanders for one fault. An instance cannot be reused. */
 export class LongJobs implements Bystanders {
   readonly #client: JobClient
-  readonly #nemesis: Asking
-  /** Each command creates a file here when it begins. */
-  readonly #folder: string
-  readonly #jobs: readonly { readonly job: string; readonly node: number; readonly hasLock: boolean }[]
+  readonly #nemesis: RequestRetrier
+  readonly #jobs: readonly LongJob[]
 
-  constructor(nodes: readonly number[], client: JobClient, folder: string, nemesis: Asking) {
+  /** Holds the finish marker, and a file that each command creates under its job's name when it starts. */
+  readonly #folder: string
+
+  constructor(nodes: readonly number[], client: JobClient, parentFolder: string, nemesis: RequestRetrier) {
     this.#client = client
     this.#nemesis = nemesis
-    this.#folder = mkdtempSync(join(folder, 'bystander-'))
-    this.#jobs = nodes.flatMap((node) =>
-      [false, true].map((hasLock) => {
-        return { job: `${basename(this.#folder)}-${node}${hasLock ? '-locked' : ''}`, node, hasLock }
-      }),
-    )
+    this.#folder = mkdtempSync(join(parentFolder, 'bystander-'))
+
+    const uniquePrefix = basename(this.#folder)
+    this.#jobs = nodes.flatMap((node) => [
+      { name: `${uniquePrefix}-${node}`, node, hasLock: false },
+      { name: `${uniquePrefix}-${node}-locked`, node, hasLock: true },
+    ])
   }
 
   async begin(): Promise<void> {
-    const command = `cd '${this.#folder}'; touch "$QUORATE_JOB"; until [ -e finish ]; do sleep 0.5; done`
-    for (const { job, node, hasLock } of this.#jobs) {
-      await this.#nemesis.ask(`the service to start '${job}'`, async () => {
-        const spec = {
-          command,
-          tag: nodeTag(node),
-          whenLost: 'fail',
-          ...(hasLock && { lock: job }),
-        } as const
-        await this.#client.put(job, spec)
-        return (await this.#firstRun(job)) ?? this.#client.run(job)
+    for (const job of this.#jobs) {
+      await this.#nemesis.ask(`the service to start '${job.name}'`, async () => {
+        await this.#client.put(job.name, this.#createSpec(job))
+
+        // If this is a retry, the failed request may have started a run after all.
+        const existingRun = await this.#findFirstRun(job.name)
+        return existingRun ?? this.#client.run(job.name)
       })
     }
-    await this.#nemesis.ask(
-      'the long jobs to begin',
-      async () => this.#jobs.every(({ job }) => existsSync(join(this.#folder, job))) || undefined,
-    )
+
+    await this.#nemesis.ask('the long jobs to start', async () => {
+      const haveAllStarted = this.#jobs.every(({ name }) => existsSync(join(this.#folder, name)))
+      return haveAllStarted ? true : undefined
+    })
   }
 
   async finish(): Promise<readonly Bystander[]> {
-    writeFileSync(join(this.#folder, 'finish'), '')
-    const work: Bystander[] = []
-    for (const { job, node } of this.#jobs) {
-      const run = await this.#nemesis.ask(`the run of '${job}' to end`, async () => {
-        const run = await this.#firstRun(job)
-        return run?.endedMs === null ? undefined : run
-      })
-      work.push({ name: `the job '${job}'`, node, ended: howEnded(run) })
+    writeFileSync(join(this.#folder, finishMarker), '')
+
+    const bystanders: Bystander[] = []
+    for (const { name, node } of this.#jobs) {
+      const run = await this.#untilFirstRunEnds(name)
+      bystanders.push({ name: `the job '${name}'`, node, ended: describeInterruption(run) })
     }
-    return work
+    return bystanders
   }
 
-  async #firstRun(job: string): Promise<RunInfo | undefined> {
+  #createSpec({ name, node, hasLock }: LongJob): JobSpec {
+    const command = `cd '${this.#folder}'; touch "$QUORATE_JOB"; until [ -e ${finishMarker} ]; do sleep 0.5; done`
+    const spec: JobSpec = { command, tag: nodeTag(node), whenLost: 'fail' }
+
+    return hasLock ? { ...spec, lock: name } : spec
+  }
+
+  #untilFirstRunEnds(job: string): Promise<RunInfo> {
+    return this.#nemesis.ask(`the run of '${job}' to end`, async () => {
+      const run = await this.#findFirstRun(job)
+      return run?.endedMs === null ? undefined : run
+    })
+  }
+
+  async #findFirstRun(job: string): Promise<RunInfo | undefined> {
     let first: RunInfo | undefined
+
     for await (const run of this.#client.runs({ job })) {
       if (first === undefined || run.id < first.id) first = run
     }
@@ -73,6 +95,8 @@ export class LongJobs implements Bystanders {
   }
 }
 
-/** Returns `null` if the first attempt has succeeded. */
-export const howEnded = ({ status, attempt, message }: RunInfo): string | null =>
-  status === 'succeeded' && attempt === 1 ? null : `${status} in attempt ${attempt}, ${message}`
+/** Says what went wrong with a run, or returns `null` if its first attempt succeeded. */
+export function describeInterruption({ status, attempt, message }: RunInfo): string | null {
+  if (status === 'succeeded' && attempt === 1) return null
+  return `${status} in attempt ${attempt}, ${message}`
+}

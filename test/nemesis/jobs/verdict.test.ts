@@ -4,9 +4,9 @@
 import type { JobSpec, RunInfo } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
-import { attemptsIn } from './jobs.ts'
-import { howEnded } from './long-jobs.ts'
-import { judge, type Suspension } from './verdict.ts'
+import { describeInterruption } from './long-jobs.ts'
+import { parseRecord } from './record.ts'
+import { checkJobs, type Suspension } from './verdict.ts'
 
 /** A run on node 1 that has succeeded at once. */
 const run = (id: number, dueS: number, facts: Partial<RunInfo> = {}): RunInfo => ({
@@ -34,10 +34,12 @@ const fineRecord = ['1 1 1 10.0 begins', '1 1 1 10.5 0', '2 1 2 20.0 begins', '2
 interface Case {
   readonly spec?: JobSpec
   readonly runs?: readonly RunInfo[]
+
   /**
    * Each line has a run, an attempt, a token, a time in seconds, and then `begins`, `works` or an exit code.
    */
   readonly record?: readonly string[]
+
   readonly suspensions?: readonly Suspension[]
 }
 
@@ -47,7 +49,7 @@ function problems({ spec, runs = fine, record = fineRecord, suspensions = [] }: 
     return `a ${run} ${attempt} ${token} 1970-01-01T00:00:10Z node1 ${second} ${what}\n`
   })
   const job = { name: 'a', spec: { cron: '*/10 * * * * *', ...spec }, fromMs: 0, untilMs: 29_000 }
-  return judge({ jobs: [job], runs, attempts: attemptsIn(lines.join('')), suspensions }).join('\n')
+  return checkJobs({ jobs: [job], runs, attempts: parseRecord(lines.join('')), suspensions }).join('\n')
 }
 
 test('a history in which each run has succeeded is fine', () => {
@@ -126,13 +128,13 @@ test('attempts do not overlap, and their tokens grow, unless a host was suspende
     '2 1 4 20.0 begins',
     '2 1 4 20.5 0',
   ]
-  const suspensions = [{ node: 1, beginS: 11, endS: 12.3 }]
+  const suspensions = [{ node: 1, startS: 11, endS: 12.3 }]
   match(problems({ runs, record: overlapping(1) }), /Token 3 .* began 0.40 s before the end of token 1/)
   equal(problems({ runs, record: overlapping(1), suspensions }), '')
   match(problems({ runs, record: overlapping(5) }), /began after token 5/)
   equal(problems({ runs, record: overlapping(5), suspensions }), '')
   match(
-    problems({ runs, record: overlapping(1), suspensions: [{ node: 1, beginS: 12.1, endS: 12.3 }] }),
+    problems({ runs, record: overlapping(1), suspensions: [{ node: 1, startS: 12.1, endS: 12.3 }] }),
     /began 0.40 s/,
   )
 })
@@ -142,7 +144,7 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
   const caused = (id: number, by: number) =>
     run(id, 10, { job: 'b', cause: { type: 'job', job: 'a', on: 'success', run: by, message: '' } })
   const after = (...ids: readonly number[]) =>
-    judge({
+    checkJobs({
       jobs,
       runs: [...fine, ...ids.map((by, place) => caused(10 + place, by))],
       attempts: [],
@@ -154,9 +156,9 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
 })
 
 test('a bystander has survived only if its first attempt has succeeded', () => {
-  equal(howEnded(run(1, 10)), null)
+  equal(describeInterruption(run(1, 10)), null)
   for (const facts of [{ attempt: 2 }, { status: 'lost' }, { status: 'failed' }] as const) {
-    match(`${howEnded(run(1, 10, facts))}`, /in attempt \d/)
+    match(`${describeInterruption(run(1, 10, facts))}`, /in attempt \d/)
   }
 })
 

@@ -1,18 +1,18 @@
-// Compares what the commands have recorded, and what the group's history says, with the policies of the jobs.
+// Checks that every job ran as its policy says, by comparing two accounts of what happened. The *history* is
+// the list of runs that the service reports, whereas the *recorded attempts* come from the lines that the
+// commands themselves wrote (see record.ts).
+//
+// Times in milliseconds are the group's time of day, which jumps when the nemesis changes the clocks. Times
+// in seconds are the host's uptime, which does not.
 
 import type { JobSpec, RunInfo } from '@quorate/client'
 import { nextCronTimes } from '@quorate/core'
-import type { RecordedAttempt } from './jobs.ts'
+import type { RecordedAttempt } from './record.ts'
 
-/** The README of the jobs says that a run is not started again after so many losses. */
-const lossesMax = 5
-/** The values of `missedFor` that the planned jobs have. */
-const missedForMs = { '2m': 120_000, '1d': 86_400_000 }
-
+/** A job whose schedule was in effect from `fromMs` until `untilMs`. */
 export interface PlannedJob {
   readonly name: string
   readonly spec: JobSpec
-  /** The job was scheduled from `fromMs` until `untilMs`, by the group's time of day. */
   readonly fromMs: number
   readonly untilMs: number
 }
@@ -20,210 +20,316 @@ export interface PlannedJob {
 /** A period in which all processes of a node were paused, including the guard that kills its commands. */
 export interface Suspension {
   readonly node: number
-  /** Seconds since the host booted. */
-  readonly beginS: number
+  readonly startS: number
   readonly endS: number
 }
 
 export interface Evidence {
   readonly jobs: readonly PlannedJob[]
-  /** The whole history of the group. */
+
+  /** The group's complete history. */
   readonly runs: readonly RunInfo[]
-  /** In the order in which they began. */
+
+  /** The recorded attempts, in the order in which they started. */
   readonly attempts: readonly RecordedAttempt[]
+
   readonly suspensions: readonly Suspension[]
 }
 
-/** A run is on time if its delay is shorter than this. */
-const onTimeMs = 60_000
-/** Time that a node may take to end its commands after its host was suspended. */
-const resumeS = 5
+/** The evidence about one run. Checks that take it yield phrases that complete the sentence "The run …". */
+interface RunEvidence {
+  readonly spec: JobSpec
+  readonly run: RunInfo
+  readonly attempts: readonly RecordedAttempt[]
 
-/** Returns what is wrong, as sentences. */
-export function judge({ jobs, runs, attempts, suspensions }: Evidence): string[] {
-  return jobs.flatMap((job) => {
-    const ownRuns = runs.filter((run) => run.job === job.name)
-    const ownAttempts = attempts.filter((attempt) => attempt.job === job.name)
-    return [
-      ...judgeTimes(job, runs),
-      ...judgeCauses(job, ownRuns, runs),
-      ...ownRuns.flatMap((run) => {
-        const ofRun = ownAttempts.filter((attempt) => attempt.run === run.id)
-        return [...judgeAttempts(job, run, ofRun), ...judgeEnd(job, run, ofRun, ownRuns)].map(
-          (problem) => `Run ${run.id} of '${job.name}', due at ${inWords(run.dueMs)}, ${problem}.`,
-        )
-      }),
-      ...judgeOverlaps(job, ownAttempts, suspensions),
-      ...ownAttempts
-        .filter(({ run }) => !ownRuns.some(({ id }) => id === run))
-        .map(({ run }) => `Run ${run} of '${job.name}' took place, but is not in the history.`),
-    ]
-  })
+  /** All runs of the same job. */
+  readonly jobRuns: readonly RunInfo[]
 }
 
-/**
- * A job has one run for each due time. With `nodes: every`, it has at least one, and at most one on each
- * node.
- */
-export function* judgeTimes(
-  { name, spec, fromMs, untilMs }: PlannedJob,
-  runs: readonly RunInfo[],
-): Generator<string> {
-  const { cron, nodes } = spec
-  if (cron === undefined) return
-  const secondsMax = Math.ceil((untilMs - fromMs) / 1000)
-  const times = nextCronTimes(cron, { after: fromMs, max: secondsMax }).filter((timeMs) => timeMs <= untilMs)
-  for (const timeMs of times) {
-    const own = runs.filter(
-      ({ job, dueMs, untilMs }) => job === name && dueMs <= timeMs && timeMs <= (untilMs ?? dueMs),
-    )
-    const places = new Set(own.map(({ node }) => (nodes === 'every' ? node : null)))
-    if (own.length === places.size && own.length > 0) continue
-    const ids = own.map(({ id }) => id).join(', ')
-    yield `'${name}' was due at ${inWords(timeMs)}, but has ${own.length === 0 ? 'no run' : `the runs ${ids}`} for it.`
+/** The nemesis often sets the clocks back by this much, and occasionally by an hour. */
+export const setBackMs = 1500
+
+/** A run is no longer restarted after this many losses, according to the job service's README. */
+const lossesMax = 5
+
+/** The values of `missedFor` that the planned jobs use. */
+const missedForMs = { '2m': 120_000, '1d': 86_400_000 }
+
+/** A run is on time if its delay is shorter than this. */
+const onTimeMs = 60_000
+
+/** Time that a node may take to kill its commands after its host resumes from a suspension. */
+const resumeGraceS = 5
+
+/** Returns a message for each violation. */
+export function checkJobs(evidence: Evidence): string[] {
+  return evidence.jobs.flatMap((job) => [...checkJob(job, evidence)])
+}
+
+function* checkJob(job: PlannedJob, { runs, attempts, suspensions }: Evidence): Generator<string> {
+  const { name, spec } = job
+  const jobRuns = runs.filter((run) => run.job === name)
+  const jobAttempts = attempts.filter((attempt) => attempt.job === name)
+
+  yield* checkDueTimes(job, runs)
+  yield* checkTriggers(job, jobRuns, runs)
+
+  for (const run of jobRuns) {
+    const runAttempts = jobAttempts.filter((attempt) => attempt.run === run.id)
+    const evidence = { spec, run, attempts: runAttempts, jobRuns }
+
+    for (const problem of [...checkAttempts(evidence), ...checkOutcome(evidence)]) {
+      yield `Run ${run.id} of '${name}', due at ${formatTime(run.dueMs)}, ${problem}.`
+    }
+  }
+
+  yield* checkOverlaps(job, jobAttempts, suspensions)
+
+  for (const attempt of jobAttempts) {
+    const isInHistory = jobRuns.some(({ id }) => id === attempt.run)
+    if (!isInHistory) yield `Run ${attempt.run} of '${name}' took place, but is not in the history.`
   }
 }
 
 /**
- * The field `after` names another job. Each run of that job causes one run of this job if its end matches
- * `on`, and otherwise none.
+ * Checks that a job has exactly one run for each due time. With `nodes: every`, it must have at least one
+ * run, and at most one per node.
  */
-function* judgeCauses({ name, spec }: PlannedJob, own: readonly RunInfo[], all: readonly RunInfo[]) {
-  const { after, on = 'success' } = spec
-  if (after === undefined) return
-  const statuses = on === 'success' ? ['succeeded'] : ['failed', 'timed-out', 'lost', 'missed']
-  for (const { id, status } of all.filter(({ job }) => job === after)) {
-    const caused = own.filter(({ cause }) => cause.type === 'job' && cause.run === id).length
-    const wanted = statuses.includes(status) ? 1 : 0
-    if (caused !== wanted) {
-      yield `'${name}' has the wrong number of runs after run ${id} (${status}): ${caused} instead of ${wanted}.`
+export function* checkDueTimes(
+  { name, spec, fromMs, untilMs }: PlannedJob,
+  runs: readonly RunInfo[],
+): Generator<string> {
+  if (spec.cron === undefined) return
+
+  // A cron schedule is due at most once per second.
+  const timesMax = Math.ceil((untilMs - fromMs) / 1000)
+  const times = nextCronTimes(spec.cron, { after: fromMs, max: timesMax })
+  const dueTimes = times.filter((timeMs) => timeMs <= untilMs)
+
+  for (const timeMs of dueTimes) {
+    const coveringRuns = runs.filter(
+      (run) => run.job === name && run.dueMs <= timeMs && timeMs <= lastDueMs(run),
+    )
+    const nodes = new Set(coveringRuns.map(({ node }) => node))
+    const runsMax = spec.nodes === 'every' ? nodes.size : 1
+
+    if (coveringRuns.length === 0) {
+      yield `'${name}' was due at ${formatTime(timeMs)}, but has no run for it.`
+    } else if (coveringRuns.length > runsMax) {
+      const ids = coveringRuns.map(({ id }) => id).join(', ')
+      yield `'${name}' was due at ${formatTime(timeMs)}, but has the runs ${ids} for it.`
     }
   }
 }
 
-/** The history contains each attempt, and a run is attempted again only if the policy says so. */
-function* judgeAttempts({ spec }: PlannedJob, run: RunInfo, attempts: readonly RecordedAttempt[]) {
+/**
+ * Checks a job that runs `after` another job. Each run of the other job must trigger exactly one run if its
+ * outcome matches `on`, and none otherwise.
+ */
+function* checkTriggers(
+  { name, spec }: PlannedJob,
+  jobRuns: readonly RunInfo[],
+  allRuns: readonly RunInfo[],
+): Generator<string> {
+  const { after, on = 'success' } = spec
+  if (after === undefined) return
+
+  const triggeringStatuses = on === 'success' ? ['succeeded'] : ['failed', 'timed-out', 'lost', 'missed']
+  const upstreamRuns = allRuns.filter(({ job }) => job === after)
+
+  for (const { id, status } of upstreamRuns) {
+    const actual = jobRuns.filter(({ cause }) => cause.type === 'job' && cause.run === id).length
+    const expected = triggeringStatuses.includes(status) ? 1 : 0
+    if (actual !== expected) {
+      yield `'${name}' has the wrong number of runs after run ${id} (${status}): ${actual} instead of ${expected}.`
+    }
+  }
+}
+
+/** Checks that the history accounts for every attempt, and that the policy allowed every retry. */
+function* checkAttempts({ spec, run, attempts }: RunEvidence): Generator<string> {
   const { retries = 0, whenLost = 'retry' } = spec
+
   if (attempts.some(({ attempt }) => attempt > run.attempt)) {
     yield `has recorded more attempts than the history has (${run.attempt})`
   }
-  // If attempt `run.attempt` never began, `run.token` is not its token. But `attempts` then has no attempt
-  // with this number.
+
+  // `run.token` does not belong to `run.attempt` if that attempt never started. This causes no false alarm,
+  // because such an attempt is not in the record either.
   if (attempts.some(({ attempt, token }) => attempt === run.attempt && token !== run.token)) {
     yield `has recorded attempt ${run.attempt} with a token that differs from the history's token ${run.token}`
   }
-  if (new Set(attempts.map(({ attempt }) => attempt)).size < attempts.length) {
-    yield 'has recorded two attempts with the same number'
-  }
-  const failures = attempts.filter(({ code }) => code !== null && code !== 0).length
-  if (whenLost === 'fail' && attempts.length > Math.min(failures, retries) + 1) {
+
+  const attemptNumbers = new Set(attempts.map(({ attempt }) => attempt))
+  if (attemptNumbers.size < attempts.length) yield 'has recorded two attempts with the same number'
+
+  const failures = countFailures(attempts)
+  const justifiedRetries = Math.min(failures, retries)
+  if (whenLost === 'fail' && attempts.length > justifiedRetries + 1) {
     yield `has ${attempts.length} attempts (failures: ${failures})`
   }
 }
 
-/**
- * Runs of a job with `after` may overlap by default, because the job must run for each event of the other
- * job.
- */
-const overlapOf = ({ after, overlap = after === undefined ? 'skip' : 'allow' }: JobSpec) => overlap
+/** Checks that the history reports the true outcome of a run, and that the policy permits this outcome. */
+function checkOutcome(evidence: RunEvidence): Iterable<string> {
+  const { status, endedMs, message } = evidence.run
+  if (endedMs === null) return [`does not end: it is ${status} (${message})`]
 
-/** The history says correctly how a run has ended, and the policy permits this end. */
-function* judgeEnd(
-  { spec }: PlannedJob,
-  run: RunInfo,
-  attempts: readonly RecordedAttempt[],
-  others: readonly RunInfo[],
-) {
-  const { retries = 0, whenLost = 'retry', missed = 'once', missedFor = '1d' } = spec
-  const overlap = overlapOf(spec)
-  const { id, status, dueMs, untilMs, endedMs } = run
-  const last = attempts.find(({ token }) => token === run.token)
-  const failures = attempts.filter(({ code }) => code !== null && code !== 0).length
-  if (endedMs === null) yield `does not end: it is ${status} (${run.message})`
-  else if (status === 'succeeded') {
-    if (last?.code !== 0) yield 'has succeeded, but its command has not'
-    if (untilMs !== null && missed !== 'once') {
-      yield `also covers all due times until ${inWords(untilMs)}, although 'missed' is '${missed}'`
-    }
-  } else if (status === 'failed') {
-    if (failures <= retries) {
-      yield `has failed too early (failures: ${failures}, retries: ${retries}): ${run.message}`
-    }
-  } else if (status === 'lost') {
-    if (whenLost !== 'fail' && run.attempt - failures < lossesMax) yield 'was lost, and not started again'
-  } else if (status === 'stopped') {
-    if (overlap !== 'replace' || !others.some((other) => other.id > id)) yield 'was stopped without reason'
-  } else if (attempts.length > 0) yield `took place, but the history says that it was ${status}`
-  else if (status === 'missed') {
-    const lateMs = endedMs - (missed === 'skip' ? dueMs : (untilMs ?? dueMs))
-    // With `skip`, a time is also missed once the next one has come.
-    const [nextMs = Number.POSITIVE_INFINITY] =
-      spec.cron === undefined ? [] : nextCronTimes(spec.cron, { after: dueMs })
-    const lateMsMin =
-      missed === 'skip'
-        ? Math.min(onTimeMs, nextMs - dueMs)
-        : Math.max(onTimeMs, missedForMs[missedFor as keyof typeof missedForMs])
-    if (lateMs < lateMsMin) yield `was given up after only ${lateMs} ms: ${run.message}`
-  } else if (status === 'skipped') {
-    const isReason = (other: RunInfo): boolean =>
-      lastedUntil(other, untilMs ?? dueMs) && (missed !== 'all' || hadBegun(other, dueMs))
-    const before = others.filter((other) => other.id < id && !['skipped', 'missed'].includes(other.status))
-    if (overlap === 'allow' || !before.some(isReason)) yield `was skipped without reason: ${run.message}`
-  } else yield `is ${status}`
+  if (status === 'succeeded') return checkSucceeded(evidence)
+  if (status === 'failed') return checkFailed(evidence)
+  if (status === 'lost') return checkLost(evidence)
+  if (status === 'stopped') return checkStopped(evidence)
+
+  // The only other valid outcomes are those in which the command never started.
+  if (evidence.attempts.length > 0) return [`took place, but the history says that it was ${status}`]
+  if (status === 'missed') return checkMissed(evidence, endedMs)
+  if (status === 'skipped') return checkSkipped(evidence)
+  return [`is ${status}`]
 }
 
-/** The nemesis often sets the clocks back by this time, and sometimes by an hour. */
-export const setBackMs = 1500
+function* checkSucceeded({ spec, run, attempts }: RunEvidence): Generator<string> {
+  const lastAttempt = attempts.find(({ token }) => token === run.token)
+  if (lastAttempt?.exitCode !== 0) yield 'has succeeded, but its command has not'
 
-/**
- * Whether a run may have lasted until a time of day. The nemesis sets the clocks back, so `endedMs` can be
- * too low:
- *
- * - Usually, the clocks go back by `setBackMs`.
- * - If they go back by an hour during the run, `endedMs` can equal `startedMs`: the group records no end
- *   before the start.
- * - If they go back by an hour after the run is due, but before it begins, `endedMs` can be below `dueMs`.
- */
-const lastedUntil = ({ dueMs, startedMs, endedMs }: RunInfo, timeMs: number): boolean =>
-  endedMs === null || endedMs + setBackMs >= timeMs || endedMs === startedMs || endedMs < dueMs
+  const { missed = 'once' } = spec
+  if (run.untilMs !== null && missed !== 'once') {
+    yield `also covers all due times until ${formatTime(run.untilMs)}, although 'missed' is '${missed}'`
+  }
+}
 
-/** Whether a run may have begun by a time of day. After a retry, `startedMs` is that of the last attempt. */
-const hadBegun = ({ startedMs, attempt }: RunInfo, timeMs: number): boolean =>
-  attempt > 1 || (startedMs !== null && startedMs <= timeMs)
+function* checkFailed({ spec, run, attempts }: RunEvidence): Generator<string> {
+  const { retries = 0 } = spec
+  const failures = countFailures(attempts)
 
-/**
- * If two attempts must not overlap, the later one begins after the earlier one has ended, and has the higher
- * token. There is one exception: when a suspended host continues, the commands on it may run for a moment
- * before they are killed. They have the lower token.
- */
-function* judgeOverlaps(
+  if (failures <= retries) {
+    yield `has failed too early (failures: ${failures}, retries: ${retries}): ${run.message}`
+  }
+}
+
+function* checkLost({ spec, run, attempts }: RunEvidence): Generator<string> {
+  const losses = run.attempt - countFailures(attempts)
+  if (spec.whenLost !== 'fail' && losses < lossesMax) yield 'was lost, and not started again'
+}
+
+function* checkStopped({ spec, run, jobRuns }: RunEvidence): Generator<string> {
+  const wasReplaced = overlapPolicy(spec) === 'replace' && jobRuns.some(({ id }) => id > run.id)
+  if (!wasReplaced) yield 'was stopped without reason'
+}
+
+function* checkMissed({ spec, run }: RunEvidence, endedMs: number): Generator<string> {
+  const dueMs = spec.missed === 'skip' ? run.dueMs : lastDueMs(run)
+  const delayMs = endedMs - dueMs
+
+  if (delayMs < missedAfterMs(spec, dueMs)) yield `was given up after only ${delayMs} ms: ${run.message}`
+}
+
+/** Returns how late a run must be before it may count as missed. */
+function missedAfterMs({ cron, missed, missedFor = '1d' }: JobSpec, dueMs: number): number {
+  if (missed !== 'skip') return Math.max(onTimeMs, missedForMs[missedFor as keyof typeof missedForMs])
+  if (cron === undefined) return onTimeMs
+
+  // With `skip`, a due time is also missed as soon as the next one arrives.
+  const [nextDueMs = Number.POSITIVE_INFINITY] = nextCronTimes(cron, { after: dueMs })
+  return Math.min(onTimeMs, nextDueMs - dueMs)
+}
+
+/** A run may only be skipped because an earlier run of its job was in the way. */
+function* checkSkipped({ spec, run, jobRuns }: RunEvidence): Generator<string> {
+  const earlierRuns = jobRuns.filter(
+    ({ id, status }) => id < run.id && status !== 'skipped' && status !== 'missed',
+  )
+  const wasBlocked = earlierRuns.some((earlier) => {
+    if (spec.missed === 'all' && !mayHaveStartedBy(earlier, run.dueMs)) return false
+    return mayHaveLastedUntil(earlier, lastDueMs(run))
+  })
+
+  if (overlapPolicy(spec) === 'allow' || !wasBlocked) yield `was skipped without reason: ${run.message}`
+}
+
+function mayHaveStartedBy({ startedMs, attempt }: RunInfo, timeMs: number): boolean {
+  // After a retry, `startedMs` only tells us when the last attempt started.
+  if (attempt > 1) return true
+  return startedMs !== null && startedMs <= timeMs
+}
+
+/** Allows for the fact that `endedMs` is too low if the nemesis has set the clocks back. */
+function mayHaveLastedUntil({ dueMs, startedMs, endedMs }: RunInfo, timeMs: number): boolean {
+  if (endedMs === null) return true
+
+  // The clocks may have gone back an hour during the run: the group never records an end before the start.
+  if (endedMs === startedMs) return true
+
+  // They may also have gone back an hour between the run's due time and its start.
+  if (endedMs < dueMs) return true
+
+  return endedMs + setBackMs >= timeMs
+}
+
+/** Checks that mutually exclusive attempts ran one after the other, in the order of their tokens. */
+function* checkOverlaps(
   { name, spec }: PlannedJob,
   attempts: readonly RecordedAttempt[],
   suspensions: readonly Suspension[],
-) {
-  const overlap = overlapOf(spec)
-  /** The attempt that ended last so far, for each set of attempts that must not overlap. */
-  const last = new Map<string, RecordedAttempt>()
+): Generator<string> {
+  const lastToEndByScope = new Map<string, RecordedAttempt>()
+
   for (const next of attempts) {
-    const scope = overlap === 'allow' ? `${next.run}` : spec.nodes === 'every' ? `node ${next.node}` : ''
-    const before = last.get(scope) ?? next
-    last.set(scope, next.lastS > before.lastS ? next : before)
-    if (before === next) continue
-    const older = next.token < before.token ? next : before
-    const wasSuspended = suspensions.some(
-      ({ node, beginS, endS }) =>
-        node === older.node &&
-        beginS <= next.beginS &&
-        next.beginS <= endS + resumeS &&
-        older.lastS <= endS + resumeS,
-    )
-    if (wasSuspended) continue
-    const nextBegan = `Token ${next.token} of '${name}' (run ${next.run}) began`
-    if (older === next) yield `${nextBegan} after token ${before.token}.`
-    if (before.lastS > next.beginS) {
-      yield `${nextBegan} ${(before.lastS - next.beginS).toFixed(2)} s before the end of token ${before.token} (run ${before.run}).`
+    const scope = exclusionScope(spec, next)
+    const previous = lastToEndByScope.get(scope)
+    if (previous === undefined || next.lastSeenS > previous.lastSeenS) lastToEndByScope.set(scope, next)
+    if (previous === undefined || isExcusedBySuspension(previous, next, suspensions)) continue
+
+    const subject = `Token ${next.token} of '${name}' (run ${next.run})`
+    if (next.token < previous.token) yield `${subject} began after token ${previous.token}.`
+
+    const overlapS = previous.lastSeenS - next.startS
+    if (overlapS > 0) {
+      yield `${subject} began ${overlapS.toFixed(2)} s before the end of token ${previous.token} (run ${previous.run}).`
     }
   }
 }
 
-const inWords = (timeMs: number): string => new Date(timeMs).toISOString().slice(11, 19)
+/** Two attempts of a job are mutually exclusive if they have the same scope. */
+function exclusionScope(spec: JobSpec, { run, node }: RecordedAttempt): string {
+  if (overlapPolicy(spec) === 'allow') return `run ${run}`
+  return spec.nodes === 'every' ? `node ${node}` : 'job'
+}
+
+/**
+ * When a suspended host resumes, its commands may run for a moment before they are killed. This is
+ * acceptable as long as they have the lower fencing token.
+ */
+function isExcusedBySuspension(
+  previous: RecordedAttempt,
+  next: RecordedAttempt,
+  suspensions: readonly Suspension[],
+): boolean {
+  const outdated = next.token < previous.token ? next : previous
+
+  return suspensions.some(({ node, startS, endS }) => {
+    const graceEndS = endS + resumeGraceS
+    const startedMeanwhile = startS <= next.startS && next.startS <= graceEndS
+    return node === outdated.node && startedMeanwhile && outdated.lastSeenS <= graceEndS
+  })
+}
+
+function overlapPolicy({ after, overlap }: JobSpec): JobSpec['overlap'] {
+  if (overlap !== undefined) return overlap
+
+  // A job with `after` must run for every event of the other job, so its runs may overlap by default.
+  return after === undefined ? 'skip' : 'allow'
+}
+
+/** Returns the last due time that a run covers. After an outage, one run can stand for several due times. */
+function lastDueMs({ dueMs, untilMs }: RunInfo): number {
+  return untilMs ?? dueMs
+}
+
+function countFailures(attempts: readonly RecordedAttempt[]): number {
+  return attempts.filter(({ exitCode }) => exitCode !== null && exitCode !== 0).length
+}
+
+/** Formats a time of day as `HH:MM:SS`, in UTC. */
+function formatTime(timeMs: number): string {
+  return new Date(timeMs).toISOString().slice(11, 19)
+}

@@ -1,48 +1,51 @@
-// The program of a client process on a node of the cluster. It acquires locks, uses the resource that they
-// protect, and reports each step to the runner. The runner sometimes pauses (SIGSTOP) or kills the process.
+// The entry point of a lock client process, which runs on a node of the cluster. It acquires locks, uses the
+// resource that they protect, and reports each step to its parent process, the *runner*. The runner may pause
+// or kill it at any time, and sends it orders once the faults are over (see messages.ts).
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
+import type { LockInput, LockOutput } from '@quorate/testkit'
 import { instantMs } from '@quorate/testkit/internal/nemesis'
 import { Random } from '@quorate/testkit/internal/simulation'
 import { breakConnections } from '../broken-connections.ts'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'
 
-const sessionsAtOnce = 3
-const ttlMs = 3000
-const waitMsMax = 2000
-const accessesMax = 20
+const concurrentSessions = 3
+const sessionTtlMs = 3000
+const acquireWaitMsMax = 2000
+const accessesPerHoldMax = 20
+const errorPauseMs = 100
+
 /**
  * Time between checking the lock and using the resource. A client that is paused in between cannot know
  * whether it has lost the lock.
  */
-const accessMs = 20
-/** Pause after an error. */
-const errorPauseMs = 100
+const accessDelayMs = 20
+
+/** Long enough for the sessions of killed clients to expire. */
+const finalCheckWaitMs = 10_000
 
 /** There are only a few locks, so that clients compete for them. */
-const names = ['a', 'b', 'c']
-/** The names change after this time, because long histories of one lock are hard to check. */
-const sliceMs = 15_000
+const lockNames = ['a', 'b', 'c']
 
-/** Returns the names of the locks that clients use at this time. */
-const locksAt = (atMs: number): string[] => names.map((name) => `${Math.floor(atMs / sliceMs)}/${name}`)
+/** Clients move on to new locks at this interval, because a long history of one lock is hard to check. */
+const lockRotationMs = 15_000
 
-const { name, seed, urls, ownUrl, isDeaf } = JSON.parse(process.argv[2] ?? '') as ClientSettings
 breakConnections()
-const client = new LockClient({ urls, responseTimeoutMs: 500 })
-let isResting = false
-let operations = 0
-const draw = new Random(seed)
 
-const send = (message: ClientMessage): void => void process.send?.(message)
+const settings = JSON.parse(process.argv[2] ?? '') as ClientSettings
+const client = new LockClient({ urls: settings.urls, responseTimeoutMs: 500 })
+const random = new Random(settings.seed)
 
-/** Opens a session and works with it until it ends. Then opens the next. */
-async function work(): Promise<void> {
-  while (!isResting) {
+let isStopping = false
+let lastId = 0
+
+/** Keeps acquiring and releasing locks, and opens a new session whenever the current one is lost. */
+async function runWorker(): Promise<void> {
+  while (!isStopping) {
     try {
-      await using session = await client.openSession({ ttlMs })
-      while (!isResting && !session.signal.aborted) await hold(session)
+      await using session = await client.openSession({ ttlMs: sessionTtlMs })
+      while (!isStopping && !session.signal.aborted) await holdRandomLock(session)
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error
       await sleep(errorPauseMs)
@@ -50,101 +53,138 @@ async function work(): Promise<void> {
   }
 }
 
-async function hold(session: Session): Promise<void> {
-  const owner = `${name}.${++operations}`
-  const key = draw.pick(locksAt(instantMs()))
+async function holdRandomLock(session: Session): Promise<void> {
+  // Every hold has a unique owner, by which the checker matches a release to its acquisition.
+  const owner = `${settings.name}.${allocateId()}`
+  const key = random.pick(listCurrentKeys())
+
   const lock = await acquire(session, owner, key)
   if (lock === null) return
-  await use(lock, key)
-  const end = begin({ type: 'release', key, owner })
+
+  await accessResource(lock, key)
+
+  const operation = reportStart({ type: 'release', key, owner })
   await lock.release()
-  // If the session has ended, the lock may have been released before this call. The outcome is then unknown.
-  end(session.signal.aborted ? undefined : true)
+
+  // If the session has expired, the lock may have been released before our call, so the outcome is unknown.
+  reportEnd(operation, session.signal.aborted ? 'unknown' : true)
 }
 
-/** Returns `null` if the lock was not free in time. */
+/** Returns `null` if the lock did not become free in time. */
 async function acquire(session: Session, owner: string, key: string): Promise<Lock | null> {
-  const end = begin({ type: 'acquire', key, owner })
-  const waitMs = draw.below(waitMsMax)
+  const operation = reportStart({ type: 'acquire', key, owner })
+  const waitMs = random.below(acquireWaitMsMax)
+
   try {
     const lock = await session.acquire(key, { waitMs })
-    end(lock.token)
+    reportEnd(operation, lock.token)
     return lock
   } catch (error) {
-    end(error instanceof ServiceError && error.code === 'timeout' ? null : undefined)
-    if (error instanceof ServiceError && error.code === 'timeout') return null
+    if (error instanceof ServiceError && error.code === 'timeout') {
+      reportEnd(operation, null)
+      return null
+    }
+
+    reportEnd(operation, 'unknown')
     throw error
   }
 }
 
-/** Uses the resource a few times, as long as the lock is held. */
-async function use(held: Lock, lock: string): Promise<void> {
-  for (let left = draw.below(accessesMax); left > 0; left--) {
+/** Uses the resource a few times, and stops early if the lock is lost. */
+async function accessResource(lock: Lock, key: string): Promise<void> {
+  const accesses = random.below(accessesPerHoldMax)
+
+  for (let count = 0; count < accesses; count++) {
     const ownedAtMs = instantMs()
-    // Read `held.signal` each time: its getter checks the clock. After a pause, a stored signal may fire
-    // late.
-    if (held.signal.aborted && !isDeaf) return
-    await sleep(accessMs)
-    send({ type: 'access', lock, token: held.token, ownedAtMs })
+
+    // Read `lock.signal` afresh, because its getter checks the clock. After a pause, a stored signal may fire
+    // too late.
+    if (lock.signal.aborted && !settings.isDeaf) return
+
+    await sleep(accessDelayMs)
+    send({ type: 'access', lock: key, token: lock.token, ownedAtMs })
   }
 }
 
-type Operation = Extract<ClientMessage, { type: 'begun' }>['input']
-
-/** Reports the start of an operation. Returns the function that reports its end. */
-function begin(input: Operation): (output: number | null | boolean | undefined) => void {
-  const number = ++operations
-  send({ type: 'begun', number, input, atMs: instantMs() })
-  return (output) =>
-    send({ type: 'ended', number, ...(output !== undefined && { output }), atMs: instantMs() })
+/** Returns the keys of the locks that all clients are currently competing for. */
+function listCurrentKeys(): string[] {
+  const generation = Math.floor(instantMs() / lockRotationMs)
+  return lockNames.map((name) => `${generation}/${name}`)
 }
 
-/** The sessions of killed clients expire within this time. */
-const examineWaitMs = 10_000
+function allocateId(): number {
+  lastId += 1
+  return lastId
+}
+
+/** Reports the start of an operation, and returns its number for `reportEnd`. */
+function reportStart(input: LockInput): number {
+  const number = allocateId()
+  send({ type: 'begun', number, input, atMs: instantMs() })
+  return number
+}
+
+function reportEnd(number: number, output: LockOutput | 'unknown'): void {
+  if (output === 'unknown') {
+    send({ type: 'ended', number, atMs: instantMs() })
+  } else {
+    send({ type: 'ended', number, output, atMs: instantMs() })
+  }
+}
+
+function send(message: ClientMessage): void {
+  process.send?.(message)
+}
 
 /**
- * Checks that every lock can be acquired at a node, and that none is in use afterwards. Called after all
- * faults have ended. Returns the problems found, in sentences.
+ * Checks that every lock can be acquired at a node, and that none is in use afterwards. Returns a message for
+ * each problem.
  */
-async function examine(url: string): Promise<string[]> {
-  try {
-    return await examineLocks(url)
-  } catch (error) {
-    return [`Could not check the locks at ${url}: ${error}`]
-  }
-}
-
-async function examineLocks(url: string): Promise<string[]> {
-  await using client = new LockClient({ urls: [url], deadlineMs: examineWaitMs })
-  await using session = await client.openSession()
+async function checkLocksAreFree(url: string): Promise<string[]> {
+  await using nodeClient = new LockClient({ urls: [url], deadlineMs: finalCheckWaitMs })
+  await using session = await nodeClient.openSession()
   const problems: string[] = []
-  for (const lock of new Set([...(await inUse(client)), ...locksAt(instantMs())])) {
+
+  const keysInUse = await listKeysInUse(nodeClient)
+  for (const key of new Set([...keysInUse, ...listCurrentKeys()])) {
     try {
-      await using _ = await session.acquire(lock, { waitMs: examineWaitMs })
+      await using _lock = await session.acquire(key, { waitMs: finalCheckWaitMs })
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error
-      problems.push(`'${lock}' cannot be acquired at ${url}, although no client uses it: ${error.message}`)
+      problems.push(`'${key}' cannot be acquired at ${url}, although no client uses it: ${error.message}`)
     }
   }
-  const left = await inUse(client)
-  return left.length === 0
-    ? problems
-    : [...problems, `No client is left, but these locks are in use: ${left.join(', ')}.`]
+
+  const stuckKeys = await listKeysInUse(nodeClient)
+  if (stuckKeys.length > 0) {
+    problems.push(`No client is left, but these locks are in use: ${stuckKeys.join(', ')}.`)
+  }
+  return problems
 }
 
-async function inUse(client: LockClient): Promise<string[]> {
-  const names: string[] = []
-  for await (const { lock } of client.list()) names.push(lock)
-  return names
+async function listKeysInUse(nodeClient: LockClient): Promise<string[]> {
+  const keys: string[] = []
+  for await (const { lock } of nodeClient.list()) keys.push(lock)
+  return keys
 }
 
-const working = Array.from({ length: sessionsAtOnce }, work)
+/** Stops the workers, carries out an order, and returns the problems that it found. */
+async function executeOrder(order: Order): Promise<readonly string[]> {
+  isStopping = true
+  await Promise.all(workers)
+  if (order === 'rest') return []
 
-async function perform(order: Order): Promise<readonly string[]> {
-  isResting = true
-  await Promise.all(working)
-  return order === 'rest' ? [] : examine(ownUrl)
+  try {
+    return await checkLocksAreFree(settings.ownUrl)
+  } catch (error) {
+    return [`Could not check the locks at ${settings.ownUrl}: ${error}`]
+  }
 }
+
+const workers = Array.from({ length: concurrentSessions }, runWorker)
 
 process.on('disconnect', () => process.exit())
-process.on('message', async (order: Order) => send({ type: 'done', problems: await perform(order) }))
+process.on('message', async (order: Order) => {
+  const problems = await executeOrder(order)
+  send({ type: 'done', problems })
+})

@@ -8,9 +8,9 @@ function violationsOf(
   isFenced: boolean,
   ...accesses: readonly (readonly [client: string, token: number, ownedAtMs: number])[]
 ): string[] {
-  const resource = new Resource(isFenced)
+  const resource = new Resource({ isFenced })
   for (const [client, token, ownedAtMs] of accesses) resource.use(client, { lock: 'x', token, ownedAtMs })
-  return resource.violations
+  return resource.check()
 }
 
 test('an access by a client that was paused is not a violation if it is refused', () => {
@@ -36,8 +36,8 @@ function verdictOf(...steps: readonly (readonly [owner: string, token: number | 
   const history = new History()
   for (const [number, [owner, token]] of steps.entries()) {
     const input = { type: token === null ? 'release' : 'acquire', key: 'x', owner } as const
-    history.begin(owner, { type: 'begun', number, input, atMs: 10 * number })
-    history.end(owner, { type: 'ended', number, output: token ?? true, atMs: 10 * number + 1 })
+    history.recordStart(owner, { type: 'begun', number, input, atMs: 10 * number })
+    history.recordEnd(owner, { type: 'ended', number, output: token ?? true, atMs: 10 * number + 1 })
   }
   const found = history.check()
   return found === null ? 'ok' : `${found.verdict}: ${found.explanation}`

@@ -1,5 +1,6 @@
-// Judges a run by two records: the history of all operations, and the accesses to the resource that the locks
-// protect.
+// Checks a run of the lock service in two independent ways. `History` checks that all acquisitions and
+// releases are linearizable. `Resource` stands in for whatever the locks protect, and checks from its
+// accesses that no two clients held a lock at the same time.
 
 import { Fence, ServiceError } from '@quorate/client'
 import {
@@ -10,100 +11,141 @@ import {
   type RecordedOperation,
   unknownOutput,
 } from '@quorate/testkit'
-import type { Access, ClientMessage } from './messages.ts'
+import type { Access, OperationEnded, OperationStarted } from './messages.ts'
 
-type Begun = Extract<ClientMessage, { type: 'begun' }>
-type Ended = Extract<ClientMessage, { type: 'ended' }>
-
-export interface Recorded extends Pick<Begun, 'input' | 'atMs'> {
+export interface LockOperation extends Pick<OperationStarted, 'input' | 'atMs'> {
   readonly client: string
-  /** `null` while there is no answer. */
-  ended: Ended | null
+
+  /** `null` until the client reports the end of the operation. */
+  ended: OperationEnded | null
 }
 
-/** The checker may take this many steps for each operation. A correct history takes one or two. */
+type ModelOperation = RecordedOperation<LockInput, LockOutput>
+
+interface CheckFailure {
+  readonly verdict: 'violation' | 'undecided'
+  readonly explanation: string
+}
+
+// The checker's search budget. A correct history takes one or two steps per operation.
+const baseSteps = 2_000_000
 const stepsPerOperation = 2000
 
-/**
- * Records the operations of clients with their results. `check` tells whether these results are possible if
- * the operations took effect one after the other.
- */
 export class History {
-  readonly operations: Recorded[] = []
-  readonly #open = new Map<string, Recorded>()
-  /** Number of locks that were granted. */
+  readonly operations: LockOperation[] = []
+
+  /** Number of successful acquisitions. */
   grants = 0
 
-  begin(client: string, { number, input, atMs }: Begun): void {
-    const recorded = { client, input, atMs, ended: null }
-    this.operations.push(recorded)
-    this.#open.set(`${client} ${number}`, recorded)
+  readonly #operationsById = new Map<string, LockOperation>()
+
+  recordStart(client: string, { number, input, atMs }: OperationStarted): void {
+    const operation = { client, input, atMs, ended: null }
+    this.operations.push(operation)
+    this.#operationsById.set(`${client} ${number}`, operation)
   }
 
-  end(client: string, ended: Ended): void {
-    const recorded = this.#open.get(`${client} ${ended.number}`) as Recorded
-    recorded.ended = ended
-    if (typeof ended.output === 'number') this.grants += 1
+  recordEnd(client: string, ended: OperationEnded): void {
+    const operation = this.#operationsById.get(`${client} ${ended.number}`) as LockOperation
+    operation.ended = ended
+
+    const hasToken = typeof ended.output === 'number'
+    if (hasToken) this.grants += 1
   }
 
-  /** Checks the history. Returns `null` if it is linearizable. */
-  check(): { readonly verdict: 'violation' | 'undecided'; readonly explanation: string } | null {
-    const released = new Set(this.operations.filter(isReleased).map(({ input }) => input.owner))
-    const history = this.operations.flatMap((recorded) => operationsOf(recorded, released))
-    const stepsMax = stepsPerOperation * (history.length + 1000)
+  /** Returns `null` if the history is linearizable. */
+  check(): CheckFailure | null {
+    const releasedOwners = new Set(this.operations.filter(isConfirmedRelease).map(({ input }) => input.owner))
+    const history = this.operations.flatMap((operation) => withImplicitRelease(operation, releasedOwners))
+
+    const stepsMax = baseSteps + stepsPerOperation * history.length
     const result = checkLinearizable(history, lockModel(), { stepsMax })
     if (result.verdict === 'ok') return null
+
     const verdict = result.verdict === 'violation' ? 'violation' : 'undecided'
     return { verdict, explanation: result.explanation }
   }
 }
 
-const isReleased = ({ input, ended }: Recorded): boolean => input.type === 'release' && ended?.output === true
-
-/**
- * Translates a record for the checker. The end of a session also releases its locks, but no client learns
- * when. So a hold without a confirmed release gets an extra release with an unknown outcome: it may have
- * happened at any time, or never.
- */
-function operationsOf(
-  { client, input, atMs, ended }: Recorded,
-  released: ReadonlySet<string | number>,
-): RecordedOperation<LockInput, LockOutput>[] {
-  const { output } = ended ?? {}
-  const by = { client, invokedAt: atMs }
-  const asked: RecordedOperation<LockInput, LockOutput> =
-    ended === null || output === undefined
-      ? { ...by, input, output: unknownOutput }
-      : { ...by, input, output, returnedAt: ended.atMs }
-  // Leave out an unconfirmed release, because the extra release of the same hold represents it.
-  if (input.type === 'release') return released.has(input.owner) ? [asked] : []
-  if (output === null || released.has(input.owner)) return [asked]
-  return [asked, { ...by, input: { ...input, type: 'release' }, output: unknownOutput }]
+function isConfirmedRelease({ input, ended }: LockOperation): boolean {
+  return input.type === 'release' && ended?.output === true
 }
 
-interface Seen extends Access {
+/**
+ * Translates an operation for the checker. A lock is also released when its session expires, but no client
+ * learns when that happens. An acquisition without a confirmed release therefore gets an implicit release
+ * with an unknown outcome, which may have happened at any time, or never.
+ *
+ * @param releasedOwners the owners whose release was confirmed. Each acquisition has a unique owner
+ */
+function withImplicitRelease(
+  operation: LockOperation,
+  releasedOwners: ReadonlySet<LockInput['owner']>,
+): ModelOperation[] {
+  const { client, input, atMs, ended } = operation
+  if (releasedOwners.has(input.owner)) return [toModelOperation(operation)]
+
+  // Omit an unconfirmed release, because the implicit release already stands for it.
+  if (input.type === 'release') return []
+
+  const wasDenied = ended?.output === null
+  if (wasDenied) return [toModelOperation(operation)]
+
+  const release: LockInput = { ...input, type: 'release' }
+  return [toModelOperation(operation), { client, invokedAt: atMs, input: release, output: unknownOutput }]
+}
+
+function toModelOperation({ client, input, atMs, ended }: LockOperation): ModelOperation {
+  const invocation = { client, invokedAt: atMs, input }
+  if (ended?.output === undefined) return { ...invocation, output: unknownOutput }
+
+  return { ...invocation, output: ended.output, returnedAt: ended.atMs }
+}
+
+interface RecordedAccess extends Access {
   readonly client: string
   readonly isAccepted: boolean
 }
 
-/**
- * The resource that the locks protect. It checks fencing tokens with the client library's `Fence`. Its list
- * of accesses shows whether two clients ever held a lock at the same time.
- */
+/** The resource that the locks protect. It checks fencing tokens with the client library's `Fence`. */
 export class Resource {
-  readonly accesses: Seen[] = []
+  readonly accesses: RecordedAccess[] = []
+
+  /** `null` if a seeded fault has disabled fencing. */
   readonly #fence: Fence | null
 
-  /** @param isFenced whether the resource checks tokens; `false` is a seeded fault */
-  constructor(isFenced: boolean) {
+  constructor({ isFenced }: { readonly isFenced: boolean }) {
     this.#fence = isFenced ? new Fence() : null
   }
 
-  use(client: string, { lock, token, ownedAtMs }: Access): void {
-    this.accesses.push({ lock, token, ownedAtMs, client, isAccepted: this.#letsIn(lock, token) })
+  /** Number of accesses that were rejected because their client had lost its lock. */
+  get rejectedCount(): number {
+    return this.accesses.filter(({ isAccepted }) => !isAccepted).length
   }
 
-  #letsIn(lock: string, token: number): boolean {
+  use(client: string, { lock, token, ownedAtMs }: Access): void {
+    const isAccepted = this.#presentToken(lock, token)
+    this.accesses.push({ lock, token, ownedAtMs, client, isAccepted })
+  }
+
+  /** Returns a message for each violation. */
+  check(): string[] {
+    const violations: string[] = []
+    const highestTokenByLock = new Map<string, number>()
+
+    for (const access of this.accesses) {
+      const highestToken = highestTokenByLock.get(access.lock)
+      if (highestToken !== undefined && access.token < highestToken) {
+        violations.push(...checkStaleAccess(access, this.#findFirstNewerAccess(access)))
+      } else {
+        highestTokenByLock.set(access.lock, access.token)
+      }
+    }
+    return violations
+  }
+
+  /** Passes a token to the fence, which remembers the highest one. Returns whether it was accepted. */
+  #presentToken(lock: string, token: number): boolean {
     try {
       this.#fence?.check(lock, token)
       return true
@@ -113,41 +155,24 @@ export class Resource {
     }
   }
 
-  /** Number of accesses by clients that had lost their lock. */
-  get refused(): number {
-    return this.accesses.filter(({ isAccepted }) => !isAccepted).length
-  }
-
-  /** Broken rules, in sentences. */
-  get violations(): string[] {
-    const highest = new Map<string, Seen>()
-    return this.accesses.flatMap((seen) => {
-      const last = highest.get(seen.lock)
-      if (last !== undefined && seen.token < last.token) return violationsOf(seen, this.#firstAbove(seen))
-      highest.set(seen.lock, seen)
-      return []
-    })
-  }
-
-  #firstAbove({ lock, token }: Seen): Seen {
-    return this.accesses.find((seen) => seen.lock === lock && seen.token > token) as Seen
+  #findFirstNewerAccess({ lock, token }: RecordedAccess): RecordedAccess {
+    return this.accesses.find((access) => access.lock === lock && access.token > token) as RecordedAccess
   }
 }
 
-/**
- * Returns what is wrong about `late`, which came after `other`, an access with a higher token. The resource
- * must refuse `late`. The client of `late` is at fault only if its last check of the lock succeeded after the
- * other client had acquired the lock. A client that is paused between this check and the access cannot know
- * that it has lost the lock.
- */
-function violationsOf(late: Seen, other: Seen): string[] {
-  const { client, lock, token } = late
-  const use = `token ${token} of '${lock}' from ${client}`
-  const otherUse = `token ${other.token} from ${other.client}`
-  const sinceMs = Math.floor(late.ownedAtMs - other.ownedAtMs)
-  const belief = `${client} still believed that it held '${lock}' at least ${sinceMs} ms after ${other.client} had acquired it`
-  return [
-    ...(late.isAccepted ? [`The resource accepted ${use} after ${otherUse}.`] : []),
-    ...(late.ownedAtMs > other.ownedAtMs ? [`${belief} (tokens ${token} and ${other.token}).`] : []),
-  ]
+/** Checks an access that arrived after `newer`, which has a higher token. */
+function* checkStaleAccess(stale: RecordedAccess, newer: RecordedAccess): Generator<string> {
+  const { client, lock, token } = stale
+
+  if (stale.isAccepted) {
+    yield `The resource accepted token ${token} of '${lock}' from ${client} after token ${newer.token} from ${newer.client}.`
+  }
+
+  // A client that is paused between checking its lock and using the resource cannot know that it has lost the
+  // lock. It is only at fault if its check succeeded after the other client had acquired the lock.
+  if (stale.ownedAtMs > newer.ownedAtMs) {
+    const overlapMs = Math.floor(stale.ownedAtMs - newer.ownedAtMs)
+    yield `${client} still believed that it held '${lock}' at least ${overlapMs} ms after ${newer.client} ` +
+      `had acquired it (tokens ${token} and ${newer.token}).`
+  }
 }

@@ -1,5 +1,6 @@
-// The workload of the lock service. Each node has `quorate serve` and a process with clients, and both get
-// faults. See docs/internals/nemesis.md.
+// The workload for the lock service. Each node runs `quorate serve` and a client process, and both are
+// subject to faults. The clients compete for a few locks, and use their fencing tokens to access a simulated
+// resource. See docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import {
@@ -12,8 +13,9 @@ import {
 import { port, reportTo, ServiceProcess } from '../../support/service-process.ts'
 import { Clocks } from '../clocks.ts'
 import { FreshReads } from '../fresh-reads.ts'
-import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
-import { ClientProcess, Troublemaker } from './clients.ts'
+import { formatHistory, type WorkloadContext, type WorkloadKind } from '../workload.ts'
+import { ClientProcess } from './client-process.ts'
+import { ClientPool } from './clients.ts'
 import { LockedCommands } from './locked-commands.ts'
 import type { ClientMessage } from './messages.ts'
 import { History, Resource } from './verdict.ts'
@@ -25,44 +27,52 @@ type SeededFault = (typeof seededFaults)[number]
 export interface LockStats {
   readonly grants: number
   readonly accesses: number
-  /** Number of refused accesses, by clients that had lost their lock without knowing it. */
+
+  /** Number of accesses that were rejected because their client had lost its lock without knowing it. */
   readonly refused: number
 }
 
 export const locks: WorkloadKind<SeededFault> = {
   cluster: { tokenMs: 500 },
   seededFaults,
-  create: (setting) => new WithBystanders(setting),
+  create: (context) => new StandaloneLockWorkload(context),
 }
 
-/** Length of faults that outlast a session. With this token timeout, a session lasts 15 s by default. */
+/** Duration of a fault that makes a session expire. With our token timeout, the default TTL is 15 s. */
 const longFaultMs = 18_000
-/** A single fault comes first, and again after this many episodes. */
-const singleFaultEvery = 10
 
+/** The standalone workload starts with a single fault, and plays another after this many episodes. */
+const episodesPerSingleFault = 10
+
+/** The URL at which a client reaches the node that it runs on. */
+const localUrl = `http://127.0.0.1:${port}`
+
+/** Runs lock clients against services that the caller provides, so that `--service all` can share them. */
 export class LockWorkload implements Workload<LockStats> {
   readonly nemesis: Nemesis<ControlledProcess>
-  readonly #setting: Setting<SeededFault>
+
+  readonly #context: WorkloadContext<SeededFault>
   readonly #history = new History()
   readonly #resource: Resource
-  readonly #troublemaker: Troublemaker
-  #clients = 0
+  readonly #clientPool: ClientPool
+  #spawnedClients = 0
 
-  constructor(setting: Setting<SeededFault>, nemesis: Nemesis<ControlledProcess>) {
-    const { cluster, journal, seed, seededFault } = setting
+  constructor(context: WorkloadContext<SeededFault>, nemesis: Nemesis<ControlledProcess>) {
+    const { cluster, journal, seed, seededFault } = context
     this.nemesis = nemesis
-    this.#setting = setting
-    this.#resource = new Resource(seededFault !== 'unfenced-resource')
-    this.#troublemaker = new Troublemaker({
+    this.#context = context
+
+    this.#resource = new Resource({ isFenced: seededFault !== 'unfenced-resource' })
+    this.#clientPool = new ClientPool({
       seed,
-      clients: cluster.nodes.map((node) => () => this.#startClient(node.id)),
+      spawners: cluster.nodes.map((node) => () => this.#spawnClient(node.id)),
       log: (line) => journal.print(line),
     })
   }
 
   async start(): Promise<void> {
     await this.untilGrant()
-    this.#troublemaker.begin()
+    this.#clientPool.startFaults()
   }
 
   async beforeEpisode(_episode: number): Promise<void> {
@@ -70,12 +80,13 @@ export class LockWorkload implements Workload<LockStats> {
   }
 
   async recover(): Promise<void> {
-    const clients = await this.#troublemaker.end()
-    await Promise.all(clients.map((client) => client.order('rest')))
-    // One after the other, because each client acquires every lock.
+    const clients = await this.#clientPool.stopFaults()
+    await Promise.all(clients.map((client) => client.sendOrder('rest')))
+
+    // The clients take turns, because each of them acquires every lock.
     for (const client of clients) {
       await this.nemesis.ask(`every lock to be free for ${client.name}`, async () => {
-        const problems = await client.order('examine')
+        const problems = await client.sendOrder('examine')
         if (problems.length > 0) throw new Error(problems.join('\n'))
         return true
       })
@@ -83,26 +94,30 @@ export class LockWorkload implements Workload<LockStats> {
   }
 
   async judge(): Promise<void> {
-    const { violations, notJudged } = this.#setting.journal
-    violations.push(...this.#resource.violations)
-    const unexplained = this.#history.check()
-    if (unexplained?.verdict === 'violation') violations.push(unexplained.explanation)
-    if (unexplained?.verdict === 'undecided') notJudged.push(unexplained.explanation)
+    const { violations, notJudged } = this.#context.journal
+    violations.push(...this.#resource.check())
+
+    const failure = this.#history.check()
+    if (failure?.verdict === 'violation') violations.push(failure.explanation)
+    if (failure?.verdict === 'undecided') notJudged.push(failure.explanation)
   }
 
   async close(): Promise<void> {
-    for (const client of await this.#troublemaker.end()) await client.kill()
+    const clients = await this.#clientPool.stopFaults()
+    for (const client of clients) await client.kill()
   }
 
   findings(): Findings<LockStats> {
-    const [{ grants }, { accesses, refused }] = [this.#history, this.#resource]
+    const { grants } = this.#history
+    const { accesses, rejectedCount } = this.#resource
+
     return {
-      stats: { grants, accesses: accesses.length, refused },
+      stats: { grants, accesses: accesses.length, refused: rejectedCount },
       summary: {
         Locks: `${grants} granted`,
-        Resource: `${accesses.length} accesses, ${refused} of them refused: their clients had lost the lock`,
+        Resource: `${accesses.length} accesses, ${rejectedCount} of them rejected: their clients had lost the lock`,
       },
-      faults: this.#troublemaker.counts,
+      faults: this.#clientPool.faultCounts,
     }
   }
 
@@ -110,65 +125,82 @@ export class LockWorkload implements Workload<LockStats> {
     return formatHistory(this.#history.operations)
   }
 
-  /** Starts a client that prefers its own node, or knows only the balancer. */
-  #startClient(nodeid: number): ClientProcess {
-    const { cluster, journal, seed, balancer, seededFault } = this.#setting
-    const { nodes } = cluster
-    const addresses = [...nodes.slice(nodeid), ...nodes.slice(0, nodeid - 1)].map(({ address }) => address)
-    const ownUrl = `http://127.0.0.1:${port}`
-    const urls = balancer ? [balancer.url] : [ownUrl, ...addresses.map((host) => `http://${host}:${port}`)]
-    const name = `client ${nodeid}.${++this.#clients}`
-    const settings = {
-      name,
-      seed: seed + this.#clients,
-      urls,
-      ownUrl,
-      isDeaf: seededFault === 'deaf-clients',
-    }
-    return new ClientProcess(
-      cluster.node(nodeid),
-      settings,
-      (message) => this.#receive(name, message),
-      (lastWords) => journal.addViolation(`The process of ${name} ended by itself: ${lastWords}`),
-    )
-  }
-
-  #receive(client: string, message: ClientMessage): void {
-    if (message.type === 'begun') this.#history.begin(client, message)
-    else if (message.type === 'ended') this.#history.end(client, message)
-    else if (message.type === 'access') this.#resource.use(client, message)
-  }
-
+  /** Waits until the service grants another lock, which shows that it is working. */
   protected untilGrant(): Promise<void> {
-    const before = this.#history.grants
+    const grantsBefore = this.#history.grants
+
     return this.nemesis.untilWorking(
       'a lock to be granted while no node has a fault',
-      () => this.#history.grants > before,
+      () => this.#history.grants > grantsBefore,
     )
+  }
+
+  #spawnClient(nodeid: number): ClientProcess {
+    const { cluster, journal, seed, seededFault } = this.#context
+    this.#spawnedClients += 1
+
+    const name = `client ${nodeid}.${this.#spawnedClients}`
+    const settings = {
+      name,
+      seed: seed + this.#spawnedClients,
+      urls: this.#listClientUrls(nodeid),
+      ownUrl: localUrl,
+      isDeaf: seededFault === 'deaf-clients',
+    }
+
+    return new ClientProcess(cluster.node(nodeid), settings, {
+      onMessage: (message) => this.#recordMessage(name, message),
+      onCrash: (stderr) => journal.addViolation(`The process of ${name} exited unexpectedly: ${stderr}`),
+    })
+  }
+
+  /** A client tries its own node first, and then the nodes that follow it, unless there is a balancer. */
+  #listClientUrls(nodeid: number): string[] {
+    const { cluster, balancer } = this.#context
+    if (balancer) return [balancer.url]
+
+    const otherNodes = [...cluster.nodes.slice(nodeid), ...cluster.nodes.slice(0, nodeid - 1)]
+    return [localUrl, ...otherNodes.map(({ address }) => `http://${address}:${port}`)]
+  }
+
+  #recordMessage(client: string, message: ClientMessage): void {
+    if (message.type === 'begun') {
+      this.#history.recordStart(client, message)
+    } else if (message.type === 'ended') {
+      this.#history.recordEnd(client, message)
+    } else if (message.type === 'access') {
+      this.#resource.use(client, message)
+    }
   }
 }
 
-/** Runs on services of its own, and adds single faults and reads. */
-class WithBystanders extends LockWorkload {
+/**
+ * The workload of `--service locks`, which starts its own services. It also checks for stale reads, and that
+ * a single fault does not interrupt lock holders on other hosts.
+ */
+class StandaloneLockWorkload extends LockWorkload {
   declare readonly nemesis: Nemesis<ServiceProcess>
   readonly #reads: FreshReads
-  readonly #setting: Setting<SeededFault>
+  readonly #context: WorkloadContext<SeededFault>
 
-  constructor(setting: Setting<SeededFault>) {
-    const { cluster, journal, seed, folder } = setting
-    const clocks = new Clocks(setting)
-    const socketOf = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
+  constructor(context: WorkloadContext<SeededFault>) {
+    const { cluster, journal, seed, folder } = context
+    const clocks = new Clocks(context)
+
+    const socketPath = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
     const serviceOn = (node: ClusterNode): ServiceProcess =>
       new ServiceProcess(node, {
         storage: join(folder, `${node.id}`),
-        options: ['--operator', socketOf(node)],
-        ...clocks.of(node.id).options,
+        options: ['--operator', socketPath(node)],
+        ...clocks.forNode(node.id).options,
         ...reportTo(journal, node),
       })
-    super(setting, new Nemesis(cluster, { seed, journal, durable: true, serviceOn }))
-    this.#setting = setting
-    const urls = cluster.nodes.map((node) => `unix:${socketOf(node)}`)
-    this.#reads = new FreshReads(urls, setting)
+
+    super(context, new Nemesis(cluster, { seed, journal, durable: true, serviceOn }))
+    this.#context = context
+
+    const urls = cluster.nodes.map((node) => `unix:${socketPath(node)}`)
+    this.#reads = new FreshReads(urls, context)
   }
 
   override async start(): Promise<void> {
@@ -178,7 +210,7 @@ class WithBystanders extends LockWorkload {
   }
 
   override async beforeEpisode(episode: number): Promise<void> {
-    if (episode % singleFaultEvery === 0) await this.#playSingleFault()
+    if (episode % episodesPerSingleFault === 0) await this.#playSingleFault()
     await super.beforeEpisode(episode)
   }
 
@@ -193,9 +225,10 @@ class WithBystanders extends LockWorkload {
   }
 
   #playSingleFault(): Promise<void> {
-    const { cluster, balancer, seededFault } = this.#setting
-    const options = seededFault === 'short-sessions' ? ['--ttl', '2'] : []
-    const commands = new LockedCommands(cluster.nodes, this.nemesis, balancer, options)
-    return this.nemesis.playSingle(commands, longFaultMs, (each) => each.isReady())
+    const { cluster, balancer, seededFault } = this.#context
+    const extraArgs = seededFault === 'short-sessions' ? ['--ttl', '2'] : []
+    const commands = new LockedCommands(cluster.nodes, this.nemesis, balancer, extraArgs)
+
+    return this.nemesis.playSingle(commands, longFaultMs, (service) => service.isReady())
   }
 }

@@ -1,5 +1,5 @@
-// Clients on every node. Each sends an operation to the replica there, waits for the answer, pauses, and
-// continues.
+// Generates the load on the registers. Every node has several clients, each of which repeatedly sends a
+// random operation to the node's replica, records the outcome in the history, and pauses briefly.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -17,87 +17,114 @@ export interface ClientsOptions {
   readonly perNode: number
   readonly seed: number
   readonly history: History
+
   /** Returns the running process of a node, or its last process if none runs. */
   replica(node: number): ReplicaProcess
-  /** Called if a client ends with an error. An operation that merely fails does not end its client. */
+
+  /** Called if a client stops because of an error. A failed operation does not stop its client. */
   onFailure(error: Error): void
+}
+
+interface Client {
+  readonly name: string
+  readonly node: number
+  readonly random: Random
+
+  /** The value that this client last read from each register, which its compare-and-sets expect. */
+  readonly lastReads: Map<RegisterKey, number>
 }
 
 const deadlineMs = 1500
 const pauseMsMax = 50
-/** Pause in ms after a failure, and while a client has nothing to do. */
-const failedPauseMs = 40
-/**
- * One time in `burstEvery`, a client sends `burstSize` operations at once, so that faults hit more
- * operations.
- */
-const burstEvery = 8
+
+/** Pause after a failure, and while a client is idle. */
+const retryPauseMs = 40
+
+// Now and then, a client sends a burst of concurrent operations, so that faults catch more of them in flight.
+const burstOneIn = 8
 const burstSize = 6
-/** Time in ms after which the clients switch to other registers. */
+
+/** The clients move on to a new set of registers, called a slice, at this interval. */
 const sliceMs = 4000
-const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
+
+const registerNames = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
 
 export class Clients {
   readonly #options: ClientsOptions
-  readonly #running: Promise<void>[]
-  #resting: readonly number[] = []
-  #stopping = false
-  #lastId = 0
+  readonly #loops: Promise<void>[] = []
+  #idleNodes: readonly number[] = []
+  #isStopping = false
+  #lastCommandId = 0
 
+  /** Starts all clients. */
   constructor(options: ClientsOptions) {
+    const { nodes, perNode, seed, onFailure } = options
     this.#options = options
-    this.#running = options.nodes.flatMap((node) =>
-      Array.from({ length: options.perNode }, (_, place) => this.#run(node, place).catch(options.onFailure)),
-    )
-  }
 
-  /** Pauses the clients of these nodes once they have no pending operations. All other clients work. */
-  rest(nodes: readonly number[]): void {
-    this.#resting = nodes
-  }
-
-  /** Resolves when all clients have received their last answer. */
-  async stop(): Promise<void> {
-    this.#stopping = true
-    await Promise.all(this.#running)
-  }
-
-  async #run(node: number, place: number): Promise<void> {
-    const { seed, perNode, replica } = this.#options
-    const random = new Random(mixSeeds(seed, node * perNode + place))
-    const seen = new Map<RegisterKey, number>()
-    while (!this.#stopping) {
-      const count = random.oneIn(burstEvery) ? burstSize : 1
-      const process = replica(node)
-      const works = process.alive && !this.#resting.includes(node)
-      const asked = works ? Array.from({ length: count }, () => this.#draw(random, seen)) : []
-      const responses = asked.map((input) => this.#perform(`${node}.${place}`, process, input, seen))
-      const isFine = works && (await Promise.all(responses)).every(Boolean)
-      await sleep(isFine ? random.below(pauseMsMax) : failedPauseMs)
+    for (const node of nodes) {
+      for (let index = 0; index < perNode; index++) {
+        const random = new Random(mixSeeds(seed, node * perNode + index))
+        const client: Client = { name: `${node}.${index}`, node, random, lastReads: new Map() }
+        this.#loops.push(this.#run(client).catch(onFailure))
+      }
     }
   }
 
-  #draw(random: Random, seen: ReadonlyMap<RegisterKey, number>): ClientInput {
-    const key = `${Math.floor(instantMs() / sliceMs)}/${random.pick(names)}`
-    const chance = random.below(10)
-    if (chance < 4) return { type: 'read', key }
-    const id = ++this.#lastId
-    if (chance < 8) return { type: 'write', key, id }
-    return { type: 'compare-and-set', key, id, expected: seen.get(key) ?? 0 }
+  /**
+   * Pauses the clients of these nodes once their pending operations finish, and resumes all other clients.
+   */
+  setIdleNodes(nodes: readonly number[]): void {
+    this.#idleNodes = nodes
   }
 
-  /** Returns whether the operation has succeeded. */
-  async #perform(
-    client: string,
-    process: ReplicaProcess,
-    input: ClientInput,
-    seen: Map<RegisterKey, number>,
-  ): Promise<boolean> {
+  /** Resolves once every client has received its last response. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    await Promise.all(this.#loops)
+  }
+
+  async #run(client: Client): Promise<void> {
+    const { node, random } = client
+
+    while (!this.#isStopping) {
+      const operationCount = random.oneIn(burstOneIn) ? burstSize : 1
+      const replica = this.#options.replica(node)
+      if (!replica.alive || this.#idleNodes.includes(node)) {
+        await sleep(retryPauseMs)
+        continue
+      }
+
+      const inputs = Array.from({ length: operationCount }, () => this.#drawOperation(client))
+      const successes = await Promise.all(inputs.map((input) => this.#send(client, replica, input)))
+
+      await sleep(successes.every(Boolean) ? random.below(pauseMsMax) : retryPauseMs)
+    }
+  }
+
+  /** Draws 40% reads, 40% writes and 20% compare-and-sets. */
+  #drawOperation({ random, lastReads }: Client): ClientInput {
+    const slice = Math.floor(instantMs() / sliceMs)
+    const key = `${slice}/${random.pick(registerNames)}`
+
+    const roll = random.below(10)
+    if (roll < 4) return { type: 'read', key }
+
+    this.#lastCommandId += 1
+    const id = this.#lastCommandId
+    if (roll < 8) return { type: 'write', key, id }
+    return { type: 'compare-and-set', key, id, expected: lastReads.get(key) ?? 0 }
+  }
+
+  /** Sends and records an operation, and returns whether it succeeded. */
+  async #send(client: Client, replica: ReplicaProcess, input: ClientInput): Promise<boolean> {
     const { history } = this.#options
-    const recorded = history.begin({ client, input, invokedAt: instantMs() })
-    const outcome = await process.perform(input, deadlineMs)
-    history.end(recorded, outcome)
-    if (input.type === 'read' && outcome.became === 'ok') seen.set(input.key, outcome.value as number)
-    return outcome.became === 'ok'
+
+    const operation = history.recordStart({ client: client.name, input, invokedAt: instantMs() })
+    const outcome = await replica.perform(input, deadlineMs)
+    history.recordEnd(operation, outcome)
+    if (outcome.became !== 'ok') return false
+
+    if (input.type === 'read') client.lastReads.set(input.key, outcome.value as number)
+    return true
   }
 }

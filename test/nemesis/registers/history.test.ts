@@ -3,17 +3,17 @@
 import type { ClientInput, Register, RegisterResult } from '@quorate/testkit/internal/nemesis'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { History, judge, type Recorded } from './history.ts'
+import { checkHistory, History, type Recorded } from './history.ts'
 
 function onResponse(history: History, became: 'ok' | 'unapplied' | 'unknown', returnedAt: number): void {
-  const recorded = history.begin({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 0 })
-  history.end(recorded, { invokedAt: 0, returnedAt, became })
+  const recorded = history.recordStart({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 0 })
+  history.recordEnd(recorded, { invokedAt: 0, returnedAt, became })
 }
 
 test('operations are counted by outcome, and those without an answer count as unknown', () => {
   const history = new History(0)
   for (const became of ['ok', 'ok', 'unapplied', 'unknown'] as const) onResponse(history, became, 1)
-  history.begin({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 2 })
+  history.recordStart({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 2 })
   equal(history.counts, { ok: 2, failed: 1, unknown: 2 })
 })
 
@@ -35,8 +35,8 @@ const read: ClientInput = { type: 'read', key: '0/a' }
 test('the last commit is a confirmed command, and not an answered read', () => {
   const history = new History(0)
   const confirm = (input: ClientInput, returnedAt: number): void => {
-    const recorded = history.begin({ client: '1.0', input, invokedAt: 0 })
-    history.end(recorded, { invokedAt: 0, returnedAt, became: 'ok' })
+    const recorded = history.recordStart({ client: '1.0', input, invokedAt: 0 })
+    history.recordEnd(recorded, { invokedAt: 0, returnedAt, became: 'ok' })
   }
   confirm(write(1), 5)
   confirm(read, 7)
@@ -58,7 +58,7 @@ function readOf(value: number, place: number, at: number): Recorded {
 
 function violationsOf(operations: readonly Recorded[], ...applied: readonly number[]): readonly string[] {
   const register: Register = { value: applied.at(-1) ?? 0, applied }
-  return judge(operations, { contents: { '0/a': register }, atMs: 1000 })
+  return checkHistory(operations, { contents: { '0/a': register }, atMs: 1000 })
 }
 
 test('a history whose order and reads agree with the state has no violation', () => {
@@ -128,7 +128,7 @@ test('a failed read proves nothing, and a compare-and-set with an unknown outcom
 test('a final value that the last applied command did not write is a violation', () => {
   const contents = { '0/a': { value: 1, applied: [1, 2] } }
   const history = [operation(write(1), 0), operation(write(2), 10, 'unknown')]
-  match(judge(history, { contents, atMs: 1000 })[0] ?? '', /client of the final read: read → 1/)
+  match(checkHistory(history, { contents, atMs: 1000 })[0] ?? '', /client of the final read: read → 1/)
 })
 
 test.run()

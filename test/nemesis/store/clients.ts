@@ -1,214 +1,219 @@
-// The clients and watchers of the store. They all run in the nemesis' own process, and record what they see.
+// Generates the load on the store. There are three kinds of clients, which all run in the nemesis process:
+//
+// - Workers send random reads, puts and transactions to their node.
+// - Lease holders put a key with a lease, renew the lease a few times, and then let it expire.
+// - Watchers follow a prefix, and keep resuming their watch at random nodes.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { instantMs, mixSeeds } from '@quorate/testkit/internal/nemesis'
 import { Random } from '@quorate/testkit/internal/simulation'
-import type { Connection, WatchCall } from './connection.ts'
-import { leasedPrefix, type SentRequest, type StoreResponse } from './model.ts'
-import type { Recorded, RecordedWatch } from './verdict.ts'
+import { isOutage, type LeaseRequest } from './connection.ts'
+import { leasedPrefix, type SentRequest } from './model.ts'
+import type { Recorder } from './recorder.ts'
 
-/** All keys have this prefix. */
-export const root = 'k/'
+/** The prefix of all keys. */
+export const rootPrefix = 'k/'
 
-/** There are few keys, so that clients compete for them. */
-const folders = ['a', 'b', 'c'].map((name) => `${root}${name}/`)
-const names = ['1', '2', '3']
-const clientsPerNode = 4
-/** Pause in ms after a failure, and while a client has nothing to do. */
-const failedPauseMs = 40
-/** A watcher moves to another node after this time at the latest. */
+// A shared key consists of a folder and a name. There are only a few, so that workers compete for them.
+const folders = ['a', 'b', 'c'].map((name) => `${rootPrefix}${name}/`)
+const keyNames = ['1', '2', '3']
+
+const workersPerNode = 4
+
+/** Pause after a failed request, between watches, and while a worker is idle. */
+const retryPauseMs = 40
+
+/** The prefix of each watcher. */
+const watchedPrefixes = [rootPrefix, rootPrefix, ...folders, `${folders[0]}${keyNames[0]}`]
+
+/** Maximum time before a watcher picks a node again. */
 const watchMsMax = 6000
-const progressEveryMs = 100
-const leaseSeconds = 4
-/** gRPC's code for a put whose lease has expired. */
-const notFound = 5
 
-/**
- * gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`, and ours.
- * Faults cause these.
- */
-const isOutage = (error: unknown): boolean =>
-  [1, 4, 13, 14, 'unavailable', 'command-expired'].includes((error as { code: number }).code)
+const leaseTtlS = 4
+const leasePauseMs = 500
+const renewalsMax = 3
+const renewalDelayMsMax = (leaseTtlS * 1000) / 2
 
 export interface ClientOptions {
+  readonly nodes: readonly number[]
   readonly seed: number
-  /** Present revision of the store, which has no keys. Earlier revisions may be compacted. */
-  readonly first: number
-  /** Longest pause of a client between two requests. */
+
+  /** Current revision of the store, which must be empty. Earlier revisions may have been compacted. */
+  readonly baseRevision: number
+
+  /** Maximum pause between two requests of a worker. */
   readonly pauseMsMax: number
+
+  /** Receives the errors that no fault explains. */
+  readonly onFailure: (error: Error) => void
 }
 
-export class Clients {
-  readonly operations: Recorded[] = []
-  readonly watches: RecordedWatch[] = []
-  /** Highest revision in an answer. */
-  revision: number
-  /** Nodes whose clients send nothing at present. */
-  resting: readonly number[] = []
-  readonly #connections: readonly Connection[]
-  readonly #options: ClientOptions
-  readonly #running: Promise<void>[]
-  readonly #stopping = new AbortController()
-  #lastId = 0
+interface Lease {
+  readonly id: string
 
-  /**
-   * @param connections one for each node, in the order of their ids
-   * @param onFailure receives the errors that no fault explains
-   */
-  constructor(connections: readonly Connection[], options: ClientOptions, onFailure: (error: Error) => void) {
-    const { seed, first } = options
-    this.revision = first
+  /** The earliest instant at which the lease may expire: one TTL after its grant or renewal was sent. */
+  readonly validUntil: number
+}
+
+/** The `modRevision` of each key in a worker's latest read. */
+type KnownRevisions = ReadonlyMap<string, number>
+
+export class Clients {
+  /** Nodes whose workers and lease holders must not start anything new. */
+  idleNodes: readonly number[] = []
+
+  readonly #recorder: Recorder
+  readonly #options: ClientOptions
+  readonly #loops: Promise<void>[]
+  readonly #stopping = new AbortController()
+  #lastRequestId = 0
+
+  /** Starts all clients, each with its own random number generator. */
+  constructor(recorder: Recorder, options: ClientOptions) {
+    const { nodes, seed, onFailure } = options
+    this.#recorder = recorder
     this.#options = options
-    this.#connections = connections
-    const clients = connections.flatMap((_, place) => Array<number>(clientsPerNode).fill(place + 1))
-    const prefixes = [root, root, ...folders, `${folders[0]}${names[0]}`]
-    this.#running = [
-      ...clients.map((node, place) =>
-        this.#work(`${node}.${place}`, node, new Random(mixSeeds(seed, place))),
-      ),
-      ...connections.map((_, place) => this.#holdLeases(place + 1, new Random(mixSeeds(seed + 1, place)))),
-      ...prefixes.map((prefix, place) =>
-        this.#follow(`watcher ${place}`, prefix, new Random(mixSeeds(~seed, place))),
-      ),
-    ].map((running) => running.catch(onFailure))
+
+    const workerNodes = nodes.flatMap((node) => Array<number>(workersPerNode).fill(node))
+    const workers = workerNodes.map((node, index) =>
+      this.#runWorker(`${node}.${index}`, node, new Random(mixSeeds(seed, index))),
+    )
+    const leaseHolders = nodes.map((node, index) =>
+      this.#runLeaseHolder(node, new Random(mixSeeds(seed + 1, index))),
+    )
+    const watchers = watchedPrefixes.map((prefix, index) =>
+      this.#runWatcher(`watcher ${index}`, prefix, new Random(mixSeeds(~seed, index))),
+    )
+
+    this.#loops = [...workers, ...leaseHolders, ...watchers].map((loop) => loop.catch(onFailure))
   }
 
   async stop(): Promise<void> {
     this.#stopping.abort()
-    await Promise.all(this.#running)
+    await Promise.all(this.#loops)
   }
 
-  /** Sends a request, and records it. Returns `undefined` if there is no answer. */
-  async send(client: string, node: number, request: SentRequest): Promise<StoreResponse | undefined> {
-    const recorded: Recorded = { client, request, invokedAt: instantMs(), outcome: null }
-    this.operations.push(recorded)
-    try {
-      const response = await this.#at(node).send(request)
-      recorded.outcome = { response, returnedAt: instantMs() }
-      this.revision = Math.max(this.revision, response.revision)
-      return response
-    } catch (error) {
-      if (isOutage(error) || ('lease' in request && (error as { code: number }).code === notFound)) {
-        return undefined
-      }
-      throw new Error(`Node ${node} has refused ${JSON.stringify(request)}: ${(error as Error).message}`)
-    }
-  }
+  async #runWorker(client: string, node: number, random: Random): Promise<void> {
+    let knownRevisions: KnownRevisions = new Map()
 
-  /**
-   * Watches at a node, and records it. Ends after `lastsMs`, at an outage, or when `isOver` says so. Returns
-   * the revision from which to resume, as etcd's client does.
-   */
-  async watch(
-    { name, prefix, from }: Omit<RecordedWatch, 'responses'>,
-    node: number,
-    lastsMs: number,
-    isOver: (next: number) => boolean,
-  ): Promise<number> {
-    const responses: RecordedWatch['responses'] = []
-    this.watches.push({ name: `${name} at node ${node}`, prefix, from, responses })
-    const call: WatchCall = this.#at(node).watch(prefix, from)
-    const endMs = instantMs() + lastsMs
-    let next = from
-    const timer = setInterval(
-      () => (instantMs() > endMs || isOver(next) ? call.cancel() : call.requestProgress()),
-      progressEveryMs,
-    )
-    try {
-      for await (const response of call.responses()) {
-        responses.push(response)
-        next = Math.max(
-          next,
-          1 + (typeof response === 'number' ? response : (response.at(-1)?.revision ?? 0)),
-        )
-      }
-    } catch (error) {
-      if (!isOutage(error)) throw error
-    } finally {
-      clearInterval(timer)
-      call.cancel()
-    }
-    return next
-  }
-
-  #at(node: number): Connection {
-    return this.#connections[node - 1] as Connection
-  }
-
-  async #work(client: string, node: number, random: Random): Promise<void> {
-    /** The `modRevision` of each key, as far as this client knows. */
-    const seen = new Map<string, number>()
     while (!this.#stopping.signal.aborted) {
-      const response = this.resting.includes(node)
-        ? undefined
-        : await this.send(client, node, this.#draw(random, seen))
+      if (this.idleNodes.includes(node)) {
+        await sleep(retryPauseMs)
+        continue
+      }
+
+      const request = this.#drawRequest(random, knownRevisions)
+      const response = await this.#recorder.send(client, node, request)
       if (response?.hasChanged === false) {
-        seen.clear()
-        for (const { key, modRevision } of response.keys) seen.set(key, modRevision)
+        knownRevisions = new Map(response.keys.map(({ key, modRevision }) => [key, modRevision]))
       }
-      await sleep(response === undefined ? failedPauseMs : random.below(this.#options.pauseMsMax))
+
+      await sleep(response === undefined ? retryPauseMs : random.below(this.#options.pauseMsMax))
     }
   }
 
-  /**
-   * Puts keys with leases, renews each a few times, and abandons it. The expiry enters the history as an
-   * operation that starts one TTL after the last confirmed renewal was sent. So an early expiry is not
-   * linearizable.
-   */
-  async #holdLeases(node: number, random: Random): Promise<void> {
-    const [client, { signal }] = [`${node}.leases`, this.#stopping]
-    const ask = async (request: Parameters<Connection['lease']>[0]) => {
-      const sentAt = instantMs()
-      const lease = await this.#at(node)
-        .lease(request)
-        .catch((error) => (isOutage(error) ? undefined : Promise.reject(error)))
-      return lease?.TTL ? { ID: lease.ID, endsAt: sentAt + lease.TTL * 1000 } : undefined
-    }
-    for (; !signal.aborted; await sleep(500)) {
-      // The client chooses the id, so that it fits into a number.
-      const wanted = { ID: `${Date.now()}${node}`, TTL: leaseSeconds }
-      let lease = this.resting.includes(node) ? undefined : await ask(wanted)
-      if (lease === undefined) continue
-      const id = ++this.#lastId
-      const key = `${leasedPrefix}${id}.`
-      await this.send(client, node, { type: 'put', id, key, lease: lease.ID })
-      for (let renewals = random.below(4); renewals > 0 && !signal.aborted; renewals--) {
-        await sleep(random.below(leaseSeconds * 500))
-        lease = (await ask({ ID: lease.ID })) ?? lease
-      }
-      const request = { type: 'expire', id: -id, key } as const
-      this.operations.push({ client: `lease ${lease.ID}`, request, invokedAt: lease.endsAt, outcome: null })
+  /** Draws 40% reads, 30% puts and 30% transactions. */
+  #drawRequest(random: Random, knownRevisions: KnownRevisions): SentRequest {
+    const roll = random.below(10)
+
+    const prefix = random.pick([rootPrefix, ...folders])
+    if (roll < 3) return { type: 'range', prefix }
+    if (roll < 4) return { type: 'range', prefix, revision: this.#drawRevision(random) }
+
+    const id = this.#allocateRequestId()
+    if (roll < 5) return { type: 'put', id, key: `${random.pick(folders)}new${id}`, isNew: true }
+    if (roll < 7) return { type: 'put', id, key: drawSharedKey(random, folders) }
+    return drawTransaction(random, id, knownRevisions)
+  }
+
+  /** Favors the highest revision, because every node must know a revision once any node has reported it. */
+  #drawRevision(random: Random): number {
+    const { baseRevision } = this.#options
+    const { highestRevision } = this.#recorder
+
+    const anyRevision = baseRevision + random.below(highestRevision - baseRevision + 1)
+    return random.pick([highestRevision, anyRevision])
+  }
+
+  async #runLeaseHolder(node: number, random: Random): Promise<void> {
+    while (!this.#stopping.signal.aborted) {
+      if (!this.idleNodes.includes(node)) await this.#holdAndAbandonLease(node, random)
+      await sleep(leasePauseMs)
     }
   }
 
-  #draw(random: Random, seen: ReadonlyMap<string, number>): SentRequest {
-    const chance = random.below(10)
-    const prefix = random.pick([root, ...folders])
-    if (chance < 3) return { type: 'range', prefix }
-    const { first } = this.#options
-    // Any node must know a revision that another node has reported.
-    if (chance < 4) {
-      return {
-        type: 'range',
-        prefix,
-        revision: random.pick([this.revision, first + random.below(this.revision - first + 1)]),
-      }
+  async #holdAndAbandonLease(node: number, random: Random): Promise<void> {
+    // We choose the lease's id ourselves, so that it fits into a JavaScript number.
+    const granted = await this.#requestLease(node, { ID: `${Date.now()}${node}`, TTL: leaseTtlS })
+    if (granted === undefined) return
+
+    const putId = this.#allocateRequestId()
+    const key = `${leasedPrefix}${putId}.`
+    await this.#recorder.send(`${node}.leases`, node, { type: 'put', id: putId, key, lease: granted.id })
+
+    let lease: Lease = granted
+    const renewals = random.below(renewalsMax + 1)
+    for (let count = 0; count < renewals && !this.#stopping.signal.aborted; count++) {
+      await sleep(random.below(renewalDelayMsMax))
+      const renewed = await this.#requestLease(node, { ID: lease.id })
+      if (renewed !== undefined) lease = renewed
     }
-    const id = ++this.#lastId
-    const drawKey = (among = folders): string => random.pick(among) + random.pick(names)
-    if (chance < 5) return { type: 'put', id, key: `${random.pick(folders)}new${id}`, isNew: true }
-    if (chance < 7) return { type: 'put', id, key: drawKey() }
-    const key = random.pick([drawKey(), ...seen.keys()])
-    const deletedPrefix = random.pick(folders)
-    const puts = folders.filter((each) => each !== deletedPrefix).map((each) => drawKey([each]))
-    return { type: 'transaction', id, key, modRevision: seen.get(key) ?? 0, puts, deletedPrefix }
+
+    // Record the expiry as an operation that is invoked when the lease runs out. If the store deletes the key
+    // any earlier, the history is not linearizable.
+    this.#recorder.operations.push({
+      client: `lease ${lease.id}`,
+      request: { type: 'expire', id: -putId, key },
+      invokedAt: lease.validUntil,
+      outcome: null,
+    })
   }
 
-  async #follow(name: string, prefix: string, random: Random): Promise<void> {
+  /** Grants or renews a lease. Returns `undefined` if it has expired, or if there is an outage. */
+  async #requestLease(node: number, request: LeaseRequest): Promise<Lease | undefined> {
+    const sentAt = instantMs()
+
+    try {
+      const { ID, TTL } = await this.#recorder.connectionTo(node).grantOrRenewLease(request)
+      return TTL === 0 ? undefined : { id: ID, validUntil: sentAt + TTL * 1000 }
+    } catch (error) {
+      if (isOutage(error)) return undefined
+      throw error
+    }
+  }
+
+  async #runWatcher(name: string, prefix: string, random: Random): Promise<void> {
     const { signal } = this.#stopping
-    for (let from = this.#options.first + 1; !signal.aborted; await sleep(failedPauseMs)) {
-      const node = 1 + random.below(this.#connections.length)
-      from = await this.watch({ name, prefix, from }, node, random.below(watchMsMax), () => signal.aborted)
+    const shouldStop = (): boolean => signal.aborted
+    let from = this.#options.baseRevision + 1
+
+    while (!signal.aborted) {
+      const node = 1 + random.below(this.#options.nodes.length)
+      const durationMs = random.below(watchMsMax)
+
+      from = await this.#recorder.watch({ name, prefix, from, node, durationMs, shouldStop })
+      await sleep(retryPauseMs)
     }
   }
+
+  #allocateRequestId(): number {
+    this.#lastRequestId += 1
+    return this.#lastRequestId
+  }
+}
+
+function drawSharedKey(random: Random, candidateFolders: readonly string[]): string {
+  return random.pick(candidateFolders) + random.pick(keyNames)
+}
+
+/** Draws a transaction that empties one folder, and puts a key into each of the other folders. */
+function drawTransaction(random: Random, id: number, knownRevisions: KnownRevisions): SentRequest {
+  const key = random.pick([drawSharedKey(random, folders), ...knownRevisions.keys()])
+  const modRevision = knownRevisions.get(key) ?? 0
+
+  const deletedPrefix = random.pick(folders)
+  const otherFolders = folders.filter((folder) => folder !== deletedPrefix)
+  const puts = otherFolders.map((folder) => drawSharedKey(random, [folder]))
+
+  return { type: 'transaction', id, key, modRevision, puts, deletedPrefix }
 }

@@ -1,132 +1,198 @@
-// The requests of the store's clients, and what etcd's model says about them. This shares no code with the
-// store.
+// A reference model of etcd's key-value semantics, for the requests that the store's clients send. It shares
+// no code with the store that it is used to check.
+//
+// Every write has a unique id, which is also the value that it puts. This lets the checker trace each
+// revision back to the request that created it.
 
 export interface KeyValue {
   readonly key: string
-  /** Id of the request that has put the key. */
+
+  /** Id of the request that put the key. */
   readonly value: number
+
   readonly createRevision: number
   readonly modRevision: number
   readonly version: number
 }
 
-/** Prefix of the keys that have a lease. Only its expiry deletes them. */
+/** Prefix of the keys that have a lease. Such a key is only ever deleted by the expiry of its lease. */
 export const leasedPrefix = 'k/leased/'
 
-/** A request that a client can send. */
-export type SentRequest = Exclude<Request, { readonly type: 'expire' }>
+/** Reads all keys with a prefix. */
+interface RangeRequest {
+  readonly type: 'range'
+  readonly prefix: string
 
-/** Each request that changes the store puts its `id`, which is unique. So each revision names its request. */
-export type Request =
-  /** Reads all keys with a prefix, at present or at a past revision. */
-  | { readonly type: 'range'; readonly prefix: string; readonly revision?: number }
-  | {
-      readonly type: 'put'
-      readonly id: number
-      readonly key: string
-      readonly lease?: string
-      readonly isNew?: true
-    }
-  /** No client sends this: the lease of the put `-id` expires, which deletes its key. */
-  | { readonly type: 'expire'; readonly id: number; readonly key: string }
-  /**
-   * If `key` has this `modRevision`, deletes a prefix, and puts keys outside of it. Otherwise reads `key`.
-   */
-  | {
-      readonly type: 'transaction'
-      readonly id: number
-      readonly key: string
-      readonly modRevision: number
-      readonly puts: readonly string[]
-      readonly deletedPrefix: string
-    }
+  /** Defaults to the current revision. */
+  readonly revision?: number
+}
+
+interface PutRequest {
+  readonly type: 'put'
+  readonly id: number
+  readonly key: string
+  readonly lease?: string
+
+  /** Marks a put of a key that has never existed. */
+  readonly isNew?: true
+}
+
+/** If `key` has this `modRevision`, deletes a prefix and puts keys outside it. Otherwise, reads `key`. */
+interface TransactionRequest {
+  readonly type: 'transaction'
+  readonly id: number
+  readonly key: string
+
+  /** 0 if the key must not exist. */
+  readonly modRevision: number
+
+  readonly puts: readonly string[]
+  readonly deletedPrefix: string
+}
+
+/** The expiry of a lease, which deletes its key. We model it as a request, although no client sends it. */
+interface LeaseExpiry {
+  readonly type: 'expire'
+
+  /** The negated id of the put that created the key. */
+  readonly id: number
+
+  readonly key: string
+}
+
+/** A request that a client can send. */
+export type SentRequest = RangeRequest | PutRequest | TransactionRequest
+
+export type Request = SentRequest | LeaseExpiry
 
 export interface StoreResponse {
-  /** Revision in the header. */
+  /** The revision in the response header. */
   readonly revision: number
+
+  /** Whether the request changed the store. */
   readonly hasChanged: boolean
-  /** The keys that were read. After a change, the keys that it has replaced or deleted. */
+
+  /** The keys that the request replaced or deleted if it changed the store, and otherwise those it read. */
   readonly keys: readonly KeyValue[]
 }
 
 export interface Event {
   readonly revision: number
   readonly key: string
-  /** `null` after a deletion. */
+
+  /** `null` if the key was deleted. */
   readonly after: KeyValue | null
+
+  /** `null` if the key was created. */
   readonly before: KeyValue | null
 }
 
-/** All revisions of a store, from one at which it has no keys. */
+/** Either a batch of events, or the revision of a progress notification. */
+export type WatchResponse = readonly Event[] | number
+
+export function isProgressNotification(response: WatchResponse): response is number {
+  return typeof response === 'number'
+}
+
+export function listEvents(responses: readonly WatchResponse[]): Event[] {
+  return responses.flatMap((response) => (isProgressNotification(response) ? [] : response))
+}
+
+/** The contents of a store at every revision, starting from a base revision at which it is empty. */
 export class Timeline {
+  readonly baseRevision: number
   readonly events: Event[] = []
-  readonly #first: number
-  /** Sorted keys of each revision, from `#first` on. */
-  readonly #keys: (readonly KeyValue[])[] = [[]]
 
-  constructor(first: number) {
-    this.#first = first
+  /** The sorted keys at each revision, starting with the base revision. */
+  readonly #snapshots: (readonly KeyValue[])[] = [[]]
+
+  constructor(baseRevision: number) {
+    this.baseRevision = baseRevision
   }
 
-  get revision(): number {
-    return this.#first + this.#keys.length - 1
+  get lastRevision(): number {
+    return this.baseRevision + this.#snapshots.length - 1
   }
 
-  /** Applies a request to the last revision. Returns false if it changes nothing. */
+  /** Applies a request to the last revision. Returns false, and adds no revision, if nothing changes. */
   append(request: Request): boolean {
-    const events = this.#listEvents(request, this.revision)
+    const events = this.#predictEvents(request, this.lastRevision)
     if (events.length === 0) return false
-    const kept = this.#readPrefix('', this.revision).filter(({ key }) =>
-      events.every((event) => event.key !== key),
-    )
-    const keys = [...kept, ...events.flatMap(({ after }) => after ?? [])]
-    this.#keys.push(keys.sort((a, b) => (a.key < b.key ? -1 : 1)))
+
+    const changedKeys = new Set(events.map(({ key }) => key))
+    const unchanged = this.#snapshotAt(this.lastRevision).filter(({ key }) => !changedKeys.has(key))
+    const written = events.flatMap(({ after }) => after ?? [])
+    const snapshot = [...unchanged, ...written].sort((a, b) => (a.key < b.key ? -1 : 1))
+
+    this.#snapshots.push(snapshot)
     this.events.push(...events)
     return true
   }
 
-  /** Returns the answer to a request that finds the store at this revision. */
+  /** Returns the response that a request must get if it finds the store at `revision`. */
   respond(request: Request, revision: number): StoreResponse {
     if (request.type === 'range') {
-      return {
-        revision,
-        hasChanged: false,
-        keys: this.#readPrefix(request.prefix, request.revision ?? revision),
-      }
+      const keys = this.#readPrefix(request.prefix, request.revision ?? revision)
+      return { revision, hasChanged: false, keys }
     }
-    const events = this.#listEvents(request, revision)
+
+    const events = this.#predictEvents(request, revision)
     if (events.length === 0) {
-      return { revision, hasChanged: false, keys: this.#readKey(request.key, revision) }
+      const current = this.#readKey(request.key, revision)
+      return { revision, hasChanged: false, keys: current === null ? [] : [current] }
     }
+
     return { revision: revision + 1, hasChanged: true, keys: events.flatMap(({ before }) => before ?? []) }
   }
 
-  #readKey(wanted: string, revision: number): KeyValue[] {
-    return this.#readPrefix(wanted, revision).filter(({ key }) => key === wanted)
+  /** Returns the events that a request would cause if it found the store at `revision`. */
+  #predictEvents(request: Request, revision: number): Event[] {
+    if (request.type === 'range') return []
+
+    const current = this.#readKey(request.key, revision)
+    const nextRevision = revision + 1
+
+    switch (request.type) {
+      case 'put':
+        return [createPutEvent(request.key, request.id, current, nextRevision)]
+
+      case 'expire':
+        return current === null ? [] : [createDeleteEvent(current, nextRevision)]
+
+      case 'transaction': {
+        const modRevision = current?.modRevision ?? 0
+        if (modRevision !== request.modRevision) return []
+
+        const deletedKeys = this.#readPrefix(request.deletedPrefix, revision)
+        const deletions = deletedKeys.map((before) => createDeleteEvent(before, nextRevision))
+        const puts = request.puts.map((key) =>
+          createPutEvent(key, request.id, this.#readKey(key, revision), nextRevision),
+        )
+        return [...deletions, ...puts]
+      }
+    }
+  }
+
+  #readKey(key: string, revision: number): KeyValue | null {
+    return this.#snapshotAt(revision).find((entry) => entry.key === key) ?? null
   }
 
   #readPrefix(prefix: string, revision: number): KeyValue[] {
-    return (this.#keys[revision - this.#first] ?? []).filter(({ key }) => key.startsWith(prefix))
+    return this.#snapshotAt(revision).filter(({ key }) => key.startsWith(prefix))
   }
 
-  #listEvents(request: Request, present: number): Event[] {
-    if (request.type === 'range') return []
-    const revision = present + 1
-    const put = (key: string): Event => {
-      const [before = null] = this.#readKey(key, present)
-      const [createRevision, version] = [before?.createRevision ?? revision, (before?.version ?? 0) + 1]
-      return {
-        revision,
-        key,
-        after: { key, value: request.id, createRevision, modRevision: revision, version },
-        before,
-      }
-    }
-    if (request.type === 'put') return [put(request.key)]
-    const remove = (keys: readonly KeyValue[]): Event[] =>
-      keys.map((before) => ({ revision, key: before.key, after: null, before }))
-    if (request.type === 'expire') return remove(this.#readKey(request.key, present))
-    if ((this.#readKey(request.key, present)[0]?.modRevision ?? 0) !== request.modRevision) return []
-    return [...remove(this.#readPrefix(request.deletedPrefix, present)), ...request.puts.map(put)]
+  #snapshotAt(revision: number): readonly KeyValue[] {
+    return this.#snapshots[revision - this.baseRevision] ?? []
   }
+}
+
+function createPutEvent(key: string, value: number, before: KeyValue | null, revision: number): Event {
+  const createRevision = before?.createRevision ?? revision
+  const version = (before?.version ?? 0) + 1
+
+  return { revision, key, after: { key, value, createRevision, modRevision: revision, version }, before }
+}
+
+function createDeleteEvent(before: KeyValue, revision: number): Event {
+  return { revision, key: before.key, after: null, before }
 }

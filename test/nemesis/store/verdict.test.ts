@@ -3,7 +3,7 @@
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
 import type { Event, KeyValue, Request, StoreResponse } from './model.ts'
-import { judge, type Recorded, type RecordedWatch } from './verdict.ts'
+import { checkStore, type RecordedWatch, type StoreOperation } from './verdict.ts'
 
 const a1: KeyValue = { key: 'a/1', value: 1, createRevision: 2, modRevision: 2, version: 1 }
 const b1: KeyValue = { key: 'b/1', value: 2, createRevision: 3, modRevision: 3, version: 1 }
@@ -23,12 +23,12 @@ const move = {
   deletedPrefix: 'a/',
 } as const
 
-const record = (invokedAt: number, request: Request, response?: StoreResponse): Recorded => ({
+const record = (invokedAt: number, request: Request, response?: StoreResponse): StoreOperation => ({
   ...{ client: '1', request, invokedAt },
   outcome: response === undefined ? null : { response, returnedAt: invokedAt + 1 },
 })
 
-const read = (invokedAt: number, revision: number, keys: KeyValue[]): Recorded =>
+const read = (invokedAt: number, revision: number, keys: KeyValue[]): StoreOperation =>
   record(invokedAt, { type: 'range', prefix: '' }, { revision, hasChanged: false, keys })
 
 const history = [
@@ -50,7 +50,10 @@ const watch = (from: number, ...responses: RecordedWatch['responses']): Recorded
 const complete = watch(1, [created], 2, [deleted, moved, replaced], 4)
 
 test('a correct history has no violation', () => {
-  equal(judge(history, [complete, watch(4, 3, [replaced]), { ...watch(1, 2, [moved]), prefix: 'b/' }]), [])
+  equal(
+    checkStore(history, [complete, watch(4, 3, [replaced]), { ...watch(1, 2, [moved]), prefix: 'b/' }]),
+    [],
+  )
 })
 
 const wrongWatches: readonly (readonly [RecordedWatch, RegExp])[] = [
@@ -75,11 +78,11 @@ const wrongWatches: readonly (readonly [RecordedWatch, RegExp])[] = [
 ]
 
 test('a watch that breaks a guarantee is a violation', () => {
-  for (const [wrong, message] of wrongWatches) match(judge(history, [complete, wrong]).join(), message)
+  for (const [wrong, message] of wrongWatches) match(checkStore(history, [complete, wrong]).join(), message)
 })
 
 test('an answer that is not linearizable is a violation', () => {
-  const put = (revision: number): Recorded =>
+  const put = (revision: number): StoreOperation =>
     record(80, { type: 'put', id: 6, key: 'a/1' }, { revision, hasChanged: true, keys: [] })
   for (const [wrong, message] of [
     [read(80, 2, [a1]), /had returned before the first started/],
@@ -89,21 +92,21 @@ test('an answer that is not linearizable is a violation', () => {
     [put(4), /Revision 4 comes from .*, and from/],
     [put(6), /has shown revision 5/],
   ] as const) {
-    match(judge([...history, wrong], [complete]).join(), message)
+    match(checkStore([...history, wrong], [complete]).join(), message)
   }
 })
 
 test('a lease that expires before its time is noticed', () => {
   const leased = { ...a1, key: 'k/leased/1.' }
   const { key } = leased
-  const expiringAt = (endsAt: number): Recorded[] => [
+  const expiringAt = (endsAt: number): StoreOperation[] => [
     record(10, { type: 'put', id: 1, key, lease: '7' }, { revision: 2, hasChanged: true, keys: [] }),
     record(endsAt, { type: 'expire', id: -1, key }),
     read(50, 3, []),
   ]
   const seen = watch(3, [{ revision: 3, key, after: null, before: leased }])
-  equal(judge(expiringAt(40), [seen]), [])
-  match(judge(expiringAt(60), [seen]).join(), 'expire')
+  equal(checkStore(expiringAt(40), [seen]), [])
+  match(checkStore(expiringAt(60), [seen]).join(), 'expire')
 })
 
 test.run()

@@ -1,5 +1,6 @@
-// The workload of the store. Each node has `quorate serve`. Clients read and change a few keys through etcd's
-// gRPC interface, and watchers follow them from node to node. See docs/internals/nemesis.md.
+// The workload for the store. Each node runs `quorate serve`. Clients read and write a few keys through
+// etcd's gRPC API, while watchers follow the changes and move from node to node. See
+// docs/internals/nemesis.md.
 
 import { join } from 'node:path'
 import {
@@ -17,23 +18,32 @@ import {
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
 import { describeBreaks } from '../broken-connections.ts'
 import { type Clock, Clocks } from '../clocks.ts'
-import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
-import { type ClientOptions, Clients, root } from './clients.ts'
+import { formatHistory, formatJsonLines, type WorkloadContext, type WorkloadKind } from '../workload.ts'
+import { type ClientOptions, Clients, rootPrefix } from './clients.ts'
 import { Connection } from './connection.ts'
-import { leasedPrefix } from './model.ts'
+import { isProgressNotification, leasedPrefix, listEvents } from './model.ts'
 import { OwnWatch } from './own-watch.ts'
-import { judge, type Recorded } from './verdict.ts'
+import { Recorder } from './recorder.ts'
+import { checkStore, type StoreOperation } from './verdict.ts'
 
 export interface StoreStats {
+  /** Number of requests that got a response. */
   readonly responded: number
+
+  /** Number of requests that got no response. */
   readonly pending: number
+
   readonly revision: number
-  /** Number of watches that have received an answer. All but the first one of each watcher were resumed. */
+
+  /** Number of watches that got a response. A watcher opens a new watch each time it resumes. */
   readonly watches: number
+
   readonly events: number
+
   /** Number of keys whose lease has expired. */
   readonly leases: number
-  /** Number of notices of progress. */
+
+  /** Number of progress notifications. */
   readonly notices: number
 }
 
@@ -41,128 +51,147 @@ export const store: WorkloadKind<SeededFault> = {
   cluster: {
     tokenMs: 500,
     configure(conf) {
-      // So a node receives a snapshot after a long absence, and restarts from one.
+      // Keep the log short, so that a node needs a snapshot to restart, or to catch up after a long absence.
       conf.set('quorate.limits.retainedEntriesMax', 100)
       conf.set('quorate.limits.logBytesMax', 256 * 1024)
     },
   },
   seededFaults: Object.keys(seededFaults) as SeededFault[],
-  create(setting) {
-    const { cluster, journal, seed, folder, seededFault } = setting
-    const clocks = new Clocks(setting)
-    const socketOn = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
-    const nemesis = new Nemesis(cluster, {
-      seed,
-      journal,
-      durable: true,
-      serviceOn: (node) =>
-        new ServiceProcess(node, {
-          storage: join(folder, `${node.id}`),
-          options: ['--operator', socketOn(node)],
-          ...seedFault(seededFault, clocks.of(node.id)),
-          ...reportTo(journal, node),
-        }),
-      rest: (nodes) => workload.rest(nodes),
-    })
-    const sockets = cluster.nodes.map(socketOn)
-    const workload: StoreWorkload = new StoreWorkload(setting, nemesis, { sockets, first: 1, pauseMsMax: 50 })
-    return workload
-  },
+  create: createStandaloneWorkload,
 }
 
-/** Returns the options with which a service has this clock, and perhaps a seeded fault. */
-export function seedFault(fault: SeededFault | undefined, { options }: Clock): Clock['options'] {
+/** Creates the workload of `--service store`, which starts its own services. */
+function createStandaloneWorkload(context: WorkloadContext<SeededFault>): StoreWorkload {
+  const { cluster, journal, seed, folder, seededFault } = context
+  const clocks = new Clocks(context)
+  const socketPath = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
+
+  const nemesis = new Nemesis(cluster, {
+    seed,
+    journal,
+    durable: true,
+    serviceOn: (node) =>
+      new ServiceProcess(node, {
+        storage: join(folder, `${node.id}`),
+        options: ['--operator', socketPath(node)],
+        ...withSeededFault(clocks.forNode(node.id).options, seededFault),
+        ...reportTo(journal, node),
+      }),
+    rest: (nodes) => workload.setIdleNodes(nodes),
+  })
+
+  const sockets = cluster.nodes.map(socketPath)
+  const workload: StoreWorkload = new StoreWorkload(context, nemesis, {
+    sockets,
+    baseRevision: 1,
+    pauseMsMax: 50,
+  })
+  return workload
+}
+
+type PreloadOptions = Clock['options']
+
+/** Extends the options of a service so that it runs with the seeded fault, if there is one. */
+export function withSeededFault(options: PreloadOptions, fault: SeededFault | undefined): PreloadOptions {
+  if (fault === undefined) return options
+
   const preload = new URL('../../../services/store/seeded-faults/preload.ts', import.meta.url)
-  return fault === undefined
-    ? options
-    : { preloaded: [preload, ...options.preloaded], env: { ...options.env, [faultVariable]: fault } }
+  return { preloaded: [preload, ...options.preloaded], env: { ...options.env, [faultVariable]: fault } }
 }
 
-interface StoreOptions extends Omit<ClientOptions, 'seed'> {
-  /** Path of the operator's socket of each node. */
+interface StoreOptions extends Pick<ClientOptions, 'baseRevision' | 'pauseMsMax'> {
+  /** Path of each node's operator socket. */
   readonly sockets: readonly string[]
 }
 
-const finalCheck = 'the final check'
-const finalWatchMs = 10_000
+/** The name under which the workload's own reads are recorded. Messages put the word "client" before it. */
+const nemesisClientName = 'of the nemesis'
 
+const finalWatchName = 'the final check'
+const finalWatchMs = 10_000
+const episodesPerFullRecovery = 2
+const reportedViolationsMax = 10
+
+/** Runs store clients against services that the caller provides, so that `--service all` can share them. */
 export class StoreWorkload implements Workload<StoreStats> {
   readonly nemesis: Nemesis<ControlledProcess>
-  readonly #setting: Setting
-  readonly #first: number
+
+  readonly #context: WorkloadContext
+  readonly #baseRevision: number
   readonly #connections: readonly Connection[]
+  readonly #recorder: Recorder
   readonly #clients: Clients
   readonly #ownWatch: OwnWatch
   #hasRecovered = false
 
-  constructor(setting: Setting, nemesis: Nemesis<ControlledProcess>, { sockets, ...options }: StoreOptions) {
-    const { journal, seed, balancer } = setting
+  constructor(context: WorkloadContext, nemesis: Nemesis<ControlledProcess>, options: StoreOptions) {
+    const { cluster, journal, seed, balancer } = context
+    const { sockets, baseRevision, pauseMsMax } = options
+
     this.nemesis = nemesis
-    this.#setting = setting
-    this.#first = options.first
+    this.#context = context
+    this.#baseRevision = baseRevision
     this.#connections = sockets.map((socket) => new Connection(socket, balancer?.socketUrl))
+    this.#recorder = new Recorder(this.#connections, baseRevision)
+
+    const nodes = cluster.nodes.map(({ id }) => id)
     const onFailure = ({ message }: Error): void => journal.addViolation(message)
-    this.#clients = new Clients(this.#connections, { ...options, seed }, onFailure)
+    this.#clients = new Clients(this.#recorder, { nodes, seed, baseRevision, pauseMsMax, onFailure })
+
     const urls = balancer ? [balancer.socketUrl] : sockets.map((socket) => `unix:${socket}`)
-    this.#ownWatch = new OwnWatch(urls, root, onFailure)
+    this.#ownWatch = new OwnWatch(urls, rootPrefix, onFailure)
   }
 
-  /** From now on, only the clients of other nodes work. */
-  rest(nodes: readonly number[]): void {
-    this.#clients.resting = nodes
+  /** Pauses the clients of these nodes, and resumes all other clients. */
+  setIdleNodes(nodes: readonly number[]): void {
+    this.#clients.idleNodes = nodes
   }
 
-  /** Adds an operation to the history that none of the clients has made. */
-  add(operation: Recorded): void {
-    this.#clients.operations.push(operation)
+  /** Adds an outside operation, such as a backup, to the history that will be checked. */
+  addOperation(operation: StoreOperation): void {
+    this.#recorder.operations.push(operation)
   }
 
   async start(): Promise<void> {
-    await this.#untilAllRespond()
-    await this.#untilWatched(this.#first)
+    await this.#untilAllNodesRespond()
+    await this.#untilOwnWatchReaches(this.#baseRevision)
   }
 
   async beforeEpisode(episode: number): Promise<void> {
-    // A restart takes seconds. Without this wait, some node would be down most of the time.
-    if (episode % 2 === 0) {
+    // A restart takes seconds, so without this wait some node would be down most of the time.
+    if (episode % episodesPerFullRecovery === 0) {
       await this.nemesis.untilFaultless()
-      await this.#untilAllRespond()
+      await this.#untilAllNodesRespond()
     }
-    const before = this.#clients.revision
-    await this.nemesis.untilWorking('a change before the next episode', () => this.#clients.revision > before)
+
+    const revisionBefore = this.#recorder.highestRevision
+    await this.nemesis.untilWorking(
+      'a change before the next episode',
+      () => this.#recorder.highestRevision > revisionBefore,
+    )
   }
 
-  /**
-   * Reads all keys at each node, and then its whole history. That shows the changes which no client has seen.
-   */
   async recover(): Promise<void> {
-    const clients = this.#clients
-    await clients.stop()
-    await this.#untilAllRespond()
-    await this.nemesis.ask('all leases to expire', async () => {
-      const response = await clients.send('of the nemesis', 1, { type: 'range', prefix: leasedPrefix })
-      return response?.keys.length === 0 || undefined
-    })
-    const hasAll = (next: number): boolean => next > clients.revision
-    for (const { id } of this.#setting.cluster.nodes) {
-      let from = this.#first + 1
-      await this.nemesis.ask(`a watch at node ${id} to report all revisions`, async () => {
-        from = await clients.watch({ name: finalCheck, prefix: root, from }, id, finalWatchMs, hasAll)
-        return hasAll(from) || undefined
-      })
-    }
-    await this.#untilWatched(clients.revision)
+    await this.#clients.stop()
+    await this.#untilAllNodesRespond()
+    await this.#untilAllLeasesExpire()
+
+    // These final watches reveal the changes that no client has seen.
+    for (const { id } of this.#context.cluster.nodes) await this.#watchAllRevisions(id)
+
+    await this.#untilOwnWatchReaches(this.#recorder.highestRevision)
     this.#hasRecovered = true
   }
 
   async judge(): Promise<void> {
-    // Without the final watches, revisions may be unknown. The journal says why these watches are missing.
+    // Without the final watches, some revisions may be unknown. The journal already says what went wrong.
     if (!this.#hasRecovered) return
-    const { operations, watches } = this.#clients
-    this.#setting.journal.violations.push(
-      ...judge(operations, watches, this.#first).slice(0, 10),
-      ...this.#ownWatch.judge(watches.filter(({ name }) => name === `${finalCheck} at node 1`)),
-    )
+
+    const { operations, watches } = this.#recorder
+    const violations = checkStore(operations, watches, this.#baseRevision).slice(0, reportedViolationsMax)
+    const referenceWatches = watches.filter(({ name }) => name === `${finalWatchName} at node 1`)
+
+    this.#context.journal.violations.push(...violations, ...this.#ownWatch.check(referenceWatches))
   }
 
   async close(): Promise<void> {
@@ -172,52 +201,84 @@ export class StoreWorkload implements Workload<StoreStats> {
   }
 
   findings(): Findings<StoreStats> {
-    const { revision } = this.#clients
-    const operations = this.#clients.operations.filter(({ request }) => request.type !== 'expire')
-    const responded = operations.filter(({ outcome }) => outcome !== null).length
-    const pending = operations.length - responded
-    const watches = this.#clients.watches.filter(({ responses }) => responses.length > 0)
-    const responses = watches.flatMap((watch) => watch.responses).flat()
-    const notices = responses.filter((each) => typeof each === 'number').length
-    const events = responses.length - notices
-    const expired = responses.flatMap((each) =>
-      typeof each !== 'number' && each.after === null && each.key.startsWith(leasedPrefix) ? each.key : [],
-    )
-    const leases = new Set(expired).size
+    const stats = computeStats(this.#recorder)
+    const { responded, pending, revision, watches, events, leases, notices } = stats
+
     return {
-      stats: {
-        responded,
-        pending,
-        revision,
-        watches: watches.length,
-        events,
-        leases,
-        notices,
-      },
+      stats,
       summary: {
-        Operations: `${responded} answered, ${pending} not; ${revision} revisions; ${leases} leases expired`,
+        Operations: `${responded} with a response, ${pending} without; ${revision} revisions; ${leases} leases expired`,
         Connections: describeBreaks(),
-        Watches: `${watches.length}, with ${events} events and ${notices} notices of progress`,
+        Watches: `${watches}, with ${events} events and ${notices} progress notifications`,
       },
     }
   }
 
   evidence(): Record<string, string> {
-    return { ...formatHistory(this.#clients.operations), 'watches.jsonl': formatLines(this.#clients.watches) }
+    const { operations, watches } = this.#recorder
+    return { ...formatHistory(operations), 'watches.jsonl': formatJsonLines(watches) }
   }
 
-  #untilWatched(revision: number): Promise<void> {
+  /** Reads all keys at each node. These reads become part of the history. */
+  async #untilAllNodesRespond(): Promise<void> {
+    for (const { id } of this.#context.cluster.nodes) {
+      await this.nemesis.ask(`node ${id} to respond to a read`, () =>
+        this.#recorder.send(nemesisClientName, id, { type: 'range', prefix: rootPrefix }),
+      )
+    }
+  }
+
+  async #untilAllLeasesExpire(): Promise<void> {
+    await this.nemesis.ask('all leases to expire', async () => {
+      const response = await this.#recorder.send(nemesisClientName, 1, {
+        type: 'range',
+        prefix: leasedPrefix,
+      })
+      return response?.keys.length === 0 ? true : undefined
+    })
+  }
+
+  #untilOwnWatchReaches(revision: number): Promise<void> {
     return this.nemesis.untilWorking(
       `the watch of our client to reach revision ${revision}`,
       () => this.#ownWatch.revision >= revision,
     )
   }
 
-  async #untilAllRespond(): Promise<void> {
-    for (const { id } of this.#setting.cluster.nodes) {
-      await this.nemesis.ask(`node ${id} to answer a read`, () =>
-        this.#clients.send('of the nemesis', id, { type: 'range', prefix: root }),
-      )
-    }
+  /** Records every change since the base revision as one node reports it, resuming the watch if necessary. */
+  async #watchAllRevisions(node: number): Promise<void> {
+    const isComplete = (nextRevision: number): boolean => nextRevision > this.#recorder.highestRevision
+    let from = this.#baseRevision + 1
+
+    await this.nemesis.ask(`a watch at node ${node} to report all revisions`, async () => {
+      from = await this.#recorder.watch({
+        name: finalWatchName,
+        prefix: rootPrefix,
+        from,
+        node,
+        durationMs: finalWatchMs,
+        shouldStop: isComplete,
+      })
+      return isComplete(from) ? true : undefined
+    })
+  }
+}
+
+function computeStats({ operations, watches, highestRevision }: Recorder): StoreStats {
+  const sentOperations = operations.filter(({ request }) => request.type !== 'expire')
+  const responded = sentOperations.filter(({ outcome }) => outcome !== null).length
+
+  const watchResponses = watches.flatMap(({ responses }) => responses)
+  const events = listEvents(watchResponses)
+  const expiries = events.filter(({ key, after }) => after === null && key.startsWith(leasedPrefix))
+
+  return {
+    responded,
+    pending: sentOperations.length - responded,
+    revision: highestRevision,
+    watches: watches.filter(({ responses }) => responses.length > 0).length,
+    events: events.length,
+    leases: new Set(expiries.map(({ key }) => key)).size,
+    notices: watchResponses.filter(isProgressNotification).length,
   }
 }
