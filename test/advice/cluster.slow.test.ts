@@ -27,7 +27,9 @@ debianTest(
     await using hosts = new Hosts([1])
     await hosts.start()
     await hosts.add('first')
-    const [conf, key, storage] = [hosts.unusedPath(), hosts.unusedPath(), hosts.directory(1)]
+    const conf = hosts.unusedPath()
+    const key = hosts.unusedPath()
+    const storage = hosts.directory(1)
     for (const path of [conf, key]) writeFileSync(path, 'old')
     const check = () => checkUnused({ ...hostPaths, conf, key, storage }).then(() => 'unused', String)
 
@@ -80,6 +82,7 @@ async function openCluster(hosts: Hosts) {
       url: '/commands/cluster/remove',
       body: { node: nodeid },
     })
+
     return response.json()
   }
 

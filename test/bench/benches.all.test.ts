@@ -15,10 +15,13 @@ if (missingRestate() !== null) console.log(`Restate is ${missingRestate()}.`)
 for (const name of benchNames()) {
   const { needsCluster = false } = await loadBench(name)
   const suite = name === 'compare' ? withPeers : needsCluster ? onDaemons : test
+
   suite(`the bench "${name}" runs, and measures each figure that has a goal`, async () => {
     const args = [...process.execArgv, 'scripts/bench.ts', name, '--smoke', '--json']
+
     const { rows } = JSON.parse(await run(process.execPath, args)) as { readonly rows: readonly Row[] }
     ok(rows.length > 0)
+
     const unmeasured = Object.keys(readGoals(name)).filter((goal) => !rows.some((row) => row.name === goal))
     equal(unmeasured, [])
   })

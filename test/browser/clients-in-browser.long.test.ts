@@ -23,6 +23,7 @@ async function bundleClient(): Promise<string> {
 
 test('a page uses keys, locks and jobs, although its first node is dead', async ({ group, show }) => {
   const page = await show('', { bypassCSP: true })
+
   await page.addScriptTag({ content: await bundleClient() })
   await group.crash(3)
   const seen = await page.evaluate(
@@ -47,11 +48,13 @@ test('a page uses keys, locks and jobs, although its first node is dead', async 
     },
     [group.url(3), group.url(2)],
   )
+
   equal(seen, ['a/../b', '\ufeffä', 'revision-mismatch', true, true, null])
 })
 
 test('with a relative URL, twenty watches and the calls share one WebSocket', async ({ show }) => {
   const page = await show('', { bypassCSP: true })
+
   await page.addScriptTag({ content: await bundleClient() })
   let sockets = 0
   page.on('websocket', () => sockets++)
@@ -60,20 +63,24 @@ test('with a relative URL, twenty watches and the calls share one WebSocket', as
     await Promise.all(Array.from({ length: 20 }, () => client.admin.watch.timeline().start()))
     return typeof (await client.admin.query.time()).nowMs
   })
+
   equal([seen, sockets], ['number', 1])
 })
 
 test('the page makes its calls on a WebSocket, under its own security policy', async ({ show }) => {
   const page = await show('')
   const posts: string[] = []
+
   page.on('request', (request) => request.method() === 'POST' && posts.push(request.url()))
   const received = new Promise((resolve) =>
     page.on('websocket', (socket) =>
       socket.on('framereceived', ({ payload }) => payload.includes('event: ') && resolve(null)),
     ),
   )
+
   await page.reload()
   await received
+
   equal(posts, [])
 })
 

@@ -17,6 +17,7 @@ const openTab = (page: Page, name: string) => page.getByLabel('Tabs').getByRole(
 
 test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   const store = group.node(1).replica.part('store')
+
   // This TTL is longer than the form allows.
   const { id } = await store.submit.grant({ id: null, ttlMs: 200_000_000, caller })
   const put = { type: 'put', key: 'etcd', value: Buffer.from('1'), lease: id } as const
@@ -24,13 +25,16 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   await putKey(store, 'ttl', '1', 3_000_000)
   const listAttached = (): string[] => [...store.state.attached].map(([name]) => name)
   const before = listAttached()
+
   for (const key of ['ttl', 'etcd']) {
     const page = await show(`keys/${key}`)
+
     await findValue(page).fill('2')
     await press(page, 'Save')
     await page.getByText(`Saved ${key}.`).waitFor()
     equal(listAttached(), before)
     is(await page.getByLabel('expires after').count(), key === 'etcd' ? 0 : 1)
+
     await page.locator('.changes li').nth(1).waitFor()
     for (const _ of ['ask', 'confirm']) await page.locator('.changes li').first().getByRole('button').click()
     await page.getByText(`Reverted ${key}.`).waitFor()
@@ -45,17 +49,20 @@ test('an edit survives the deletion of its key', async ({ group, show }) => {
   await group.node(1).app.inject({ method: 'DELETE', url: '/keys/doomed' })
   await press(page, 'Create')
   await page.getByText('Created doomed.').waitFor()
+
   is((await group.node(1).app.inject('/keys/doomed')).json().value, 'typed')
 })
 
 test('a saved job stays paused', async ({ group, show }) => {
   const jobs = group.node(1).replica.part('jobs')
   const spec = { every: '1h', handler: 'mail' }
+
   await jobs.submit.put({ name: 'paused', spec, condition: 'any', by: 'ann', isPaused: true })
   const page = await show('jobs/paused/edit')
   await page.getByLabel('Time between two starts').fill('2h')
   await press(page, 'Save')
   await page.getByText('Saved paused.').waitFor()
+
   is(jobs.state.jobs.get('paused')?.isPaused, true)
 })
 
@@ -64,6 +71,7 @@ test('a setting of one node never lands on another', async ({ group, show }) => 
   const save = async (): Promise<void> => {
     await press(page, 'Save')
     await page.locator('dialog .problem').or(page.getByText('http.deadlineMs is ')).waitFor()
+
     for (const nodeid of [2, 3]) {
       const setting = await group
         .node(nodeid)
@@ -71,8 +79,10 @@ test('a setting of one node never lands on another', async ({ group, show }) => 
       is(setting.json().result.source, 'default')
     }
   }
+
   await press(page, 'Change http.deadlineMs')
   await page.getByLabel('Value').fill('12345')
+
   // A load balancer can send the request to any node.
   await page.route('**/commands/admin/setSetting', async (route) => {
     const url = route.request().url().replace(group.url(1), group.url(3))
@@ -81,6 +91,7 @@ test('a setting of one node never lands on another', async ({ group, show }) => 
   await save()
   await page.unrouteAll()
   await group.crash(1)
+
   try {
     await save()
     await page.getByText('The node does not respond').or(page.getByText('may have been made')).waitFor()
@@ -95,6 +106,7 @@ test('each form keeps its edits when the user leaves it, until they are discarde
   const job = { name: 'draft', spec: { handler: 'old' }, condition: 'any', by: 'ann' } as const
   await group.node(1).replica.part('jobs').submit.put(job)
   await using other = await DevGroup.open(allocator, { log: null })
+
   for (const [url, address, label, opener] of [
     [group.url(1), 'keys/draft', 'Value'],
     [group.url(1), 'new-key', 'Name'],
@@ -104,6 +116,7 @@ test('each form keeps its edits when the user leaves it, until they are discarde
     [other.url(1), 'command/allocate', 'owner'],
   ] as const) {
     const page = await show('')
+
     await page.goto(`${url}/#/${address}`)
     const named = { name: label, exact: true }
     const field = page.getByRole('textbox', named).or(page.getByRole('combobox', named))
@@ -116,21 +129,25 @@ test('each form keeps its edits when the user leaves it, until they are discarde
       await openTab(page, 'Events')
       await page.locator('.events').waitFor()
     }
+
     const before = await readField()
     await field.fill('777')
     await leave()
     await page.goto(`${url}/#/${address}`)
     is(await readField(), '777', address)
+
     await leave()
     await page.getByLabel('Unsaved edits').getByRole('button', { name: 'Discard' }).click()
     await page.goto(`${url}/#/${address}`)
     is(await readField(), before, address)
+
     await page.close()
   }
 })
 
 test('a kept edit conflicts with a change that was made meanwhile, and a reload asks first', async (context) => {
   const store = context.group.node(1).replica.part('store')
+
   for (const key of ['first', 'second']) await putKey(store, key, 'old')
   const page = await context.show('keys/first')
   await findValue(page).fill('mine')
@@ -146,6 +163,7 @@ test('a kept edit conflicts with a change that was made meanwhile, and a reload 
   await page.getByText('Saved first.').waitFor()
   await openTab(page, 'Events')
   await page.locator('.events').waitFor()
+
   is(await page.getByLabel('Unsaved edits').count(), 0)
 })
 
@@ -157,7 +175,9 @@ test('Back returns to each search', async ({ show }) => {
     await openTab(page, 'Overview')
     await page.locator('.overview').waitFor()
     await page.goBack()
+
     is(await page.getByRole('searchbox').inputValue(), address)
+
     await openTab(page, 'Overview')
     await page.locator('.overview').waitFor()
   }
@@ -165,6 +185,7 @@ test('Back returns to each search', async ({ show }) => {
 
 test('an edit survives the loss of the token', async ({ show }) => {
   await using group = await DevGroup.open(service, { insecure: false, log: null })
+
   await putKey(group.node(1).replica.part('store'), 'token', 'old')
   const first = await group.createToken('first', { role: 'operator' })
   const second = await group.createToken('second', { role: 'operator' })
@@ -179,6 +200,7 @@ test('an edit survives the loss of the token', async ({ show }) => {
     .app.inject({ method: 'POST', url: '/commands/admin/revoke', headers, payload: { identity: 'first' } })
   await page.getByLabel('Token', { exact: true }).fill(second)
   await page.keyboard.press('Enter')
+
   is(await findValue(page).textContent(), 'new')
 })
 

@@ -39,27 +39,33 @@ test('a newcomer can create and run a job once the page has the token that --dev
 
 test('the form shows what a schedule means while it is typed', async ({ show }) => {
   const page = await show('new-job', { timezoneId: 'Europe/Berlin' })
+
   await page.getByText('Calendar').click()
   await page.getByLabel('Minute, hour').fill('30 4 * * MON')
   await page.getByText('At 04:30, only on Monday, Europe/Berlin').waitFor()
   match((await page.locator('.times time').first().textContent()) ?? '', /04:30$/)
+
   await page.getByLabel('Minute, hour').fill('30 4 * *')
   const problem = page.locator('.problem')
   match((await problem.textContent()) ?? '', /must have 5 fields.*got 4/)
   is(await page.getByRole('button', { name: 'Create' }).isDisabled(), true)
+
   await page.getByText('After a job').click()
   await problem.waitFor({ state: 'detached' })
 })
 
 test('an error from the nodes disappears when the user edits the job again', async ({ show }) => {
   const page = await show('new-job')
+
   await page.getByRole('textbox', { name: 'Name', exact: true }).fill('hasty')
   await page.getByText('Handler').click()
   await page.getByLabel('Name of the function').fill('hurry')
   await page.getByLabel('Time between two starts').fill('500ms')
   await page.getByRole('button', { name: 'Create' }).click()
+
   const problem = page.locator('.problem')
   match((await problem.textContent()) ?? '', /at least 1s/)
+
   await page.getByText('After a job').click()
   await problem.waitFor({ state: 'detached' })
 })
@@ -76,6 +82,7 @@ test('the form shows the defaults that fit the job', async (context) => {
       await page.getByLabel('Longest time of an attempt').getAttribute('placeholder'),
     ]
   }
+
   equal(await shown('hourly'), ['skip', '1d'])
   equal(await shown('next'), ['run both', '5m'])
 })
@@ -99,11 +106,13 @@ test('the output of a run continues on the page after the node of the page has d
 
 test('each attempt of a run has its own end and output, in colour', async (context) => {
   const command = 'printf "\\033[32m<b>try $QUORATE_ATTEMPT\\033[0m"; [ $QUORATE_ATTEMPT = 2 ] || exit 7'
+
   await put(context, 'retried', { command, retries: 1, retryAfter: '1s' })
   const page = await context.show('jobs/retried')
   await page.getByRole('button', { name: 'Run now' }).click()
   await page.getByText(/Run \d+ succeeded/).waitFor()
   await page.getByText('try 2').waitFor()
+
   equal(await page.locator('.attempt .coloured').allTextContents(), ['<b>try 2', '<b>try 1'])
   match((await page.locator('.attempt summary').last().textContent()) ?? '', /Attempt 1failednode \d.* s.*7/)
 })
@@ -176,6 +185,7 @@ test('the editor asks before it overwrites a change that somebody else has made'
   await put(context, 'shared', { every: '3h', handler: 'letter' })
   await page.getByText('Somebody has changed this job').waitFor()
   is(await page.getByRole('button', { name: 'Save' }).isDisabled(), true)
+
   await page.getByRole('button', { name: 'Keep my text' }).click()
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Saved shared.').waitFor()
@@ -188,6 +198,7 @@ test('a job is deleted after a warning', async (context) => {
   await page.getByRole('button', { name: 'Delete …' }).click()
   await page.getByRole('button', { name: 'Delete the job' }).click()
   await page.getByText('Deleted old.').waitFor()
+
   is(specOf(context, 'old'), undefined)
 })
 
@@ -198,6 +209,7 @@ test('readers see why they cannot start or change a job', async (context) => {
   await page.goto(`${context.group.url(1)}/#token=eve`)
   await page.getByLabel('Tabs').getByRole('link', { name: 'Jobs' }).click()
   await page.getByRole('option', { name: 'seen' }).click()
+
   for (const [name, role] of [
     ['Run now', 'client'],
     ['Pause', 'operator'],
@@ -215,6 +227,7 @@ test('in the timeline, a failure on one node covers the successes of the others'
   const row = (await context.show('timeline')).getByRole('option', { name: 'fleet' })
   await row.locator('a.succeeded').nth(1).waitFor()
   await row.locator('a.failed').waitFor()
+
   is(await row.getByRole('link').last().getAttribute('class'), 'failed')
 })
 

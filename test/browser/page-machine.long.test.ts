@@ -33,6 +33,7 @@ test('forms submit commands, and the tables and timers show what these have done
     for (const [name, text] of Object.entries(fields)) {
       await page.getByLabel(name, { exact: true }).fill(`${text}`)
     }
+
     await page.getByRole('button', { name: 'Submit' }).click()
   }
   await submit('allocate', { pool: 'lab', owner: 'ann' })
@@ -59,11 +60,13 @@ test('forms submit commands, and the tables and timers show what these have done
 test('an effect shows its last error, also on a phone', async (context) => {
   await using group = await openAllocator()
   const { submit } = group.node(1).replica
+
   await submit.createPool({ name: 'lab', range, webhook: `${group.url(1)}/no-such-hook` })
   await submit.allocate({ pool: 'lab', owner: 'ann', forMs: 100 })
   const page = await show(context, `${group.url(1)}/#/state/ipam/effects`, 390)
   await page.getByRole('option', { name: 'notify' }).click()
   await page.locator('.facts').getByText('responded with 404').waitFor()
+
   is(await page.evaluate('document.querySelector("main").scrollWidth'), 390)
 })
 
@@ -82,9 +85,11 @@ test('a client gets the forms, but not the state', async (context) => {
   await using group = await openAllocator()
   const token = await group.createToken('ann', { role: 'client' })
   const page = await show(context, `${group.url(1)}/#token=${token}`)
+
   await page.getByRole('link', { name: 'State' }).click()
   await page.getByText('The state is hidden').waitFor()
   equal(await page.getByLabel('Parts of the service').getByRole('heading').allTextContents(), ['Commands'])
+
   await page.getByRole('link', { name: 'createPool' }).click()
   await page.locator('form').getByText('needs the role operator').waitFor()
   is(await page.getByRole('button', { name: 'Submit' }).isDisabled(), true)

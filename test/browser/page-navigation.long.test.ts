@@ -12,11 +12,13 @@ const { suite, test } = pageSuite('navigation on the web page')
 
 test('problems and events link to their job, run and node', async ({ group, show }) => {
   const { submit } = group.node(1).replica.part('jobs')
+
   await submit.put({ name: 'a/broken', spec: { command: 'exit 3' }, condition: 'any', by: 'ann' })
   await submit.run({ name: 'a/broken', by: 'ann' })
   const page = await show('overview')
   const problem = page.getByLabel('Problems').getByRole('listitem').filter({ hasText: 'is failing' })
   is((await problem.textContent())?.includes('quorate job'), false)
+
   await problem.getByRole('link', { name: 'Job a/broken' }).click()
   await page.getByRole('heading', { name: 'a/broken' }).waitFor()
   await page.getByRole('link', { name: 'Events' }).click()
@@ -33,11 +35,14 @@ test('problems and events link to their job, run and node', async ({ group, show
 test('an operator drains a node, and resumes it, also on a phone', async ({ group, show }) => {
   const listDrained = (): number[] => group.node(1).replica.status.drains.map(({ nodeid }) => nodeid)
   const page = await show('overview', { viewport: { width: 390, height: 800 } })
+
   await page.getByRole('button', { name: 'Drain node 2' }).click()
   await page.getByRole('button', { name: 'Drain the node' }).click()
   const resume = page.getByRole('button', { name: 'Resume node 2' })
   await resume.waitFor()
+
   equal(listDrained(), [2])
+
   await resume.click()
   await waitUntil(
     () => listDrained().length === 0,
@@ -50,6 +55,7 @@ test('the log shows a readable line for each record', async ({ group, show }) =>
   const page = await show('log')
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.filter({ hasText: 'app/size' }).waitFor()
+
   equal(
     (await rows.allTextContents()).filter((text) => /[{}]/.test(text)),
     [],
@@ -59,10 +65,13 @@ test('the log shows a readable line for each record', async ({ group, show }) =>
 
 test('a binary value appears in hex, even if it is valid UTF-8', async ({ group, show }) => {
   const store = group.node(1).replica.part('store')
+
   await putKey(store, 'protobuf', 'k8s\0\n\x02v1')
   await putKey(store, 'bytes', Uint8Array.of(0xff, 0x41))
   const page = await show('keys/protobuf')
+
   match((await page.locator('.hex').textContent()) ?? '', /^0000 {2}6b 38 73 00 0a 02 76 31 +k8s\.\.\.v1$/)
+
   await page.getByRole('treeitem', { name: 'bytes ff 41' }).waitFor()
 })
 
@@ -71,11 +80,13 @@ test('a store with 20,000 keys shows all its folders, and a search finds any key
   show,
 }) => {
   await using client = new StoreClient({ urls: [group.url(1)], ...timeouts })
+
   for (const folder of ['events', 'pods']) {
     await client.putAll(
       Array.from({ length: 10_000 }, (_, place) => ({ key: `/registry/${folder}/${place}`, value: '' })),
     )
   }
+
   await client.put('the-last', '')
   const page = await show('keys')
   const findRow = (name: string) => page.getByRole('treeitem', { name: new RegExp(`(^|\\s)${name}$`) })

@@ -18,6 +18,7 @@ async function hold({ group }: PageContext, name: string, ...locks: readonly str
   const { submit } = group.node(1).replica.part('locks')
   const session = `anybody:${name}`
   await submit.openSession({ id: session, client: 'anybody', ttlMs: 300_000, lockDelayMs: 0 })
+
   await submit.acquire({
     session,
     id: '1',
@@ -28,6 +29,7 @@ async function hold({ group }: PageContext, name: string, ...locks: readonly str
     detectDeadlock: true,
     value: null,
   })
+
   return session
 }
 
@@ -46,9 +48,11 @@ async function get({ group }: PageContext, key: string): Promise<string | Uint8A
 
 test('the overview shows the message of /status, and all nodes', async ({ group, show }) => {
   const page = await show('overview')
+
   await page.getByText('quorum', { exact: true }).waitFor()
   const { status } = group.node(1).service
   is(await page.locator('.standing').textContent(), status.standing.message)
+
   const names = await page.locator('tbody th').allTextContents()
   equal(
     names.map((name) => name[0]),
@@ -63,10 +67,12 @@ test('the editor of a key asks before it overwrites a change that somebody else 
   await put(context, 'app/size', 'medium')
   await page.getByText('Somebody has changed this key').waitFor()
   is(await page.getByRole('button', { name: 'Save' }).isDisabled(), true)
+
   await page.getByRole('button', { name: 'Keep my text' }).click()
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Saved app/size.').waitFor()
   is(await get(context, 'app/size'), 'large')
+
   // The history has all three values.
   await page.locator('.changes li').nth(2).waitFor()
   const differences = await page.locator('.difference').allTextContents()
@@ -75,6 +81,7 @@ test('the editor of a key asks before it overwrites a change that somebody else 
 
 test('the history says who has changed a key, and each change can be reverted', async (context) => {
   const bytes = Uint8Array.of(0xff, 0)
+
   for (const value of [bytes, 'text']) await put(context, 'reverted', value)
   const page = await context.show('keys/reverted')
   const changes = page.locator('.changes li')
@@ -83,8 +90,10 @@ test('the history says who has changed a key, and each change can be reverted', 
     await changes.nth(count - 1).waitFor()
     return get(context, 'reverted')
   }
+
   match((await changes.first().textContent()) ?? '', 'changed by ann')
   equal(await revert(0, 3), bytes)
+
   // The editor would save the base64 of these bytes as text.
   await page.getByText('The value is not text').waitFor()
   is(await page.getByRole('button', { name: 'Save' }).count(), 0)
@@ -94,6 +103,7 @@ test('the history says who has changed a key, and each change can be reverted', 
 
 test('the editor keeps the carriage returns of a value, and the dots and slashes of its key', async (context) => {
   const key = 'windows//../file'
+
   await put(context, key, 'a\r\nb\r\n')
   const page = await context.show(`keys/${key}`)
   const field = page.getByLabel('Value', { exact: true })
@@ -101,6 +111,7 @@ test('the editor keeps the carriage returns of a value, and the dots and slashes
   await field.pressSequentially('xy\nz')
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText(`Saved ${key}.`).waitFor()
+
   is(await get(context, key), 'xy\r\nza\r\nb\r\n')
 })
 
@@ -121,6 +132,7 @@ test('the editor checks JSON, keeps its keys from the shortcuts, and obeys the s
   await page.getByText('This is not valid JSON').waitFor({ state: 'detached' })
   await field.press('Control+Enter')
   await page.getByText('Saved limits.').waitFor()
+
   is(await get(context, 'limits'), '{"size": 2}')
   equal(violations, [])
 })
@@ -151,14 +163,17 @@ test('a holder is named by its program and host, and the tile of the locks count
 test('the log hides renewals unless asked, but shows that a session has expired', async (context) => {
   const { submit } = context.group.node(1).replica.part('locks')
   const session = await hold(context, 'renewed', 'renewed')
+
   await submit.keepAlive([session])
   const page = await context.show('log')
   await page.getByRole('option', { name: 'anybody:renewed' }).first().waitFor()
   await submit.keepAlive([session])
   await submit.openSession({ id: 'anybody:brief', client: 'anybody', ttlMs: 1, lockDelayMs: 0 })
   await page.getByRole('option', { name: 'expire anybody:brief' }).waitFor()
+
   const renewals = page.getByRole('option', { name: /keepAlive.*renewed/ })
   is(await renewals.count(), 0)
+
   await page.getByLabel('Renewals').check()
   await renewals.nth(1).waitFor()
   await submit.closeSession(session)
@@ -183,14 +198,17 @@ test('the editor keeps text that the user types while a key is saved or its leas
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Saved typed.').waitFor()
   is(await field.textContent(), '123')
+
   // A tick of the countdown must not clear the selection.
   await page.getByLabel('expires after').selectText()
   await page.waitForTimeout(1_500)
   await page.keyboard.type('4000')
   is(await page.getByLabel('expires after').inputValue(), '4000')
+
   await page.getByRole('button', { name: 'Renew' }).click()
   await page.getByText('Renewed typed.').waitFor()
   is(await field.textContent(), '123')
+
   // The user's own change is no conflict.
   await page.getByRole('button', { name: 'Save' }).click()
   await waitUntil(async () => (await get(context, 'typed')) === '123')
@@ -199,6 +217,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
 test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) => {
   const page = await context.show('new-key', overHttp)
   const sent: Route[] = []
+
   await page.route('**/commands/store/put', (route) => void sent.push(route))
   const name = page.getByLabel('Name', { exact: true })
   await name.fill('twice')
@@ -206,6 +225,7 @@ test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) 
   await waitUntil(() => sent.length > 0)
   await name.press('Control+s')
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')
+
   is(sent.length, 1)
 })
 
@@ -218,6 +238,7 @@ test('the error for a taken key name still links to that key after the user type
   const link = page.getByRole('alert').getByRole('link')
   await link.waitFor()
   await name.fill('taken-2')
+
   is(await link.getAttribute('href'), '#/keys/taken')
 })
 
@@ -227,6 +248,7 @@ test('a key with a modifier, such as Alt+Left for "back", does not close a branc
   const leaf = page.getByRole('treeitem', { name: 'leaf' })
   await leaf.waitFor()
   await page.getByRole('tree').press('Alt+ArrowLeft')
+
   is(await leaf.getAttribute('aria-selected'), 'true')
 })
 
@@ -235,21 +257,26 @@ test('the list of keys stays complete while the page moves to another node', asy
   const page = await context.show('keys', overHttp)
   const key = page.getByRole('treeitem', { name: 'listed' })
   await key.waitFor()
+
   // The next node has sent no keys yet.
   const asked = new Promise((resolve) => page.route(`${context.group.url(2)}/queries/store/folder`, resolve))
   await page.getByLabel('Node that serves').selectOption('2')
   await asked
+
   is(await key.count(), 1)
 })
 
 test('the page shows that somebody else has renewed a lease', async ({ group, show }) => {
   const store = group.node(2).replica.part('store')
+
   await putKey(store, 'leased', '1', 3_000_000)
   const page = await show('keys/leased')
   const seconds = async (): Promise<number> => Number(await page.getByLabel('expires after').inputValue())
+
   // The page may show 3,001 seconds: it counts from the time of its last status, which can be older than the
   // key.
   is((await seconds()) < 4_000, true)
+
   const caller = { name: 'ann', hasShare: false }
   await store.submit.renew({ key: 'leased', condition: 'any', ttlMs: 6_000_000, caller })
   await waitUntil(async () => (await seconds()) > 4_000)
@@ -273,6 +300,7 @@ test('the page says so while no node responds', async ({ show }) => {
   const alert = page.getByRole('alert').filter({ hasText: 'No node responds' })
   await page.getByLabel('Node that serves this page').last().waitFor()
   await page.route('**/watches/**', (route) => route.abort())
+
   // This restarts the streams. They never become live.
   await page.getByRole('combobox', { name: 'Node that serves this page' }).selectOption('2')
   await alert.waitFor()
@@ -322,6 +350,7 @@ test('an operator can take a lock from its holder, after a warning', async (cont
   await page.getByRole('option', { name: 'backup' }).click()
   await page.getByRole('button', { name: 'Release …' }).click()
   match((await page.getByRole('dialog').textContent()) ?? '', 'anybody:me loses this lock immediately')
+
   await page.getByRole('button', { name: 'Release the lock' }).click()
   await page.getByText('Nobody holds this lock.').waitFor()
   is(context.group.node(1).replica.state.locks.holders.size, 0)
@@ -336,6 +365,7 @@ test('the Release dialog closes when the user goes back to another lock', async 
   await page.getByRole('button', { name: 'Release …' }).click()
   await page.goBack()
   await page.getByRole('heading', { name: 'first' }).waitFor()
+
   is(await page.getByRole('dialog').count(), 0)
 })
 
@@ -350,9 +380,12 @@ test('if the nodes refuse a search, the page shows why', async (context) => {
 test('the list of sessions shows how many requests each session has', async (context) => {
   const session = await hold(context, 'counted', 'x', 'y')
   const page = await context.show('sessions')
+
   const row = page.getByRole('option', { name: session })
+
   is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '1')
   is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Requests')
+
   await row.click()
   await page.getByRole('heading', { name: 'Requests for locks 1' }).waitFor()
 })
@@ -361,6 +394,7 @@ test('the page continues with another node when its own dies', async (context) =
   const { group, show } = context
   const page = await show('keys')
   await page.getByRole('treeitem', { name: 'app/' }).waitFor()
+
   // Start waiting before the crash. The notice is shown for only a few seconds, and `crash` may take longer.
   const told = page.getByText(/^The page now uses node [23]\.$/).waitFor()
   await group.crash(1)
@@ -383,10 +417,12 @@ test('the page leaves an isolated node for one that has a majority', async ({ gr
 test('the editor shows how long a lease lasts, even after the clocks were set', async (context) => {
   const { now } = Date
   Date.now = () => now() + 3_600_000
+
   try {
     await put(context, 'leased', 'x', 3_000_000)
     const page = await context.show('keys/leased')
     const seconds = Number(await page.getByLabel('expires after').inputValue())
+
     is(seconds > 1 && seconds < 4_000, true, `${seconds} s`)
   } finally {
     Date.now = now
@@ -395,6 +431,7 @@ test('the editor shows how long a lease lasts, even after the clocks were set', 
 
 test('the log shows no entries that the group has lost', async (context) => {
   const { group, show } = context
+
   for (let count = 0; count < 20; count++) await put(context, 'lost', `${count}`)
   const page = await show('log')
   const rows = page.getByRole('option')
@@ -403,6 +440,7 @@ test('the log shows no entries that the group has lost', async (context) => {
   await Promise.all([1, 2, 3].map((nodeid) => group.restart(nodeid)))
   await put(context, 'found', 'yes')
   await rows.filter({ hasText: 'found' }).waitFor()
+
   is(await rows.filter({ hasText: 'lost' }).count(), 0)
 })
 
@@ -418,6 +456,7 @@ test('older entries that arrive after the filter has changed are left out', asyn
       return limit === 200 && before !== undefined ? resolve(route) : route.continue()
     }),
   )
+
   await page.getByRole('listbox').press('End')
   const late = await asked
   await page.getByPlaceholder('Filter').fill('needle')
@@ -426,6 +465,7 @@ test('older entries that arrive after the filter has changed are left out', asyn
   await late.continue()
   await (await responded).finished()
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')
+
   is(await rows.count(), 1)
 })
 
@@ -437,16 +477,20 @@ test('the End key leads to older entries, even after thousands of new ones', asy
   const oldest = rows.filter({ hasText: 'oldest' })
   await oldest.waitFor()
   const size = async (): Promise<number> => Number(await rows.first().getAttribute('aria-setsize'))
+
   // The page keeps 5,000 records. Add only 250 at a time: if the log grows too fast, the page leaves some
   // out.
   for (let shown = await size(); shown < 5_000; shown = await size()) {
     await Promise.all(Array.from({ length: 250 }, (_, count) => put(context, 'newer', `${count}`)))
     await waitUntil(async () => (await size()) >= Math.min(shown + 250, 5_000))
   }
+
   await page.getByRole('button', { name: 'Pause' }).click()
+
   await waitUntil(async () => {
     const before = await size()
     await list.press('End')
+
     // Check after the response to each press: the next one may scroll past `oldest`, to entries from before
     // this test.
     await waitUntil(async () => (await size()) > before || (await oldest.count()) === 1)
@@ -465,6 +509,7 @@ test('no tab is wider than a phone', async ({ show }) => {
 
 test('the page asks for a token, and says what the role of this token does not permit', async (context) => {
   const { show } = context
+
   await context.group.close()
   context.group = await DevGroup.open(service, { insecure: false, log: null })
   await context.group.createToken('ann', { role: 'reader', token: 'ann' })
@@ -472,9 +517,11 @@ test('the page asks for a token, and says what the role of this token does not p
   await page.clock.install()
   await page.reload()
   await page.getByLabel('Token').waitFor()
+
   // The nodes do answer: they ask for the token.
   await page.clock.runFor(10_000)
   is(await page.getByText('No node responds').count(), 0)
+
   await page.getByLabel('Token').fill('wrong')
   await page.keyboard.press('Enter')
   await page.getByText('The token is unknown').waitFor()
@@ -493,17 +540,21 @@ test('an identity with prefixes is offered only what it may use, and none of its
     role: 'operator',
     prefixes: { keys: ['shop/'], jobs: ['shop/'] },
   })
-  const [store, jobs] = [group.node(1).replica.part('store'), group.node(1).replica.part('jobs')]
+  const store = group.node(1).replica.part('store')
+  const jobs = group.node(1).replica.part('jobs')
+
   for (const name of ['shop/size', 'foreign']) {
     await putKey(store, name, '1')
     await jobs.submit.put({ name, spec: { command: 'true', every: '1h' }, condition: 'any', by: 'ann' })
   }
+
   const page = await show('overview', overHttp)
   const refused: string[] = []
   page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
   await page.goto(`${group.url(1)}/#token=${token}`)
   await page.getByRole('link', { name: 'Log' }).waitFor({ state: 'hidden' })
   equal(await page.getByLabel('Tabs').getByRole('link').allTextContents(), ['Overview', 'Keys', 'Jobs'])
+
   for (const [address, text] of [
     ['keys/shop%2Fsize', 'Save'],
     ['jobs/shop%2Fsize', 'Run now'],
@@ -511,13 +562,16 @@ test('an identity with prefixes is offered only what it may use, and none of its
   ]) {
     await page.goto(`${group.url(1)}/#/${address}`)
     await page.getByText(`${text}`, { exact: true }).waitFor()
+
     await page
       .getByLabel(/^(Keys|Jobs)$/)
       .getByText('size')
       .first()
       .waitFor()
+
     is(await page.getByText('foreign').count(), 0)
   }
+
   equal(refused, [])
 })
 

@@ -11,6 +11,7 @@ import { type Services, service } from '../../services/quorate/src/serve.ts'
 export interface PageContext {
   group: DevGroup<Services>
   browser: Browser
+
   /** Opens the web page of node 1. `address` is the part of the URL after `#/`, such as `jobs`. */
   show(address: string, options?: BrowserContextOptions & Partial<typeof overHttp>): Promise<Page>
 }
@@ -29,10 +30,12 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
     console.log(`"${name}" is skipped. It needs a browser: apt-get install chromium.`)
     return { suite, test: suite.skip }
   }
+
   suite.before(async (context) => {
     await build({ root: 'packages/page', logLevel: 'warn' })
     context.group = await DevGroup.open(service, { log: null, optionsOf: () => ({ storage: undefined }) })
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
+
     context.show = async (address, { rejectsWebSockets, ...options } = {}) => {
       const browsing = await context.browser.newContext(options)
       browsing.setDefaultTimeout(hangLimitMs)
@@ -42,6 +45,7 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
       return page
     }
   })
+
   suite.after.each(async ({ browser }) => {
     await Promise.all(browser.contexts().map((each) => each.close()))
   })

@@ -44,6 +44,7 @@ function findProblem({ expectedError, mayBeLong }: Case, messages: readonly stri
   if (!message.split('\n')[0]?.includes(expectedError)) {
     return `does not say "${expectedError}" in its first line`
   }
+
   return mayBeLong || message.length <= messageLengthMax
     ? null
     : `has an error of ${message.length} characters`
@@ -56,6 +57,7 @@ function checkOutput(output: string): void {
       message,
     }),
   )
+
   const problems = cases.flatMap((each, place) => {
     const messages = errors
       .filter(({ start }) => start === `{ // case ${place}`)
@@ -63,8 +65,10 @@ function checkOutput(output: string): void {
     const problem = findProblem(each, messages)
     return problem === null ? [] : [[`${each.name}: ${problem}`, ...messages].join('\n    ')]
   })
+
   const inPrelude = errors.filter(({ start }) => start === undefined).map(({ message }) => message)
   const report = [...inPrelude, ...problems].join('\n')
+
   ok(report === '', report)
 }
 
@@ -76,6 +80,7 @@ test('TypeScript 7 accepts each correct case, and names each mistake', () => {
 test('TypeScript 5.8 does the same', () => {
   const prefix = join(folder, 'old')
   execFileSync('npm', ['install', '--prefer-offline', '--no-audit', '--prefix', prefix, 'typescript@5.8.3'])
+
   // Unlike tsc, the API can check one file without the sources that it imports.
   const ts = createRequire(`${prefix}/`)('typescript')
   const { options } = ts.convertCompilerOptionsFromJson(compilerOptions, folder)

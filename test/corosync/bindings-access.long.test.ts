@@ -36,6 +36,7 @@ test('without a daemon, opening fails with CS_ERR_LIBRARY and the advice to star
     () => root.call('openQuorum', 'none'),
     () => votes.call('open'),
   ]
+
   for (const attempt of attempts) {
     const error = await failureOf(attempt())
     is(error.code, 'CS_ERR_LIBRARY')
@@ -46,19 +47,25 @@ test('without a daemon, opening fails with CS_ERR_LIBRARY and the advice to star
 test('a user without access gets CS_ERR_ACCESS, and instructions to get access', async () => {
   await cluster.node(1).daemon.start()
   const nobody = await startAsNobody()
+
   for (const operation of ['open', 'openQuorum']) {
     const error = await failureOf(nobody.call(operation, 'refused'))
+
     is(error.code, 'CS_ERR_ACCESS')
     match(error.hint ?? '', '/etc/corosync/uidgid.d')
     match(error.hint ?? '', 'corosync-cfgtool -R')
+
     advice = error.hint ?? ''
   }
+
   await nobody.kill()
 })
 
 test('the command in the instructions gives the user access', async () => {
   const node = cluster.node(1)
+
   mkdirSync(node.path('/etc/corosync/uidgid.d'), { recursive: true })
+
   const [, command = ''] = /(printf .*)$/.exec(advice) ?? []
   equal(await node.exec('sh', ['-c', command.replaceAll('NAME', 'nobody')]), {
     code: 0,
@@ -67,6 +74,7 @@ test('the command in the instructions gives the user access', async () => {
     stderr: '',
     stdout: 'Reloading corosync.conf...\nDone\n',
   })
+
   const nobody = await startAsNobody()
   await joinGroup(nobody, 'admitted')
   await nobody.call('mcast', 'admitted', 'hello')
@@ -88,6 +96,7 @@ test('if the daemon dies, a handle emits one `down` event, frees its descriptor,
   ]) {
     is((await failureOf(root.call(operation as string, ...args))).code, 'CLOSED')
   }
+
   await root.call('close', 'dying')
   equal(root.events.filter(({ type }) => type === 'down').length, 1)
 })
@@ -101,7 +110,9 @@ test('the same process can open a new handle once the daemon is back', async () 
 
 test('closed handles leave neither native callbacks nor descriptors behind', async () => {
   const first = await root.call<Record<string, number>>('openMany', 5)
+
   const second = await root.call<Record<string, number>>('openMany', 100)
+
   equal([second['before'], second['after']], [first['after'], first['after']])
   equal(second['descriptors'], first['descriptors'])
   ok((first['after'] ?? 0) > 0)

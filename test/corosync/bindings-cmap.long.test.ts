@@ -26,25 +26,30 @@ async function cmapctl(...args: string[]): Promise<string> {
 test('without a daemon, opening fails with CS_ERR_LIBRARY', async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, daemons: [] })
   program = await startCmap(cluster.node(1))
+
   is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
 })
 
 test('cmap_initialize and cmap_fd_get return a handle and its descriptor', async () => {
   await Promise.all(cluster.nodes.map((node) => node.daemon.start()))
   await call('open')
+
   ok((await call<number>('property', 'fd')) > 2)
   is(await call('property', 'open'), true)
 })
 
 test('cmap_context_set and cmap_context_get keep all 64 bits', async () => {
   is(await call('property', 'context'), 0n)
+
   await call('setContext', 2n ** 64n - 1n)
   is(await call('property', 'context'), 2n ** 64n - 1n)
 })
 
 test('all bindings reject arguments of the wrong type, and say what they expect', async () => {
   const sweep = [...process.execArgv, 'test/support/programs/wrong-types.ts']
+
   const { stdout, stderr, code } = await cluster.node(1).exec(process.execPath, sweep)
+
   match(stdout, /^\d{3,} calls\n$/, stdout + stderr)
   is(code, 0)
 })
@@ -56,6 +61,7 @@ test('cmap_track_add rejects flags that select no event', async () => {
 })
 
 const floatMax = (2 - 2 ** -23) * 2 ** 127
+
 /** Formats a number as C does with `%f`. */
 const printed = (value: number): string => `${BigInt(value)}.000000`
 
@@ -92,9 +98,12 @@ const samples: readonly [CmapType, unknown, bytes: number, asShown: string][] = 
 
 for (const [type, value, length, asShown] of samples) {
   const name = type === 'binary' ? `value of ${length} bytes` : JSON.stringify(String(value))
+
   test(`cmap_set stores the ${type} ${name}, and cmap_get and corosync-cmapctl return it`, async () => {
     const key = `test.${type}`
+
     await call('set', key, type, value)
+
     equal(await find(key), { type, value, length })
     equal(await call('get', key, type), value)
     match(await cmapctl('-g', key), `${key} ${asShown}`)
@@ -113,6 +122,7 @@ for (const [type, longest, tooLong] of [
 ] as const) {
   test(`a ${type} can have 16,384 bytes, and a longer one fails with CS_ERR_INVALID_PARAM`, async () => {
     await call('set', 'test.longest', type, longest)
+
     equal(await call('get', 'test.longest', type), longest)
     is(await codeOf(call('set', 'test.longest', type, tooLong)), 'CS_ERR_INVALID_PARAM')
     equal(await call('get', 'test.longest', type), longest)
@@ -151,9 +161,11 @@ test('every invalid key name fails with CS_ERR_NAME_TOO_LONG, even one that is t
 
 test('closing a connection frees its descriptors, even after a key name that was too long', async () => {
   const before = await call('descriptors')
+
   await program.call('open', 'long')
   is(await codeOf(program.call('keys', 'long', 'k'.repeat(256))), 'CS_ERR_NAME_TOO_LONG')
   is(await codeOf(program.call('track', 'long', 't', 'k'.repeat(256), ['ADD'])), 'CS_ERR_NAME_TOO_LONG')
+
   await program.call('close', 'long')
   is(await call('descriptors'), before)
 })
@@ -162,8 +174,10 @@ test('cmap_inc and cmap_dec wrap around at the limits of the type', async () => 
   await call('set', 'test.number', 'int8', 126)
   await call('increment', 'test.number')
   is(await call('get', 'test.number', 'int8'), 127)
+
   await call('increment', 'test.number')
   is(await call('get', 'test.number', 'int8'), -128)
+
   await call('decrement', 'test.number')
   is(await call('get', 'test.number', 'int8'), 127)
 })
@@ -171,6 +185,7 @@ test('cmap_inc and cmap_dec wrap around at the limits of the type', async () => 
 test('cmap_delete deletes a key', async () => {
   await call('set', 'test.gone', 'uint8', 1)
   await call('delete', 'test.gone')
+
   is(await codeOf(find('test.gone')), 'CS_ERR_NOT_EXIST')
 })
 
@@ -183,6 +198,7 @@ test('cmap_iter_* lists the type and length of all keys, or of those with a pref
     { key: 'iterate.b', type: 'string', length: 4 },
   ])
   equal(await call('keys', 'nothing.'), [])
+
   const everything = await call<CmapKey[]>('keys')
   const lines = (await cmapctl()).split('\n').filter((line) => / \(\w+\)/.test(line))
   equal(
@@ -196,6 +212,7 @@ test('cmap_get and cmap_iter_* return the same values, keys and errors on anothe
   equal(await call('keysOnThread', 'nothing.'), [])
   is(await call('getOnThread', 'iterate.b', 'string'), 'abc')
   is(await codeOf(call('getOnThread', 'iterate.b', 'uint8')), 'CS_ERR_INVALID_PARAM')
+
   const error = await failureOf(call('getOnThread', 'test.absent', 'uint8'))
   equal([error.code, error.message.includes('"test.absent"')], ['CS_ERR_NOT_EXIST', true])
   is(await codeOf(call('keysOnThread', 'k'.repeat(256))), 'CS_ERR_NAME_TOO_LONG')
@@ -204,9 +221,12 @@ test('cmap_get and cmap_iter_* return the same values, keys and errors on anothe
 test('on another thread, a call to a hung daemon does not block the event loop, and close ends the call', async () => {
   await program.call('open', 'hang')
   await cluster.node(1).daemon.kill('SIGSTOP')
+
   try {
     const response = failureOf(program.call('getOnThread', 'hang', 'iterate.b', 'string'))
+
     is(await codeOf(program.call('get', 'hang', 'iterate.b', 'string')), 'CS_ERR_TRY_AGAIN')
+
     await program.call('close', 'hang')
     is((await response).code, 'CS_ERR_LIBRARY')
   } finally {
@@ -216,13 +236,16 @@ test('on another thread, a call to a hung daemon does not block the event loop, 
 
 test('a key that is set on one node does not appear on another', async () => {
   const other = await startCmap(cluster.node(2))
+
   await other.call('open', 'c')
+
   is(await codeOf(other.call('find', 'c', 'iterate.a')), 'CS_ERR_NOT_EXIST')
 })
 
 test('cmap_initialize_map: the stats map can be read and iterated, but not written', async () => {
   await program.call('open', 'stats', { map: 'stats' })
   const keys = await program.call<CmapKey[]>('keys', 'stats', 'stats.ipcs.')
+
   ok(keys.some(({ key, type }) => key === 'stats.ipcs.global.active' && type === 'uint64'))
   ok((await program.call<bigint>('get', 'stats', 'stats.ipcs.global.active', 'uint64')) > 0n)
   is(await codeOf(program.call('set', 'stats', 'stats.ipcs.global.active', 'uint64', 1)), 'CS_ERR_ACCESS')
@@ -230,26 +253,32 @@ test('cmap_initialize_map: the stats map can be read and iterated, but not writt
 })
 
 test('a user without access gets CS_ERR_ACCESS until a file in uidgid.d and a reload admit the user', async () => {
-  const [node, guest] = [cluster.node(1), await startCmap(cluster.node(1))]
+  const node = cluster.node(1)
+  const guest = await startCmap(cluster.node(1))
+
   await guest.call('becomeNobody')
   is(await codeOf(guest.call('open', 'c')), 'CS_ERR_ACCESS')
+
   mkdirSync(node.path('/etc/corosync/uidgid.d'), { recursive: true })
   writeFileSync(node.path('/etc/corosync/uidgid.d/test'), 'uidgid {\n  uid: nobody\n}\n')
   await node.reload()
   await guest.call('open', 'c')
   is(await guest.call('get', 'c', 'iterate.a', 'uint16'), 1)
+
   await guest.kill()
 })
 
 test('after cmap_finalize, every call fails', async () => {
   await program.call('close', 'stats')
   await program.call('close', 'stats')
+
   is(await codeOf(program.call('keys', 'stats')), 'CLOSED')
 })
 
 test('if the daemon dies, there is one `down` event, and calls fail with CLOSED', async () => {
   await cluster.node(1).daemon.kill('SIGKILL')
   await program.waitFor('the event down', (events) => events.some((event) => event.type === 'down'))
+
   is(await call('property', 'open'), false)
   is(await codeOf(find('test.int8')), 'CLOSED')
   equal(

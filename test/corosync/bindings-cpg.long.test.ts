@@ -29,7 +29,9 @@ test('two nodes run a program each', async () => {
 
 test('cpg_model_initialize: a join reports the change of the group, and then the ring', async () => {
   await joinGroup(one, 'model')
+
   equal(transcript(one, 'model'), ['confchg 1 +1 JOIN', 'totem 1 2 3'])
+
   const self = { nodeid: 1, pid: one.pid }
   const [change] = eventsOf(one, 'confchg', 'model')
   equal(change?.group, 'model')
@@ -48,6 +50,7 @@ test('cpg_local_get, cpg_fd_get, cpg_max_atomic_msgsize_get and cpg_flow_control
 
 test('cpg_context_set and cpg_context_get keep all 64 bits', async () => {
   is(await two.call('get', 'two', 'context'), 0n)
+
   await two.call('setContext', 'two', 0xfedc_ba98_7654_3210n)
   is(await two.call('get', 'two', 'context'), 0xfedc_ba98_7654_3210n)
 })
@@ -60,6 +63,7 @@ test('cpg_mcast_joined sends messages of one, several and no buffers, and accept
   is(await one.call('mcastParts', 'model', []), true)
   is(await one.call('mcast', 'model', ''), true)
   is(await one.call('mcast', 'model', 'last'), true)
+
   await waitForLines(two, 'model', ['last'])
   const delivered = eventsOf(two, 'deliver', 'model')
   equal(
@@ -74,6 +78,7 @@ test('cpg_membership_get returns the members of any group, and an empty list if 
   for (const group of ['plain', 'other']) await joinGroup(one, group)
   const nodeids = async (group: string): Promise<number[]> =>
     (await two.call<{ nodeid: number }[]>('members', 'two', group)).map(({ nodeid }) => nodeid)
+
   equal((await nodeids('model')).sort(), [1, 2])
   equal(await nodeids('plain'), [1])
   equal(await nodeids('nobody is here'), [])
@@ -84,10 +89,13 @@ test('cpg_iteration_initialize, _next and _finalize list all groups, all members
     (list as { group: string; nodeid: number; pid: number }[])
       .map(({ group, nodeid, pid }) => `${group} ${nodeid} ${pid}`)
       .sort()
+
   const names = async (): Promise<string[]> => sorted(await two.call('groups', 'two', 'NAME_ONLY'))
+
   equal(await names(), ['model 0 0', 'other 0 0', 'plain 0 0'])
   equal(sorted(await two.call('groupMembers', 'two', 'model')), [`model 1 ${one.pid}`, `model 2 ${two.pid}`])
   is(sorted(await two.call('groups', 'two', 'ALL')).length, 4)
+
   for (let i = 0; i < 100; i++) await two.call('groups', 'two', 'ALL')
 })
 
@@ -98,11 +106,13 @@ test('cpg_leave is reported to all members, including the one that leaves', asyn
 
 test('cpg_finalize: closing a handle leaves the group first and frees the descriptor', async () => {
   const fd = await one.call<number>('get', 'plain', 'fd')
+
   await joinGroup(two, 'plain')
   await one.call('close', 'plain')
   await waitForLines(two, 'plain', ['confchg 2 -1 LEAVE'])
   is(await one.call('get', 'plain', 'open'), false)
   is((await failureOf(one.call('descriptorFlags', fd))).code, 'ENOENT')
+
   await one.call('close', 'plain')
   const error = await failureOf(one.call('members', 'plain', 'plain'))
   is(error.code, 'CLOSED')
@@ -111,11 +121,13 @@ test('cpg_finalize: closing a handle leaves the group first and frees the descri
 test('CS_DISPATCH_ONE_NONBLOCKING handles one event, or reports that there is none', async () => {
   await joinGroup(one, 'step', { autoDispatch: false })
   const lines: string[][] = []
+
   // The events arrive when the daemon has ordered the join, which may be after `join` has returned.
   await waitUntil(async () => {
     if (await one.call('dispatch', 'step', 'ONE_NONBLOCKING')) lines.push(transcript(one, 'step'))
     return lines.length >= 2
   })
+
   equal(lines, [['confchg 1 +1 JOIN'], ['confchg 1 +1 JOIN', 'totem 1 2 3']])
   is(await one.call('dispatch', 'step', 'ONE_NONBLOCKING'), false)
 })
@@ -123,12 +135,15 @@ test('CS_DISPATCH_ONE_NONBLOCKING handles one event, or reports that there is no
 test('CS_DISPATCH_ONE waits for one event', async () => {
   for (const text of ['a', 'b', 'c', 'd']) await one.call('mcast', 'step', text)
   await one.call('dispatch', 'step', 'ONE')
+
   equal(transcript(one, 'step', 2), ['a'])
 })
 
 test('CS_DISPATCH_ALL handles all events that wait, and then returns', async () => {
   while (transcript(one, 'step', 2).length < 4) await one.call('dispatch', 'step', 'ALL')
+
   equal(transcript(one, 'step', 2), ['a', 'b', 'c', 'd'])
+
   await one.call('dispatch', 'step', 'ALL')
   equal(transcript(one, 'step', 2), ['a', 'b', 'c', 'd'])
 })
@@ -138,6 +153,7 @@ test('CS_DISPATCH_BLOCKING returns when a handler closes the connection, and ski
   await one.call('closeOn', 'block', 'enough')
   for (const text of ['more', 'enough', 'too much']) await one.call('mcast', 'block', text)
   const outcome = await one.call('dispatch', 'block', 'BLOCKING').catch((error: Error) => error.message)
+
   equal(transcript(one, 'block', 2), ['more', 'enough'])
   is(outcome, true)
   is(await one.call('get', 'block', 'open'), false)
@@ -148,12 +164,15 @@ test('a dispatch from within a handler is refused, because it would repeat the s
   await one.call('dispatchOn', 'nested', 'once')
   await one.call('mcast', 'nested', 'once')
   while (transcript(one, 'nested', 2).length < 2) await one.call('dispatch', 'nested', 'ALL')
+
   equal(transcript(one, 'nested', 2), ['once', 'CS_ERR_BAD_OPERATION'])
 })
 
 test('an error that the class Cpg throws reaches the test with its name and message', async () => {
   const error = await failureOf(one.call('members', 'step', ''))
+
   is(error.name, 'QuorateError')
+
   await joinGroup(two, 'own')
   const second = await failureOf(two.call('join', 'own', 'other'))
   match(second.message, 'A handle can join once')

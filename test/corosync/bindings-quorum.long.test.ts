@@ -33,10 +33,12 @@ test('the first of two nodes is not quorate if the cluster waits for all', async
     daemons: [1],
     quorum: { twoNode: true, waitForAll: true },
   })
+
   program = await startCpg(cluster.node(1))
   votes = await Remote.start(cluster.node(1), 'votequorum')
   await program.call('openQuorum', 'q')
   await votes.call('open')
+
   is(await program.call('getQuorum', 'q', 'quorate'), false)
 })
 
@@ -47,12 +49,14 @@ test('quorum_model_initialize reports that a provider is configured', async () =
 
 test('quorum_context_set and quorum_context_get keep all 64 bits', async () => {
   is(await program.call('getQuorum', 'q', 'context'), 0n)
+
   await program.call('setQuorumContext', 'q', 0xfedc_ba98_7654_3210n)
   is(await program.call('getQuorum', 'q', 'context'), 0xfedc_ba98_7654_3210n)
 })
 
 test('votequorum_getinfo reports one vote of two while the node waits for the other', async () => {
   const alone = await info()
+
   equal(
     [alone.nodeid, alone.state, alone.votes, alone.expectedVotes, alone.highestExpected, alone.totalVotes],
     [1, 'MEMBER', 1, 2, 2, 1],
@@ -69,6 +73,7 @@ test('a handle reports nothing before quorum_trackstart', async () => {
 test('quorum_trackstart reports the current state and its ring at once', async () => {
   await program.call('track', 'q')
   await waitForLines(program, 'q', ['quorum 1 no', 'nodelist'])
+
   equal(eventsOf(program, 'quorum', 'q')[0]?.ring.nodeid, 1)
   equal(eventsOf(program, 'nodelist', 'q')[0]?.members, [1])
 })
@@ -78,6 +83,7 @@ test('both nodes together are quorate', async () => {
   await waitForLines(program, 'q', ['quorum 1 2 yes'])
   is(await program.call('getQuorum', 'q', 'quorate'), true)
   equal(eventsOf(program, 'nodelist', 'q').at(-1)?.joined, [2])
+
   const both = await info()
   equal([both.totalVotes, both.quorum], [2, 1])
   equal(flagsSet(both), ['twoNode', 'quorate', 'waitForAll'])
@@ -99,8 +105,10 @@ test('quorum_trackstop ends the reports', async () => {
 test('if the daemon of node 2 is killed, node 1 stays quorate and reports node 2 as dead', async () => {
   const from = transcript(program, 'q').length
   const silent = transcript(program, 'silent')
+
   await cluster.node(2).daemon.kill('SIGKILL')
   await waitForLines(program, 'q', ['quorum 1 yes'], from)
+
   equal(eventsOf(program, 'nodelist', 'q').at(-1)?.left, [2])
   is((await info(2)).state, 'DEAD')
   is((await info()).totalVotes, 1)
@@ -109,7 +117,9 @@ test('if the daemon of node 2 is killed, node 1 stays quorate and reports node 2
 
 test('quorum_dispatch can be called by hand, for one event or for all', async () => {
   await program.call('openQuorum', 'manual', { autoDispatch: false })
+
   is(await program.call('dispatchQuorum', 'manual', 'ONE_NONBLOCKING'), false)
+
   await program.call('track', 'manual', ['CURRENT'])
   is(await program.call('dispatchQuorum', 'manual', 'ONE'), true)
   is(transcript(program, 'manual').length, 1)
@@ -122,6 +132,7 @@ test('after quorum_finalize and votequorum_finalize, every call fails', async ()
   await program.call('closeQuorum', 'q')
   is(await program.call('getQuorum', 'q', 'open'), false)
   is((await failureOf(program.call('getQuorum', 'q', 'quorate'))).code, 'CLOSED')
+
   await votes.call('close')
   await votes.call('close')
   is((await failureOf(info())).code, 'CLOSED')
@@ -131,8 +142,10 @@ test('if the daemon dies, a quorum handle reports down and a votequorum handle f
   await votes.call('open')
   await cluster.node(1).daemon.kill('SIGKILL')
   await waitForLines(program, 'silent', ['down'])
+
   is(await program.call('getQuorum', 'silent', 'open'), false)
   is((await failureOf(info())).code, 'CS_ERR_LIBRARY')
+
   await votes.call('close')
 })
 
@@ -140,6 +153,7 @@ test('without a quorum provider, every node is quorate and votequorum cannot be 
   cluster.node(1).configure((conf) => conf.delete('quorum.provider'))
   await cluster.node(1).daemon.start()
   await program.call('openQuorum', 'free')
+
   is(await program.call('getQuorum', 'free', 'type'), 'free')
   is(await program.call('getQuorum', 'free', 'quorate'), true)
   is((await failureOf(votes.call('open'))).code, 'CS_ERR_LIBRARY')

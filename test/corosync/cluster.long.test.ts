@@ -48,18 +48,22 @@ test('a cluster starts with three quorate nodes in one ring', async () => {
 
 test("a program in a node has the node's network, host name and files, and the test's working directory", async () => {
   const { stdout, code } = await cluster().node(2).exec('sh', ['-c', 'hostname; pwd; ip -o -4 address'])
+
   const [hostname, directory, ...addresses] = stdout.split('\n')
   assert.is(code, 0)
   assert.is(hostname, 'node2')
   assert.is(directory, process.cwd())
   assert.match(addresses.join(), new RegExp(` ${cluster().node(2).address}/24 `))
+
   const conf = await cluster().node(2).exec('cat', ['/etc/corosync/corosync.conf'])
   assert.is(conf.stdout, readFileSync(cluster().node(2).path('/etc/corosync/corosync.conf'), 'utf8'))
 })
 
 test('exec passes input and returns output and exit code', async () => {
   const node = cluster().node(1)
+
   const { stdout, stderr, code } = await node.exec('sh', ['-c', 'cat; echo oh >&2; exit 3'], { input: 'in' })
+
   assert.equal([stdout, stderr, code], ['in', 'oh\n', 3])
   assert.is((await node.exec('no-such-program')).code, 127)
 })
@@ -75,8 +79,10 @@ test('the child process that spawn returns has the pid of the program, and signa
   const child = cluster()
     .node(1)
     .spawn('sh', ['-c', 'trap "echo caught; exit 5" TERM; echo $$; while :; do sleep 0.05; done'])
+
   const [line] = (await once(child.stdout, 'data')) as [Buffer]
   assert.is(Number(line.toString()), child.pid)
+
   child.kill('SIGTERM')
   const [caught] = (await once(child.stdout, 'data')) as [Buffer]
   const [code] = await once(child, 'exit')
@@ -85,8 +91,10 @@ test('the child process that spawn returns has the pid of the program, and signa
 
 test('the command to enter a node works', async () => {
   const shell = spawn('sh', ['-c', cluster().node(3).enterCommand])
+
   shell.stdin.end('hostname\n')
   const [said] = (await once(shell.stdout, 'data')) as [Buffer]
+
   assert.is(said.toString(), 'node3\n')
 })
 
@@ -100,11 +108,14 @@ test('each side of a partition forms a ring, and the rings merge when the networ
 })
 
 test('a blocked direction loses all packets, and the other direction none', async () => {
-  const [one, two] = [await UdpLines.start(cluster().node(1)), await UdpLines.start(cluster().node(2))]
+  const one = await UdpLines.start(cluster().node(1))
+  const two = await UdpLines.start(cluster().node(2))
+
   await cluster().block(1, 2)
   one.send(cluster().node(2), 'lost')
   two.send(cluster().node(1), 'backwards')
   assert.is(await one.received(), 'backwards')
+
   await cluster().unblock(1, 2)
   one.send(cluster().node(2), 'after')
   assert.is(await two.received(), 'after')
@@ -113,14 +124,17 @@ test('a blocked direction loses all packets, and the other direction none', asyn
 test('delay and loss apply as requested, in the requested direction only', async () => {
   // `udp-lines` from the previous test still runs on node 2, and answers.
   const measure = () => measureRoundTrips(cluster().node(1), cluster().node(2), 400)
+
   // Only the fastest packet shows the delay: the others may have waited for a processor.
   const plain = await measure()
   assert.ok(plain.minMs < 19, `without impairment: ${plain.minMs} ms`)
+
   await cluster().impair({ from: [1], delayMs: 30, jitterMs: 10 })
   const delayed = await measure()
   assert.ok(delayed.minMs >= 19 && delayed.minMs < 30, `shortest: ${delayed.minMs} ms`)
   assert.ok(delayed.medianMs > 27, `30 ± 10 ms one way: ${delayed.medianMs} ms`)
   assert.is(delayed.lostRatio, 0)
+
   await cluster().impair({ delayMs: 20, lossRatio: 0.2 })
   const both = await measure()
   assert.ok(both.minMs >= 39, `20 ms each way: ${both.minMs} ms`)
@@ -133,6 +147,7 @@ test('a block also stops packets that an impairment delays', async () => {
   await cluster().impair({ delayMs: 5 })
   await cluster().block(1, 2)
   assert.is((await measureRoundTrips(cluster().node(1), cluster().node(2), 10)).lostRatio, 1)
+
   await cluster().heal()
   assert.is((await measureRoundTrips(cluster().node(1), cluster().node(2), 10)).lostRatio, 0)
 })
@@ -140,37 +155,49 @@ test('a block also stops packets that an impairment delays', async () => {
 test('unimpair removes the delay', async () => {
   await cluster().unimpair()
   const plain = await measureRoundTrips(cluster().node(1), cluster().node(2), 100)
+
   // The impairment added 5 ms to each direction.
   assert.ok(plain.minMs < 10, `shortest: ${plain.minMs} ms`)
+
   await cluster().waitForRing([1, 2, 3])
 })
 
 test('a killed daemon leaves the ring and returns after its restart', async () => {
   const { daemon } = cluster().node(3)
+
   await daemon.kill()
   assert.equal([daemon.running, daemon.pid], [false, undefined])
   assert.match(await errorOf(daemon.kill()), /daemon of node3 is not running/)
+
   await cluster().waitForRing([1, 2])
   await daemon.start()
   assert.match(await errorOf(daemon.start()), /running already/)
+
   await cluster().waitForRing([1, 2, 3])
 })
 
 test('a paused daemon is expelled, answers nobody, and joins again when it continues', async () => {
   const { daemon } = cluster().node(2)
+
   await daemon.kill('SIGSTOP')
   await cluster().waitForRing([1, 3])
+
   assert.is(await cluster().node(2).status(), undefined)
   assert.is(daemon.running, true)
+
   await daemon.kill('SIGCONT')
   await cluster().waitForRing([1, 2, 3])
 })
 
 test('restart shuts a daemon down normally, and starts a new process', async () => {
   const { daemon } = cluster().node(1)
-  const [pid, from] = [daemon.pid, cluster().node(1).log().length]
+  const pid = daemon.pid
+  const from = cluster().node(1).log().length
+
   await daemon.restart()
+
   assert.is.not(daemon.pid, pid)
+
   await cluster()
     .node(1)
     .waitForLog(/Corosync Cluster Engine exiting normally/, { from })
@@ -179,9 +206,11 @@ test('restart shuts a daemon down normally, and starts a new process', async () 
 
 test('a reload on one node applies the changed configuration on all nodes', async () => {
   assert.is(await runtimeToken(cluster().node(3)), '500')
+
   // A long timeout, because the following tests need a stable ring.
   cluster().configure((conf) => conf.set('totem.token', 10_000))
   assert.is(await runtimeToken(cluster().node(3)), '500')
+
   await cluster().node(1).reload()
   for (const node of cluster().nodes) {
     await waitUntil(async () => (await runtimeToken(node)) === '10000')
@@ -192,7 +221,9 @@ test('a refused reload says why', async () => {
   cluster()
     .node(1)
     .configure((conf) => conf.set('totem.token', 'soon'))
+
   assert.match(await errorOf(cluster().node(1).reload()), /Reload through node1 failed: [\s\S]*totem\.token/)
+
   cluster()
     .node(1)
     .configure((conf) => conf.set('totem.token', 10_000))
@@ -200,6 +231,7 @@ test('a refused reload says why', async () => {
 
 test('a wait that times out reports its condition, and the state and last log lines of the nodes', async () => {
   const error = await errorOf(cluster().waitForRing([1, 2], { timeoutMs: 200 }))
+
   assert.match(error, /Waited 200 ms for a ring with exactly these members: 1, 2\./)
   assert.match(error, /node2: ring \S+ of 1, 2, 3, quorate/)
   assert.match(error, /The last lines of its log:\n\w+ +\d+ [\d:.]+ \w+ +\[/)
@@ -215,11 +247,13 @@ test('a wait that times out reports its condition, and the state and last log li
 
 test('if a daemon cannot start, starting the cluster fails and leaves nothing behind', async () => {
   const before = networksBelow(process.pid)
+
   const start = CorosyncCluster.start({ nodes: 2, configure: (conf) => conf.set('totem.token', 'soon') })
   assert.match(
     await errorOf(start),
     /daemon of node\d exited while starting \(exit code \d+\):[\s\S]*totem\.token/,
   )
+
   await waitUntil(() => networksBelow(process.pid).size === before.size)
   assert.equal(networksBelow(process.pid), before)
 })
@@ -230,23 +264,28 @@ test('clusters can run side by side, each with its own quorum rules', async () =
     CorosyncCluster.start({ nodes: 2, tokenMs: 600 }),
   ])
   const ringBefore = (await cluster().node(1).status())?.ringId
+
   await Promise.all([pair.node(2).daemon.kill(), plain.node(2).daemon.kill()])
   await Promise.all([pair.waitForRing([1]), plain.waitForRing([1])])
   await Promise.all([pair.waitForQuorate([1]), plain.waitForInquorate([1])])
   await Promise.all([pair.close(), plain.close()])
+
   assert.is((await cluster().node(1).status())?.ringId, ringBefore)
 })
 
 test('nothing is left of a cluster whose owner was killed', async () => {
   const files = sharedMemoryFiles()
+
   const owner = spawn(process.execPath, programArgs('cluster-owner'), {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   assert.is((await createInterface(owner.stdout)[Symbol.asyncIterator]().next()).value, 'up')
+
   const networks = networksBelow(owner.pid ?? 0)
   assert.is(networks.size, 3, 'two nodes and the switch')
   // Three holders of namespaces, two daemons, the relay for impaired packets, and two `sleep` processes.
   assert.is(processesIn(networks).length, 8)
+
   owner.kill('SIGKILL')
   await waitUntil(
     () => processesIn(networks).length === 0,
@@ -257,10 +296,13 @@ test('nothing is left of a cluster whose owner was killed', async () => {
 
 test('close ends everything, including what programs left behind, and can be called again', async () => {
   await cluster().node(1).exec('sh', ['-c', 'sleep 1000 >/dev/null 2>&1 &'])
+
   const networks = networksBelow(process.pid)
   assert.is(networks.size, 4)
+
   await Promise.all([cluster().close(), cluster().close()])
   await cluster().close()
+
   // Killed processes take a moment to end.
   await waitUntil(
     () => processesIn(networks).length === 0,

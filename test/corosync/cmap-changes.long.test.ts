@@ -19,6 +19,7 @@ const test = clusterTest('Cmap, changes')
 
 let cluster: CorosyncCluster
 let program: ConfigMapProgram
+
 /** Another process, which makes the changes that `program` reports. */
 let writer: CmapProgram
 
@@ -37,11 +38,14 @@ test('two processes use one daemon', async () => {
 test('10,000 changes by another process reach both the callback and the iterator, in order', async () => {
   await call('track', 'callback', { key: 'many.key' })
   await call('iterate', 'iterator', { key: 'many.key' })
+
   // This call is answered only after the iteration has started.
   await call('track', 'later', { key: 'later.key' })
   await writer.call('count', 'c', 'many.key', 10_000)
+
   for (const tracking of ['callback', 'iterator']) {
     await program.waitFor('10,000 sets of changes', () => setsOf(program, tracking).length >= 10_000)
+
     const sets = setsOf(program, tracking)
     const wrong = sets.findIndex(
       ({ cause, differences: [first, ...more] }, i) =>
@@ -50,6 +54,7 @@ test('10,000 changes by another process reach both the callback and the iterator
         first?.value?.value !== i + 1 ||
         (first.oldValue?.value ?? 0) !== i,
     )
+
     equal([wrong, sets.length], [-1, 10_000])
   }
 })
@@ -60,14 +65,18 @@ test('a tracking that starts during 3,000 changes misses none and reports none t
     [1, 2, 3].map((i) => call<{ value: number }[]>('track', `amid ${i}`, { prefix: 'amid.' })),
   )
   await counting
+
   for (const [i, entries] of first.entries()) {
     const start = entries[0]?.value ?? 0
     const sets = await waitForSets(program, `amid ${i + 1}`, 3000 - start)
+
     const expected = Array.from({ length: 3000 - start }, (_, k) => {
       const before = start + k === 0 ? '-' : `uint32 ${start + k}`
       return ['set', `amid.key: ${before} → uint32 ${start + k + 1}`]
     })
+
     equal(sets, expected)
+
     await program.call('stop', `amid ${i + 1}`)
   }
 })
@@ -101,10 +110,12 @@ for (const [flag, name, keys, count] of [
     // The tool buffers its output unless it writes to a terminal, so `stdbuf` makes it write line by line.
     const tool = cluster.node(1).spawn('stdbuf', ['-oL', 'corosync-cmapctl', flag, name])
     let printed = ''
+
     tool.stdout.on('data', (text) => {
       printed += text
     })
     const lines = (): string[] => printed.split('\n').filter((line) => line.includes('> '))
+
     // The tool does not say when it starts to track. So set a key again and again until the tool reports it.
     await waitUntil(async () => {
       await writer.call('increment', 'c', 'side.number').catch(() => put('side.number', 'uint16', 0))
@@ -118,7 +129,9 @@ for (const [flag, name, keys, count] of [
     const sets = await waitForSets(program, `side ${flag}`, count)
     await waitUntil(() => lines().length >= count && printed.endsWith('\n'))
     tool.kill()
+
     equal(lines(), sets.map(asCmapctlPrints))
+
     await program.call('stop', `side ${flag}`)
   })
 }
@@ -139,6 +152,7 @@ test('a reload that changes 50 keys is reported as one set, each key once', asyn
     ['reload', 'service.k1', ...numbered(10, 19)],
   )
   equal(await waitForSets(program, 'token', 1), [['reload', 'totem.token: uint32 500 → uint32 1500']])
+
   const isReload = ({ cause }: { cause: string }): boolean => cause === 'reload'
   await program.waitFor('the reload', () => setsOf(program, 'service').some(isReload))
   const reloads = setsOf(program, 'service').filter(isReload)
@@ -154,6 +168,7 @@ const numbered = (from: number, to: number): string[] =>
 test('changes outside of a reload are reported one by one, and a reload without changes reports nothing', async () => {
   await cluster.node(1).reload()
   await put('service.k10', 'string', 'by hand')
+
   equal(await waitForSets(program, 'few', 2).then((sets) => sets[1]), [
     'set',
     'service.k10: string v10 → string by hand',
@@ -167,6 +182,7 @@ test('while the daemon is down, calls fail with CS_ERR_LIBRARY', async () => {
   await call('track', 'all', { prefix: 'service.' })
   await cluster.node(1).daemon.kill('SIGKILL')
   await program.waitFor('the event down', () => eventsOf('down') === 1)
+
   for (const [operation, ...args] of [
     ['find', 'service.k1'],
     ['entries'],
@@ -185,6 +201,7 @@ test('changes that happened while the daemon was down are reported as one set', 
   })
   await cluster.node(1).daemon.start()
   await program.waitFor('the event up', () => eventsOf('up') === 1)
+
   equal(await waitForSets(program, 'all', 1), [
     [
       'reconnect',
@@ -206,6 +223,7 @@ test('after a restart of the daemon, each change is reported once and each reloa
   await put('service.k40', 'string', 'again')
   cluster.node(1).configure((conf) => conf.set('service.k40', 'v40').set('service.k0', 'other'))
   await cluster.node(1).reload()
+
   equal((await waitForSets(program, 'all', 3)).slice(1), [
     ['set', 'service.k40: string other → string again'],
     ['reload', 'service.k0: string v0 → string other', 'service.k40: string again → string v40'],
@@ -218,29 +236,37 @@ test('a custom key that was removed from corosync.conf stays in the map after a 
     conf.set('service.k2', 'last')
   })
   await cluster.node(1).reload()
+
   equal((await waitForSets(program, 'all', 4))[3], ['reload', 'service.k2: string v2 → string last'])
   is(await call('get', 'service.k1', 'string'), 'v1')
 })
 
 test('the old value of each change is the new value of the previous change, even if the daemon dies', async () => {
   const { daemon } = cluster.node(1)
+
   await call('track', 'chain', { prefix: 'chain.' })
+
   for (let life = 1; life <= 5; life++) {
     const before = setsOf(program, 'chain').length
+
     await program.call('killAfter', 'chain', 50, daemon.pid)
     const counting = codeOf(writer.call('count', 'c', 'chain.key', 100_000))
     await waitUntil(() => !daemon.running)
     await daemon.start()
     await program.waitFor('the event up', () => eventsOf('up') === 1 + life)
+
     ok(setsOf(program, 'chain').length >= before + 50)
+
     await counting
     await writer.call('open', 'c')
   }
+
   await put('chain.key', 'uint32', 7)
   await program.waitFor('the last change', () => {
     const last = setsOf(program, 'chain').at(-1)?.differences[0]
     return last?.value?.value === 7 && last.oldValue === undefined
   })
+
   const differences = setsOf(program, 'chain').flatMap((set) => set.differences)
   const wrong = differences.findIndex(
     ({ oldValue }, i) => oldValue?.value !== differences[i - 1]?.value?.value,
@@ -256,12 +282,14 @@ test('a map can be closed while its daemon is down, and stays closed when the da
   await call('close')
   await cluster.node(1).daemon.start()
   await sleep(1500)
+
   is(eventsOf('up'), 6)
   is(await codeOf(call('find', 'totem.version')), 'CLOSED')
 })
 
 test('a map that is closed while it reconnects calls no more handlers', async () => {
   const keys = ['closing.one', 'closing.two']
+
   await program.call('open', 'closing')
   for (const key of keys) await program.call('set', 'closing', key, 'uint8', 1)
   await program.call('closeAtChange', 'closing', keys)
@@ -269,6 +297,7 @@ test('a map that is closed while it reconnects calls no more handlers', async ()
   await cluster.node(1).daemon.start()
   await waitForSets(program, 'closing', 1)
   await program.call('close', 'closing')
+
   is(setsOf(program, 'closing').length, 1)
 })
 

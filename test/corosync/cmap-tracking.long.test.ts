@@ -25,6 +25,7 @@ const all = ['ADD', 'DELETE', 'MODIFY']
 
 let cluster: CorosyncCluster
 let program: CmapProgram
+
 /** Runs the contract of configuration maps on the class `Cmap`. */
 let contract: ConfigMapProgram
 
@@ -43,6 +44,7 @@ test('cmap_track_add reports the old and new value of each change, but nothing i
   await call('set', 'life.key', 'string', 'two')
   await call('set', 'life.key.below', 'uint8', 1)
   await call('delete', 'life.key')
+
   equal(await waitForChanges(program, 'life', 5), [
     'ADD life.key: - → uint8 1 (1)',
     'MODIFY life.key: uint8 1 (1) → uint8 2 (1)',
@@ -61,6 +63,7 @@ test('the flags select the events, and PREFIX includes all keys that begin with 
   await call('delete', 'flag.key')
   await call('set', 'flag.other', 'uint8', 3)
   await waitForChanges(program, 'prefix', 4)
+
   equal(
     [...all, 'prefix', 'short'].map((tracking) =>
       changesOf(program, tracking)
@@ -69,6 +72,7 @@ test('the flags select the events, and PREFIX includes all keys that begin with 
     ),
     ['ADD', 'DELETE', 'MODIFY', 'ADD,MODIFY,DELETE,ADD', 'ADD,ADD'],
   )
+
   await program.call('untrack', 'short')
 })
 
@@ -81,6 +85,7 @@ test('a key that is tracked twice is reported twice, until one tracking ends', a
   await program.call('untrack', 'one')
   await call('set', 'twice.key', 'uint8', 2)
   await waitForChanges(program, 'two', 2)
+
   is(changesOf(program, 'one').length, 1)
 })
 
@@ -88,6 +93,7 @@ test('a handler can end its own tracking. Only the other trackings then receive 
   await call('track', 'ends', 'own.key', all, 'delete')
   await call('track', 'stays', 'own.key', all)
   await call('count', 'own.key', 3)
+
   equal(await waitForChanges(program, 'stays', 3), [
     'ADD own.key: - → uint32 1 (4)',
     'MODIFY own.key: uint32 1 (4) → uint32 2 (4)',
@@ -105,6 +111,7 @@ test('an error in a handler is an uncaught exception, and other handlers still r
   await Promise.all([waitForChanges(program, 'throws', 2), waitForChanges(program, 'hears', 2)])
   const uncaught = () => program.events.filter(({ type }) => type === 'uncaught')
   await program.waitFor('the exception', () => uncaught().length > 0)
+
   equal(uncaught(), [{ type: 'uncaught', message: 'thrown by throws' }])
 })
 
@@ -115,15 +122,18 @@ test('a handler can close the connection, after which nothing is reported', asyn
   await waitForChanges(program, 'closes', 1)
   is(await program.call('property', 'closing', 'open'), false)
   is(await codeOf(program.call('find', 'closing', 'closing.key')), 'CLOSED')
+
   await program.call('untrack', 'closes')
   is(changesOf(program, 'closes').length, 1)
 })
 
 test('the longest values are reported whole, and each event has its own copy', async () => {
   const values = [1, 2, 3].map((byte) => new Uint8Array(16_384).fill(byte))
+
   await call('track', 'long', 'long.key', all)
   await call('setAll', 'long.key', 'binary', values)
   await waitForChanges(program, 'long', 3)
+
   /** Returns the byte that fills the value, and its length. */
   const filled = (value: CmapValue | undefined): unknown => {
     const bytes = [...((value?.value as Uint8Array | undefined) ?? [])]
@@ -146,7 +156,10 @@ test('the longest values are reported whole, and each event has its own copy', a
 })
 
 test('invalid flags, handlers and trackings fail with the errors of the man pages', async () => {
-  const [modify, noFlag] = [2, 64]
+  const modify = 2
+
+  const noFlag = 64
+
   is(await codeOf(program.call('trackAdd', 'error.key', modify | noFlag, 1n)), 'CS_ERR_INVALID_PARAM')
   is(await codeOf(program.call('trackAdd', 'error.key', modify, null)), 'CS_ERR_INVALID_PARAM')
   is(await codeOf(program.call('trackDelete', 12_345n)), 'CS_ERR_BAD_HANDLE')
@@ -156,13 +169,16 @@ test('10,000 changes are reported in order, and none is lost', async () => {
   await call('track', 'many', 'many.key', all)
   await call('count', 'many.key', 10_000)
   await waitForChanges(program, 'many', 10_000)
+
   const wrong = changesOf(program, 'many').findIndex(({ value }, i) => value?.value !== i + 1)
   equal([wrong, changesOf(program, 'many').length], [-1, 10_000])
 })
 
 test('1,000 trackings that start and end leave no callback behind', async () => {
   const callbacks = await call('trackMany', 'cycle.key', 1)
+
   is(await call('trackMany', 'cycle.key', 1000), callbacks)
+
   await call('count', 'cycle.key', 2)
   is(await call('property', 'open'), true)
 })
@@ -171,6 +187,7 @@ test('cmap_dispatch can be called by hand, for one change or for all', async () 
   await program.call('open', 'manual', { autoDispatch: false })
   await program.call('track', 'manual', 'hand', 'hand.key', all)
   is(await program.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
+
   await call('count', 'hand.key', 3)
   is(await program.call('dispatch', 'manual', 'ONE'), true)
   is(transcript(program, 'hand').length, 1)
@@ -181,6 +198,7 @@ test('cmap_dispatch can be called by hand, for one change or for all', async () 
 test('a dispatch by hand skips the changes of a tracking that has ended', async () => {
   await call('count', 'hand.key', 1)
   await program.call('untrack', 'hand')
+
   is(await program.call('dispatch', 'manual', 'ONE_NONBLOCKING'), true)
   is(await program.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
   is(transcript(program, 'hand').length, 3)
@@ -190,6 +208,7 @@ test('a BLOCKING cmap_dispatch returns when a handler closes the connection, and
   await program.call('open', 'blocking', { autoDispatch: false })
   await program.call('track', 'blocking', 'block', 'block.key', all, 'close')
   await call('count', 'block.key', 3)
+
   is(await program.call('dispatch', 'blocking', 'BLOCKING'), true)
   is(changesOf(program, 'block').length, 1)
   is(await program.call('property', 'blocking', 'open'), false)
@@ -201,8 +220,10 @@ test('a reload reports each key separately, between two changes of config.reload
   for (const node of cluster.nodes) {
     node.configure((conf) => conf.set('service.one', 'a').set('service.two', 'b'))
   }
+
   await cluster.node(1).reload()
   const lines = (await waitForChanges(program, 'reload', 4)).map((line) => line.replace(/: .* →/, ''))
+
   equal(
     [lines[0], lines.slice(1, -1).sort(), lines.at(-1)],
     [
@@ -216,6 +237,7 @@ test('a reload reports each key separately, between two changes of config.reload
 test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', async () => {
   const key = 'quorum.cancel_wait_for_all'
   const map = await startConfigMap(cluster.node(1))
+
   await map.call('open', 'm')
   const accepted: string[] = []
   for (let length = 0; length <= key.length; length++) {
@@ -229,11 +251,15 @@ test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', a
       (error) => is(error.code, 'CS_ERR_INVALID_PARAM'),
     )
   }
+
   await map.call('track', 'm', 'exact', { key })
+
   // The daemon reads freed memory, which does not crash it each time.
   for (let round = 0; round < 20; round++) await call('set', key, 'uint8', 1)
+
   is(await call('get', key, 'uint8'), 0)
   equal(accepted, ['Cmap: quorum.'])
+
   await call('set', 'quorum.device.note', 'string', 'hello')
   await map.waitFor('the key', () => setsOf(map, 'covers').some((set) => /hello/.test(`${linesOf(set)}`)))
   for (const each of [key, 'quorum.device.note']) await call('delete', each)
@@ -242,17 +268,22 @@ test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', a
 
 test('in the stats map, PREFIX needs ADD and DELETE, and then reports programs that come and go', async () => {
   await program.call('open', 'stats', { map: 'stats' })
+
   const alone = program.call('track', 'stats', 'alone', 'stats.ipcs.', ['ADD', 'PREFIX'])
   is(await codeOf(alone), 'CS_ERR_NOT_SUPPORTED')
+
   await program.call('track', 'stats', 'programs', 'stats.ipcs.', ['ADD', 'DELETE', 'PREFIX'])
   const guest = await startCmap(cluster.node(1))
   await guest.call('open', 'c')
+
   await program.waitFor('the guest to connect', () =>
     changesOf(program, 'programs').some(
       ({ event, key }) => event === 'ADD' && key.includes(`.${guest.pid}.`),
     ),
   )
+
   await guest.kill()
+
   await program.waitFor('the guest to disappear', () =>
     changesOf(program, 'programs').some(
       ({ event, key }) => event === 'DELETE' && key.includes(`.${guest.pid}.`),
@@ -276,8 +307,10 @@ test('if the daemon dies, each handle emits `down` once. Calls then fail, but tr
   )
   is(await call('property', 'open'), false)
   is(await codeOf(call('find', 'own.key')), 'CLOSED')
+
   await program.call('untrack', 'stays')
   is(await codeOf(program.call('dispatch', 'manual', 'ONE_NONBLOCKING')), 'CS_ERR_LIBRARY')
+
   const downs = program.events.flatMap((event) => (event.type === 'down' ? [event.name] : []))
   equal(downs.sort(), ['c', 'manual', 'stats'])
 })

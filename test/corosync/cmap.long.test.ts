@@ -27,9 +27,11 @@ test('without a daemon, opening fails with CS_ERR_LIBRARY and leaves nothing beh
   cluster = await CorosyncCluster.start({ nodes: 1, daemons: [], tokenMs: 500 })
   program = await startConfigMap(cluster.node(1))
   is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
+
   const before = await program.call<Held>('held')
   for (let i = 0; i < 20; i++) is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
   ok((await program.call<Held>('held')).descriptors < before.descriptors + 20)
+
   await cluster.node(1).daemon.start()
   await sleep(300)
   equal(program.events, [])
@@ -58,11 +60,13 @@ test('every type is read as it was set, and corosync-cmapctl shows the same valu
 test('a deleted key no longer exists', async () => {
   await call('set', 'test.number', 'int8', 127)
   await call('delete', 'test.number')
+
   is(await codeOf(call('find', 'test.number')), 'CS_ERR_NOT_EXIST')
 })
 
 test('errors have the code of corosync, and name the key', async () => {
   await call('set', 'test.text', 'string', '5')
+
   for (const [operation, args, code] of [
     ['delete', ['test.absent'], 'CS_ERR_NOT_EXIST'],
     ['set', ['nodelist.node.0.nodeid', 'uint32', 9], 'CS_ERR_ACCESS'],
@@ -74,20 +78,25 @@ test('errors have the code of corosync, and name the key', async () => {
     const error = await failureOf(call(operation, ...args))
     equal([error.code, error.message.includes(`"${key}"`)], [code, true], error.message)
   }
+
   is((await failureOf(call('set', 'test.key', 'uint8', 256))).name, 'RangeError')
 })
 
 test('a prefix can have a single character, although a key needs three', async () => {
   await call('track', 'short', { prefix: 'z' })
   await call('set', 'zzz', 'uint8', 1)
+
   equal(await waitForSets(program, 'short', 1), [['set', 'zzz: - → uint8 1']])
+
   await program.call('stop', 'short')
 })
 
 test('changes are reported even while calls follow each other without a pause', async () => {
   const isReported = call<boolean>('readUntilChanged', 'test.reported')
+
   await program.waitFor('the first read', (events) => events.some(({ type }) => type === 'reading'))
   await cluster.node(1).exec('corosync-cmapctl', ['-s', 'test.reported', 'u8', '1'])
+
   is(await isReported, true)
 })
 
@@ -98,9 +107,11 @@ test('calls wait for a hung daemon without blocking the event loop', async () =>
     call('entries', 'totem.'),
     call('set', 'test.key', 'uint8', 1),
   ]
+
   const late = Promise.race([...waiting, sleep(500).then(() => 'waits')])
   await program.call('ready')
   is(await late, 'waits')
+
   await cluster.node(1).daemon.kill('SIGCONT')
   await Promise.all(waiting)
   is(await call('get', 'test.key', 'uint8'), 1)
@@ -109,10 +120,13 @@ test('calls wait for a hung daemon without blocking the event loop', async () =>
 test('close ends calls to a hung daemon with CLOSED', async () => {
   await program.call('open', 'hung')
   await cluster.node(1).daemon.kill('SIGSTOP')
+
   try {
     const waiting = ['totem.version', 'totem.token'].map((key) => codeOf(program.call('find', 'hung', key)))
+
     await program.call('ready')
     await program.call('close', 'hung')
+
     equal(await Promise.all(waiting), ['CLOSED', 'CLOSED'])
   } finally {
     await cluster.node(1).daemon.kill('SIGCONT')
@@ -121,19 +135,24 @@ test('close ends calls to a hung daemon with CLOSED', async () => {
 
 test('the statistics can be read, and tracked by prefix and by key, but not written', async () => {
   await program.call('open', 'stats', { map: 'stats' })
+
   ok((await program.call<bigint>('get', 'stats', 'stats.ipcs.global.active', 'uint64')) > 0n)
   is(await codeOf(program.call('set', 'stats', 'stats.ipcs.global.active', 'uint64', 1)), 'CS_ERR_ACCESS')
+
   await program.call('track', 'stats', 'programs', { prefix: 'stats.ipcs.service' })
   await program.call('track', 'stats', 'active', { key: 'stats.ipcs.global.active' })
   await program.call('open', 'other')
   const [first] = await waitForSets(program, 'programs', 1)
   match(first?.join() ?? '', /^set,stats\.ipcs\.service\S+: - → /)
+
   const [active] = await waitForSets(program, 'active', 1)
   match(active?.join() ?? '', /^set,stats\.ipcs\.global\.active: uint64 \d+ → uint64 \d+$/)
+
   const before = (await waitForSets(program, 'programs', 1)).length
   await program.call('close', 'other')
   const gone = (await waitForSets(program, 'programs', before + 1)).at(-1)
   match(gone?.join() ?? '', /^set,stats\.ipcs\.service\S+: \S+ .* → -$/)
+
   await program.call('close', 'stats')
 })
 
@@ -151,7 +170,9 @@ test('the daemon forgets a tracking that was stopped', async () => {
   const before = await eventsSent()
   await call('set', 'cycle.key', 'uint8', 1)
   await waitForSets(program, 'only', 1)
+
   is(await eventsSent(), before + 1)
+
   await program.call('stop', 'only')
 })
 
@@ -165,10 +186,12 @@ test('1,000 trackings, 1,000 iterations and 50 maps leave nothing behind', async
     await call('iterateMany', times)
     await call('reopen', times / 20)
   }
+
   await cycle(200)
   const before = { ...(await program.call<Held>('held')), daemonBytes: await daemonBytes() }
   await cycle(1000)
   const after = { ...(await program.call<Held>('held')), daemonBytes: await daemonBytes() }
+
   is(after.descriptors, before.descriptors)
   ok(after.heapBytes - before.heapBytes < 2e6, `heap grew by ${after.heapBytes - before.heapBytes} bytes`)
   ok(

@@ -55,9 +55,11 @@ async function deliver(from: Remote<Event>, to: Remote<Event>, length = 100): Pr
     if (peer !== undefined) calls.push(from.call('sendTo', peer, bytes))
   }
   const timer = setInterval(send, 500)
+
   send()
   await to.waitFor('a direct message', () => arrived() !== undefined).finally(() => clearInterval(timer))
   await Promise.all(calls)
+
   assert.is(arrived()?.from.pid, from.pid)
 }
 
@@ -77,16 +79,20 @@ test.before(async () => {
       for (const id of ids) conf.set(`nodelist.node.${id - 1}.ring1_addr`, `second${id}`)
     },
   })
+
   for (const node of cluster.nodes) {
     writeFileSync(node.path('/run/hosts'), ids.map((id) => `fd00::${id} second${id}\n`).join(''))
+
     await shell(
       node.id,
       `mount --bind /run/hosts /etc/hosts
       echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6
       ip address add fd00::${node.id}/64 dev eth0 nodad`,
     )
+
     await node.daemon.start()
   }
+
   await cluster.waitForRing(ids)
 })
 
@@ -99,42 +105,52 @@ test.after(() => cluster.close())
 
 test('members listen only on their links, and exchange messages over one connection', async () => {
   const [a, b] = await joinPair(directPort)
+
   await deliver(a, b, 3_000_000)
   await deliver(b, a)
   assert.equal((await listening(2)).sort(), ['10.0.0.2:5405', '[fd00::2]:5405'])
   assert.is(await shell(2, 'ss -Htn state established | wc -l'), '1')
   assert.equal([ofType(a, 'message'), a.stderr], [[], ''])
+
   await b.call('close')
   assert.equal(await listening(2), [])
+
   await untilPeers(a, 0)
 })
 
 test('a member without a listener opens no port, and does not see announcements', async () => {
   const plain = await join(3, directPort, false)
   const [a] = await joinPair()
+
   await a.call('send', [Buffer.from('after the announcements')])
   await plain.waitFor('the message', () => ofType(plain, 'message').length > 0)
+
   assert.equal([ofType(plain, 'message').length, plain.stderr, await listening(3)], [1, '', []])
 })
 
 test('a member whose port is in use warns, joins, and dials the others', async () => {
   const [a, b] = await joinPair(directPort)
   const late = await join(2, directPort)
+
   await untilPeers(late, 2)
   await deliver(a, late)
   await deliver(late, b)
+
   assert.match(late.stderr, /QUORATE_DIRECT_PORT.*EADDRINUSE/)
 })
 
 test('a connection survives a ring change, and works while the ring is stalled', async () => {
   const [a, b] = await joinPair()
   const ports = await shell(2, "ss -Htn state established | awk '{ print $4 }'")
+
   await cluster.node(3).daemon.stop()
   await a.waitFor('a ring of two', () => ofType(a, 'view').at(-1)?.nodeids.length === 2)
   for (const id of [1, 2]) await cluster.node(id).daemon.kill('SIGSTOP')
   await deliver(a, b)
   await deliver(b, a)
+
   assert.is(await shell(2, "ss -Htn state established | awk '{ print $4 }'"), ports)
+
   for (const id of [1, 2]) await cluster.node(id).daemon.kill('SIGCONT')
   await cluster.node(3).daemon.start()
   await cluster.waitForRing(ids)
@@ -142,21 +158,27 @@ test('a connection survives a ring change, and works while the ring is stalled',
 
 test('connections close with the membership, and return after a restart of the daemon', async () => {
   const [a, b] = await joinPair(directPort)
+
   await cluster.node(2).daemon.kill()
   await b.waitFor('down', () => ofType(b, 'down').length > 0)
   assert.equal([peersOf(b), await listening(2)], [[], []])
+
   await cluster.node(2).daemon.start()
   await deliver(a, b)
   await deliver(b, a)
   assert.is(b.stderr, '')
+
   await cluster.waitForRing(ids)
 })
 
 test('if link 0 becomes a black hole, the connection moves to link 1', async () => {
   const [a, b] = await joinPair()
+
   await cluster.impair({ traffic: 'direct', lossRatio: 1 })
   await deliver(a, b)
+
   assert.match(await shell(1, 'ss -Htn state established'), '[fd00::2]')
+
   await cluster.unimpair(ids, 'direct')
 })
 
@@ -192,12 +214,14 @@ test('the channel can be blocked, delayed and cut while the ring works', async (
 
 test('members connect again after a partition', async () => {
   const [a, b] = await joinPair()
+
   // A `prohibit` route would not partition the daemon, but hang it (docs/operations/incidents.md).
   await shell(1, 'ip -6 route add blackhole fd00::/120')
   await cluster.partition([[1], [2, 3]])
   for (const remote of [a, b]) {
     await remote.waitFor('a view alone', () => ofType(remote, 'view').at(-1)?.members.length === 1)
   }
+
   await shell(1, 'ip -6 route del blackhole fd00::/120')
   await cluster.heal()
   await deliver(a, b)
@@ -215,8 +239,10 @@ test('strangers that send garbage, nothing or a slow handshake get no data, and 
     const slow = open()
     slow.write(Buffer.from('1603013fff01003ffb', 'hex'))
     setInterval(() => slow.write('x'), 500).unref()`
+
   const stranger = cluster.node(3).spawn(process.execPath, ['-e', script])
   assert.equal(await once(stranger, 'exit'), [0, null])
+
   await deliver(a, b)
   assert.is(b.stderr, '')
 })
@@ -225,6 +251,7 @@ test('the connection uses the link with the highest priority', async () => {
   cluster.configure((conf) => conf.set('totem.interface.1.knet_link_priority', 5))
   await cluster.node(1).reload()
   await joinPair()
+
   assert.match(await shell(1, 'ss -Htn state established'), '[fd00::2]')
 })
 

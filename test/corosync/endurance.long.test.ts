@@ -53,15 +53,18 @@ interface Endured {
 async function endure(work: (endured: Endured) => Promise<void>): Promise<void> {
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: 300 })
   const remote = await Remote.start<TransportEvent>(cluster.node(1), 'endurance', ['--expose-gc'])
+
   await remote.call('cycles', 100)
   const before = await remote.call<ResourceUse>('resourceUse')
   await work({ cluster, remote })
   let after = before
+
   // The last handles that were closed may take a moment to disappear.
   await waitUntil(async () => {
     after = await remote.call<ResourceUse>('resourceUse')
     return isDeepStrictEqual(countable(after), countable(before))
   })
+
   assertNoGrowth(before, after)
   assert.is(remote.stderr, '')
 }
@@ -76,6 +79,7 @@ async function joinAndClose({ cluster, remote }: Endured): Promise<void> {
 async function restartDaemon({ cluster, remote }: Endured): Promise<void> {
   const { daemon } = cluster.node(1)
   await remote.call('join')
+
   for (let restarts = 1; restarts <= 30; restarts++) {
     await daemon.kill('SIGKILL')
     await daemon.start()
@@ -83,6 +87,7 @@ async function restartDaemon({ cluster, remote }: Endured): Promise<void> {
       events.filter((event) => event.type === 'up').length === restarts && events.at(-1)?.type !== 'up'
     await remote.waitFor(`rejoining after restart ${restarts}`, hasRejoined)
   }
+
   await remote.call('close')
 }
 

@@ -47,6 +47,7 @@ test('all members deliver the messages of all senders in the same order', async 
   for (const nodeid of all) {
     await program(nodeid).waitFor('all messages', () => texts(nodeid, 'order').length === 3000)
   }
+
   const order = (nodeid: number): string[] =>
     eventsOf(program(nodeid), 'deliver', 'order').map(({ from, text }) => `${from.nodeid} ${text.trim()}`)
   equal(order(2), order(1))
@@ -67,7 +68,9 @@ test('a message that was accepted in one view can be ordered in a later one', as
   await Promise.all([1, 2].map((nodeid) => waitForLines(program(nodeid), 'later', [last])))
   const delivered = indexOf(1, (event) => event.type === 'deliver' && event.text === last)
   ok(delivered > ring, `${last} was delivered as event ${delivered}, the ring came as event ${ring}`)
-  const [one, two] = [texts(1, 'later'), texts(2, 'later')]
+
+  const one = texts(1, 'later')
+  const two = texts(2, 'later')
   equal(one.slice(0, two.length), two.slice(0, one.length))
 })
 
@@ -86,6 +89,7 @@ test('a disconnected node still delivers its own messages, which no peer ever re
   await Promise.all(all.map((nodeid) => program(nodeid).waitFor('the merge', () => merged(nodeid))))
   await program(1).call('mcast', 'split', 'after the merge')
   await Promise.all(all.map((nodeid) => waitForLines(program(nodeid), 'split', ['after the merge'])))
+
   equal(texts(1, 'split'), ['of the majority', 'after the merge'])
   equal(texts(3, 'split'), ['of the minority', 'after the merge'])
 })
@@ -132,9 +136,11 @@ test('after a pause, a daemon can deliver messages that its peers lack, and only
   // With the usual timeout of 1 s, the token would mostly be overdue when the daemon continues. The daemon
   // would then leave its ring at once.
   await setTokenMs(20_000)
+
   // Chance decides whether the daemon first handles its programs' messages or those of the other nodes. The
   // first or second attempt usually succeeds, but a busy host may need more.
   const attemptsMax = 30
+
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { early, atPeers } = await pauseAndContinue(`paused ${attempt}`)
     equal(
@@ -143,13 +149,16 @@ test('after a pause, a daemon can deliver messages that its peers lack, and only
     )
     if (early.length > 0) return setTokenMs(tokenMs)
   }
+
   throw new Error(`In ${attemptsMax} attempts, node 3 delivered no message before it reported a new ring.`)
 })
 
 test('CPG_TYPE_SAFE guarantees no more than AGREED: a disconnected node delivers such messages, too', async () => {
   await joinAll('safe')
   await cluster.partition([[1, 2], [3]])
+
   is(await program(3).call('mcast', 'safe', 'not safe', 'SAFE'), true)
+
   await waitForLines(program(3), 'safe', ['not safe'])
 })
 

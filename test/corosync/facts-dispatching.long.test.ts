@@ -17,6 +17,7 @@ import {
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('dispatching')
+
 /** Token timeout of both daemons. It is so long that a daemon can be paused without leaving the ring. */
 const tokenMs = 10_000
 
@@ -31,6 +32,7 @@ const texts = (program: CpgProgram, name: string): string[] =>
 async function whilePaused(work: () => Promise<void>): Promise<void> {
   await cluster.waitForRing([1, 2])
   await cluster.node(2).daemon.kill('SIGSTOP')
+
   try {
     await work()
   } finally {
@@ -59,6 +61,7 @@ for (const waitOn of ['loop', 'thread'] as const) {
 test('dispatching a closed handle fails with CLOSED, although the library would return CS_OK', async () => {
   await joinGroup(one, 'freed')
   await one.call('close', 'freed')
+
   for (const flag of ['ALL', 'ONE_NONBLOCKING']) {
     is((await failureOf(one.call('dispatch', 'freed', flag))).code, 'CLOSED')
   }
@@ -71,6 +74,7 @@ test('an error in a handler is an uncaught exception, and no message is lost or 
   for (const text of ['a', 'b', 'c', 'd', 'e']) await one.call('mcast', 'throw', text)
   await waitForLines(one, 'throw', ['e'])
   equal(texts(one, 'throw'), ['a', 'b', 'c', 'd', 'e'])
+
   const uncaught = (): string[] =>
     one.events.flatMap((event) => (event.type === 'uncaught' ? [event.message] : []))
   await one.waitFor('both exceptions', () => uncaught().length >= 2)
@@ -82,6 +86,7 @@ test('an error in a handler does not affect the later callbacks of the same nati
   await one.call('throwOn', 'all', 'a')
   for (const text of ['a', 'b', 'c']) await one.call('mcast', 'all', text)
   while (texts(one, 'all').length < 3) await one.call('dispatch', 'all', 'ALL')
+
   equal(texts(one, 'all'), ['a', 'b', 'c'])
 })
 
@@ -89,12 +94,14 @@ test('a handler can close its connection, after which nothing arrives', async ()
   await joinGroup(one, 'close')
   await joinGroup(two, 'close')
   await one.call('closeOn', 'close', 'enough')
+
   // The second message must already be waiting when the first one is handled.
   await one.kill('SIGSTOP')
   for (const text of ['enough', 'too much']) await two.call('mcast', 'close', text)
   await waitForLines(two, 'close', ['too much'])
   await one.kill('SIGCONT')
   await waitUntil(async () => !(await one.call('get', 'close', 'open')))
+
   equal(texts(one, 'close'), ['enough'])
 })
 
@@ -103,17 +110,21 @@ test('a delivered message is a copy that later messages do not change', async ()
   await one.call('keep', 'kept')
   await one.call('flood', 'kept', 2000, 1000)
   await one.waitFor('all messages', () => texts(one, 'kept').length === 2000)
+
   is(await one.call('keptIntact', 'kept'), 2000)
 })
 
 test('a process that hangs receives everything later, and does not delay the other programs of its node', async () => {
   const busy = await startCpg(cluster.node(1))
+
   await joinGroup(busy, 'busy')
   await joinGroup(one, 'busy')
   await busy.kill('SIGSTOP')
   await one.call('mcast', 'busy', 'meanwhile')
   await waitForLines(one, 'busy', ['meanwhile'])
+
   equal(texts(busy, 'busy'), [])
+
   await busy.kill('SIGCONT')
   await waitForLines(busy, 'busy', ['meanwhile'])
   await busy.kill()
@@ -121,14 +132,17 @@ test('a process that hangs receives everything later, and does not delay the oth
 
 test('a process that does not dispatch makes the queue of its daemon grow, but delays nobody', async () => {
   const lazy = await startCpg(cluster.node(2))
+
   await joinGroup(lazy, 'lazy', { autoDispatch: false })
   await joinGroup(one, 'lazy')
   await one.call('flood', 'lazy', 300, 100_000)
   await one.waitFor('its own messages', () => texts(one, 'lazy').length === 300)
   const { stdout } = await cluster.node(2).exec('corosync-cmapctl', ['-m', 'stats'])
+
   const queued = [...stdout.matchAll(/^stats\.ipcs\.service2\.(\d+)\.\S+\.queued \(u32\) = (\d+)$/gm)]
   const ofLazy = queued.filter(([, pid]) => Number(pid) === lazy.pid).map(([, , count]) => Number(count))
   ok((ofLazy[0] ?? 0) > 50, `queued: ${ofLazy}`)
+
   while (await lazy.call('dispatch', 'lazy', 'ONE_NONBLOCKING'));
   await lazy.kill()
 })
@@ -144,6 +158,7 @@ test('calls to a paused daemon hang, and are answered when it continues', async 
     await sleep(400)
     is(responded, false)
   })
+
   is((await members).length, 1)
 })
 
@@ -157,7 +172,9 @@ test('a multicast to a paused daemon is still accepted', async () => {
 test('mcast returns false if a paused daemon has no room for a request. libqb alone would loop forever', async () => {
   await whilePaused(async () => {
     const response = two.call<number>('mcastAtOnce', 'hang', 2000, 10)
+
     const accepted = await Promise.race([response, sleep(hangLimitMs, undefined, { ref: false })])
+
     ok(accepted !== undefined, 'the sender hangs')
     ok(accepted > 0 && accepted < 2000, `${accepted} were accepted`)
   })
@@ -166,12 +183,15 @@ test('mcast returns false if a paused daemon has no room for a request. libqb al
 test('closing a handle of a paused daemon takes a while but succeeds, and the process can then exit', async () => {
   const leaver = await startCpg(cluster.node(2))
   await joinGroup(leaver, 'leaver')
+
   await whilePaused(async () => {
     const beginMs = performance.now()
+
     await leaver.call('close', 'leaver')
     const tookMs = performance.now() - beginMs
     ok(tookMs > 500, `close took ${tookMs} ms`)
     is(await leaver.call('get', 'leaver', 'open'), false)
+
     leaver.child.disconnect()
     await waitUntil(() => leaver.child.exitCode !== null)
     is(leaver.child.exitCode, 0, 'the process does not end')
@@ -185,6 +205,7 @@ test('a process that was busy when its daemon died is notified afterwards', asyn
   await cluster.node(1).daemon.kill('SIGKILL')
   await occupied
   await waitForLines(one, 'throw', ['down'], from)
+
   is((await failureOf(one.call('mcast', 'throw', 'late'))).code, 'CLOSED')
 })
 

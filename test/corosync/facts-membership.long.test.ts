@@ -70,6 +70,7 @@ test('three nodes run a program each', async () => {
 test('a process that joins is reported with JOIN, and only that process also gets a totem confchg', async () => {
   for (const nodeid of all) await joinGroup(program(nodeid), 'g')
   await Promise.all(all.map((nodeid) => waitForLines(program(nodeid), 'g', ['confchg 1 2 3 +3 JOIN'])))
+
   equal(transcript(program(1), 'g'), [
     'confchg 1 +1 JOIN',
     'totem 1 2 3',
@@ -89,6 +90,7 @@ test('a process that leaves is reported with LEAVE', async () => {
   await joinGroup(program(1), 'leave')
   await joinGroup(program(2), 'leave')
   await program(2).call('leave', 'leave')
+
   equal(await waitForLines(program(1), 'leave', ['confchg 1 -2 LEAVE'], 2), [
     'confchg 1 2 +2 JOIN',
     'confchg 1 -2 LEAVE',
@@ -98,15 +100,18 @@ test('a process that leaves is reported with LEAVE', async () => {
 test('a process that dies is reported with PROCDOWN', async () => {
   const [from] = counts('g', [1])
   const mortal = await startCpg(cluster.node(2))
+
   await joinGroup(mortal, 'g')
   await mortal.kill()
   const lines = await waitForLines(program(1), 'g', ['confchg 1 2 3 -2 PROCDOWN'], from)
+
   equal(lines, ['confchg 1 2 2 3 +2 JOIN', 'confchg 1 2 3 -2 PROCDOWN'])
   is(eventsOf(program(1), 'confchg', 'g').at(-1)?.left[0]?.pid, mortal.pid)
 })
 
 test('a disconnected node is reported by one NODEDOWN confchg for all its members, then a totem confchg', async () => {
   const second = await startCpg(cluster.node(3))
+
   await joinGroup(second, 'g')
   await waitForLines(program(1), 'g', ['confchg 1 2 3 3 +3 JOIN'])
   for (const nodeid of all) await trackQuorum(nodeid, 'g')
@@ -115,14 +120,17 @@ test('a disconnected node is reported by one NODEDOWN confchg for all its member
   await cluster.partition([[1, 2], [3]])
   const majority = await waitForLines(program(1), 'g', ['quorum 1 2 yes', 'totem 1 2'], from[0])
   equal(changes(majority).slice(0, 2), ['confchg 1 2 -3 NODEDOWN -3 NODEDOWN', 'totem 1 2'])
+
   const alone = await waitForLines(program(3), 'g', ['quorum 3 no', 'totem 3'], from[2])
   equal(changes(alone), ['confchg 3 3 -1 NODEDOWN -2 NODEDOWN', 'totem 3'])
+
   await second.kill()
 })
 
 test('CPG works without quorum: an isolated node still delivers its own messages', async () => {
   await program(3).call('mcast', 'g', 'alone')
   await waitForLines(program(3), 'g', ['alone'])
+
   is(await program(3).call('getQuorum', 'g', 'quorate'), false)
 })
 
@@ -133,6 +141,7 @@ test('a merge reports the members of the other side with NODEUP and the same pid
   await untilMerged()
   equal(changes(transcript(program(1), 'g', from[0])).slice(-2), ['confchg 1 2 3 +3 NODEUP', 'totem 1 2 3'])
   equal(changes(transcript(program(3), 'g', from[2])).at(-1), 'totem 1 2 3')
+
   const joined = eventsOf(program(3), 'confchg', 'g').at(-1)?.joined ?? []
   equal([...joined].map(({ pid }) => pid).sort(), [program(1).pid, program(2).pid].sort())
   ok(joined.every(({ reason }) => reason === 'NODEUP'))
@@ -158,10 +167,12 @@ test('CPG and quorum events arrive on two descriptors in any order, and can be m
 
 test('a nodelist notification says who came and left, and precedes the quorum notification of its ring', () => {
   const { events } = program(1)
+
   for (const quorum of eventsOf(program(1), 'quorum', 'g')) {
     const nodelist = eventsOf(program(1), 'nodelist', 'g').find(({ ring }) => ring.seq === quorum.ring.seq)
     if (nodelist !== undefined) ok(events.indexOf(nodelist) < events.indexOf(quorum))
   }
+
   const changesOfNodes = eventsOf(program(1), 'nodelist', 'g')
     .filter(({ joined, left }) => joined.length + left.length > 0)
     .map(({ joined, left }) => [[...joined], [...left]])
@@ -173,16 +184,20 @@ test('a nodelist notification says who came and left, and precedes the quorum no
 
 test('a paused daemon is expelled, and returns as after a partition', async () => {
   const from = counts('g', all)
+
   await cluster.node(3).daemon.kill('SIGSTOP')
   await waitForLines(program(1), 'g', ['totem 1 2'], from[0])
   const meanwhile = transcript(program(3), 'g', from[2])
   await cluster.node(3).daemon.kill('SIGCONT')
   equal(meanwhile, [], 'its programs receive nothing meanwhile')
+
   await untilMerged()
+
   // Rings with the same members may come and go in between.
   const seen = changes(transcript(program(1), 'g', from[0]))
   equal(seen.slice(0, 2), ['confchg 1 2 -3 NODEDOWN', 'totem 1 2'])
   equal(seen.slice(-2), ['confchg 1 2 3 +3 NODEUP', 'totem 1 2 3'])
+
   const back = changes(transcript(program(3), 'g', from[2]))
   is(back.at(-1), 'totem 1 2 3')
   is(back[0], 'confchg 3 -1 NODEDOWN -2 NODEDOWN')
@@ -190,17 +205,21 @@ test('a paused daemon is expelled, and returns as after a partition', async () =
 
 test('a normal shutdown of a daemon causes PROCDOWN for its programs, and then only a totem confchg', async () => {
   const from = counts('g', all)
+
   await cluster.node(2).daemon.stop()
   await waitForLines(program(1), 'g', ['totem 1 3', 'quorum 1 3 yes'], from[0])
   equal(changes(transcript(program(1), 'g', from[0])), ['confchg 1 3 -2 PROCDOWN', 'totem 1 3'])
+
   await waitForLines(program(2), 'g', ['down'], from[1])
   is(await program(2).call('get', 'g', 'open'), false)
 })
 
 test('a killed daemon causes the event `down` in its programs, and NODEDOWN on the other nodes', async () => {
   const from = counts('g', all)
+
   await cluster.node(3).daemon.kill('SIGKILL')
   await waitForLines(program(3), 'g', ['down'], from[2])
+
   equal(await waitForLines(program(1), 'g', ['totem 1', 'quorum 1 no'], from[0]).then(changes), [
     'confchg 1 -3 NODEDOWN',
     'totem 1',
@@ -214,22 +233,26 @@ test('a killed daemon leaves its shared memory in /dev/shm', async () => {
 
 test('a node that returns without members causes only a totem confchg, until its process joins', async () => {
   const from = counts('g', all)
+
   await cluster.node(3).daemon.start()
   await cluster.waitForRing([1, 3])
   await program(3).call('open', 'g2')
   await program(3).call('join', 'g2', 'g')
   await waitForLines(program(1), 'g', ['confchg 1 3 +3 JOIN'], from[0])
+
   const lines = changes(transcript(program(1), 'g', from[0]))
   equal(lines.slice(-2), ['totem 1 3', 'confchg 1 3 +3 JOIN'])
 })
 
 test('when a daemon dies, its programs lose the events that they have not read', async () => {
   const reader = await startCpg(cluster.node(1))
+
   await joinGroup(reader, 'unread', { autoDispatch: false })
   await joinGroup(program(1), 'unread')
   await program(1).call('mcast', 'unread', 'a')
   await waitForLines(program(1), 'unread', ['a'])
   await cluster.node(1).daemon.kill('SIGKILL')
+
   is((await failureOf(reader.call('dispatch', 'unread', 'ONE_NONBLOCKING'))).code, 'CS_ERR_LIBRARY')
   equal(transcript(reader, 'unread'), ['down'])
 })

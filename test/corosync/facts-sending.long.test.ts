@@ -15,6 +15,7 @@ import {
 import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('handles and sending')
+
 /** The timeout is so long that a daemon can be paused without leaving the ring. */
 const tokenMs = 20_000
 
@@ -29,9 +30,11 @@ test('two nodes run a program each', async () => {
 
 test('group names have 1 to 127 bytes without NUL, and the longest ones work like any other', async () => {
   await one.call('open', 'names')
+
   for (const group of ['', 'x'.repeat(128), 'ü'.repeat(64), 'a\0b']) {
     is((await failureOf(one.call('join', 'names', group))).name, 'QuorateError')
   }
+
   const longest = 'ü'.repeat(63)
   await one.call('join', 'names', longest)
   await waitForLines(one, 'names', ['totem 1 2'])
@@ -42,6 +45,7 @@ test('a handle that has left cannot join again: libcpg would loop forever, so th
   await joinGroup(one, 'burnt')
   await one.call('leave', 'burnt')
   const error = await failureOf(one.call('join', 'burnt', 'burnt'))
+
   is(error.code, 'CS_ERR_BAD_OPERATION')
   match(error.message, 'open another')
 })
@@ -52,6 +56,7 @@ test('a second join on the same handle is refused, even while the first is in fl
     one.call('join', 'twice', 'twice'),
     one.call('join', 'twice', 'twice'),
   ])
+
   is(first?.status, 'fulfilled')
   is((second as PromiseRejectedResult).reason.code, 'CS_ERR_BAD_OPERATION')
 })
@@ -59,6 +64,7 @@ test('a second join on the same handle is refused, even while the first is in fl
 test('a second handle of a process cannot join the same group: CS_ERR_EXIST', async () => {
   await one.call('open', 'twin')
   const error = await failureOf(one.call('join', 'twin', 'twice'))
+
   is(error.code, 'CS_ERR_EXIST')
 })
 
@@ -81,14 +87,18 @@ test('a join is retried while the daemon still handles an earlier leave of the s
 test('calls on a handle are refused while its join is in flight: a handle allows one thread at a time', async () => {
   await one.call('open', 'threads')
   const error = await failureOf(one.call('callDuringJoin', 'threads', 'threads', 'members'))
+
   is(error.code, 'CS_ERR_TRY_AGAIN')
   match(error.message, 'Another thread')
+
   await waitForLines(one, 'threads', ['totem 1 2'])
 })
 
 test('a child process does not inherit the connection', async () => {
   const fd = await one.call<number>('get', 'threads', 'fd')
+
   ok(((await one.call<number>('descriptorFlags', fd)) & 0o2000000) !== 0, 'close on exec')
+
   const { own, inherited } = await one.call<{ own: string[]; inherited: string[] }>('sockets')
   ok(own.length > 0)
   equal(inherited, [])
@@ -99,8 +109,10 @@ test('a multicast without a membership is refused, although corosync would drop 
   const before = await failureOf(one.call('mcast', 'outside', 'lost'))
   is(before.code, 'CS_ERR_NOT_EXIST')
   match(before.message, 'Join a group first')
+
   const during = await failureOf(one.call('callDuringJoin', 'outside', 'outside', 'mcast'))
   match(during.message, 'Join a group first')
+
   const after = await failureOf(one.call('mcast', 'burnt', 'lost'))
   is(after.code, 'CS_ERR_NOT_EXIST')
   match(after.message, 'has left its group')
@@ -112,6 +124,7 @@ test('the largest message in one piece has 1,047,552 bytes, and a larger one is 
   await one.call('mcastLength', 'large', 1_047_552)
   await two.waitFor('the message', () => eventsOf(two, 'deliver', 'large').length > 0)
   is(eventsOf(two, 'deliver', 'large')[0]?.length, 1_047_552)
+
   const error = await failureOf(one.call('mcastLength', 'large', 1_047_553))
   is(error.name, 'RangeError')
   match(error.message, /1047553.*1047552/)
@@ -124,7 +137,9 @@ test('the size of a message is the sum of its buffers', async () => {
 
 test('a message can have 63 buffers, and more are refused, because they overflow the stack of libcpg', async () => {
   const parts = Array.from({ length: 63 }, (_, i) => String(i % 10))
+
   is(await one.call('mcastParts', 'large', parts), true)
+
   await waitForLines(two, 'large', [parts.join('')])
   const error = await failureOf(one.call('mcastParts', 'large', [...parts, '!']))
   is(error.name, 'RangeError')
@@ -133,8 +148,10 @@ test('a message can have 63 buffers, and more are refused, because they overflow
 test('flow control refuses multicasts, but `flowControlState` still says DISABLED', async () => {
   await joinGroup(one, 'flow')
   const accepted = await one.call<number>('mcastAtOnce', 'flow', 3000, 100_000)
+
   ok(accepted > 0 && accepted < 3000, `${accepted} were accepted`)
   is(await one.call('get', 'flow', 'flowControlState'), 'DISABLED')
+
   await one.waitFor('all accepted messages', () => eventsOf(one, 'deliver', 'flow').length === accepted)
 })
 
@@ -143,12 +160,14 @@ test('messages that were not accepted can be sent again without loss, duplicates
   await joinGroup(two, 'flood')
   const count = 100
   const expected = Array.from({ length: count }, (_, i) => i)
+
   // The queue of a paused daemon fills up.
   await cluster.node(1).daemon.kill('SIGSTOP')
   const flooded = one.call('flood', 'flood', count, 100_000)
   await waitUntil(async () => (await one.call<number>('refusals', 'flood')) > 0)
   await cluster.node(1).daemon.kill('SIGCONT')
   await flooded
+
   for (const program of [one, two]) {
     await program.waitFor('all messages', () => eventsOf(program, 'deliver', 'flood').length >= count)
     equal(

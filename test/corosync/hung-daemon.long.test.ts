@@ -20,6 +20,7 @@ const inTime = <T>(work: Promise<T>): Promise<T | 'waits'> =>
 test('a daemon that hangs during a join does not block the event loop', async () => {
   cluster = await CorosyncCluster.start({ nodes: 1 })
   program = await Remote.start(cluster.node(1), 'hung-daemon')
+
   equal(await inTime(program.call('join', cluster.node(1).daemon.pid)), [1, [1]])
 })
 
@@ -30,7 +31,9 @@ test('openReplica can be aborted while the daemon hangs', async () => {
 
 test('a process can exit while its daemon hangs', async () => {
   const exit = once(program.child, 'exit')
+
   program.call('exit').catch(() => {})
+
   equal(await inTime(exit), [0, null])
 })
 

@@ -40,10 +40,13 @@ const program = `
 interface Outcome {
   /** Native libraries that were loaded before the first attempt to connect. */
   readonly loadedBefore: readonly string[]
+
   /** Native libraries that were loaded after all attempts. */
   readonly loadedAfter: readonly string[]
+
   /** Value from the map in memory. */
   readonly tokenMs: number
+
   /** The error of each attempt; `null` if it succeeded. */
   readonly errors: readonly ({ readonly code: string; readonly message: string } | null)[]
 }
@@ -55,8 +58,11 @@ interface Outcome {
 function run(wrapper: readonly string[] = []): Outcome {
   const words = [...wrapper, process.execPath, ...process.execArgv, '--input-type=module', '-e', program]
   const [file = '', ...args] = words
+
   const { status, stdout, stderr } = spawnSync(file, args, { encoding: 'utf8' })
+
   is(status, 0, stderr)
+
   return JSON.parse(stdout)
 }
 
@@ -69,6 +75,7 @@ function installedLibraries(): string[] {
 
 test('importing every package and reading a map in memory load no native library', () => {
   ok(entryPoints.includes('@quorate/core/contracts'))
+
   const { loadedBefore, loadedAfter, tokenMs } = run()
   is(tokenMs, 1500)
   equal(loadedBefore, [])
@@ -81,6 +88,7 @@ if (!canHide) console.log('The test with a missing client library is skipped. It
 
 hidingTest('if a client library is missing, connecting fails and names the package to install', () => {
   const hide = installedLibraries().map((file) => `mount --bind /dev/null ${file}`)
+
   const { errors, tokenMs } = run([
     'unshare',
     '--mount',
@@ -89,12 +97,15 @@ hidingTest('if a client library is missing, connecting fails and names the packa
     [...hide, 'exec "$@"'].join(' && '),
     'sh',
   ])
+
   is(tokenMs, 1500)
+
   const debianPackages = ['libcpg4', 'libquorum5', 'libvotequorum8', 'libcmap4', 'libcmap4', 'libcmap4']
   equal(
     errors.map((error) => error?.code),
     debianPackages.map(() => 'LIBRARY_MISSING'),
   )
+
   debianPackages.forEach((name, i) => {
     match(errors[i]?.message ?? '', `apt-get install ${name}`)
   })

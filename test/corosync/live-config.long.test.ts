@@ -45,6 +45,7 @@ test('text in corosync.conf is converted as the schema demands', async () => {
     LiveConfigProgram,
     LiveConfigProgram,
   ]
+
   for (const program of [first, second]) {
     await program.call('open')
     equal(await program.call('follow', 'service'), {
@@ -75,7 +76,9 @@ test('a reload that changes several keys is one change on each node, and resolve
   })
   const nexts = [first, second].map((program) => program.call<never>('next', 'service'))
   const [, ...changes] = await Promise.all([cluster.node(2).reload(), ...nexts])
+
   for (const change of changes) equal(linesOf(change).sort(), [...reloaded].sort())
+
   for (const program of [first, second]) {
     await waitForChanges(program, 'service', 1)
     equal(changesOf(program, 'service')[0]?.value, {
@@ -92,8 +95,10 @@ test('a reload that changes several keys is one change on each node, and resolve
 test('an invalid value is reported and its key keeps the last valid value, while other keys change', async () => {
   cluster.configure((conf) => conf.set(key('batchMax'), '5000').set(key('ratio'), '0.25'))
   await cluster.node(1).reload()
+
   for (const program of [first, second]) {
     equal((await waitForChanges(program, 'service', 2))[1], ['reload', `${key('ratio')}: 0.5 → 0.25`])
+
     const [problem] = refusalsOf(program)
     is(problem?.key, key('batchMax'))
     match(problem?.reason ?? '', /<=1000/)
@@ -105,6 +110,7 @@ test('an invalid value is reported and its key keeps the last valid value, while
 test('changes by corosync-cmapctl apply to one node only', async () => {
   await tool(2, '-s', key('batchMax'), 'u32', '70')
   await tool(2, '-d', key('ratio'))
+
   equal((await waitForChanges(second, 'service', 4)).slice(2), [
     ['set', `${key('batchMax')}: 60 → 70`],
     ['set', `${key('ratio')}: 0.25 → -`],
@@ -118,6 +124,7 @@ test('a restart with another corosync.conf causes one change, and later changes 
   await cluster.node(2).daemon.kill('SIGKILL')
   await second.waitFor('the event down', (events) => events.some(({ type }) => type === 'down'))
   is((await second.call<Service>('value', 'service')).batchMax, 70)
+
   cluster.node(2).configure((conf) => {
     conf.set(key('batchMax'), 'many').set(key('label'), 'new').delete(key('hosts.2'))
   })
@@ -128,8 +135,10 @@ test('a restart with another corosync.conf causes one change, and later changes 
     `${key('label')}: "yes" → "new"`,
     `${key('ratio')}: - → 0.25`,
   ]
+
   equal(linesOf(change).sort(), [...expected, 'reconnect'])
   match(refusalsOf(second).at(-1)?.reason ?? '', /^expected a/)
+
   await tool(2, '-s', key('batchMax'), 'u32', '80')
   equal((await waitForChanges(second, 'service', 6))[5], ['set', `${key('batchMax')}: 70 → 80`])
   is(changesOf(first, 'service').length, 2)
@@ -144,10 +153,13 @@ test('on each node, totem, nodeList and quorum contain the settings of corosync.
   }))
   for (const [position, program] of [first, second].entries()) {
     equal(await program.call('follow', 'nodeList'), { nodes, local: nodes[position] })
+
     const { tokenMs, consensusMs, links } = await program.call<Totem>('follow', 'totem')
     equal([tokenMs, consensusMs, links], [500, 600, [{ link: 0, pingIntervalMs: 125, pingTimeoutMs: 250 }]])
+
     const configured = await program.call<ConfiguredTotem>('follow', 'configuredTotem')
     equal([configured.clusterName, configured.tokenMs, configured.consensusMs], ['testkit', 500, undefined])
+
     const { provider, twoNode } = await program.call<QuorumSettings>('follow', 'quorum')
     equal([provider, twoNode], ['corosync_votequorum', undefined])
   }
@@ -155,12 +167,16 @@ test('on each node, totem, nodeList and quorum contain the settings of corosync.
 
 test('a reload of the token timeout is one change of configuredTotem and one of totem', async () => {
   cluster.configure((conf) => conf.set('totem.token', 1000).set('quorum.wait_for_all', 1))
+
   // An earlier test restarted node 2. A reload reaches it only after it has rejoined the ring.
   await cluster.waitForRing([1, 2])
   await cluster.node(1).reload()
+
   for (const program of [first, second]) {
     const [configured] = await waitForChanges(program, 'configuredTotem', 1)
+
     match(`${configured}`, /^reload,.*totem\.token: 500 → 1000/)
+
     const [inForce] = await waitForChanges(program, 'totem', 1)
     match(`${inForce}`, /^reload,.*consensus: 600 → 1200,.*token: 500 → 1000/)
     equal(await waitForChanges(program, 'quorum', 1), [['reload', 'quorum.wait_for_all: - → true']])
@@ -181,6 +197,7 @@ test('runtimeMembers follows a node that joins, dies and joins again', async () 
   for (const program of [first, second]) {
     is((await program.call<RuntimeMember[]>('follow', 'runtimeMembers')).length, 2)
   }
+
   const refused = [first, second].map(refusalsOf)
   const { daemon, address } = cluster.node(3)
   await daemon.start()

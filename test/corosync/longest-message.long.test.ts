@@ -14,6 +14,7 @@ const subject = corosyncSubject(() => cluster, { queueBytesMax: 1024 * 1024 })
 test.before(async () => {
   cluster = await sharedCluster(longTokenMs)
 })
+
 test.after(() => subject.close())
 
 for (const { name, run } of transportContract(subject)) {

@@ -25,10 +25,12 @@ test('every channel receives exactly one view', async () => {
       Array.from({ length: processesPerNode }, () => Remote.start(node, 'channels')),
     ),
   )
+
   const eventsOfProcesses = await Promise.all(
     remotes.map((remote, i) => remote.call<string[]>('joinAll', `process${i}`, channelsPerProcess)),
   )
   const expected = Array.from({ length: channelsPerProcess }, () => 'view membership')
+
   for (const events of eventsOfProcesses) equal(events, expected)
 })
 

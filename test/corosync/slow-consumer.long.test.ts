@@ -14,8 +14,10 @@ import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 const test = clusterTest('a slow consumer')
 
 const group = 'consumers'
+
 /** In this time, a replica looks for slow consumers several times. */
 const quietMs = 6000
+
 /**
  * Highest number of messages to send before the warning. The first ones cause no warning, because they fit
  * into the buffer between the daemon and the process.
@@ -63,11 +65,13 @@ test('a replica and a process of another group run on one node', async () => {
 
 test('a process that reads its messages is never reported, under any load', async () => {
   const endMs = performance.now() + quietMs
+
   for (let sent = 500; performance.now() < endMs; sent += 500) {
     await distant.call('flood', group, 500, 1000)
     // Wait for the process, which could fall behind on a busy host.
     await consumer.waitFor('all messages', () => eventsOf(consumer, 'deliver', group).length >= sent)
   }
+
   equal(warnings(), [])
   equal(await slowNow(), [])
 })
@@ -75,6 +79,7 @@ test('a process that reads its messages is never reported, under any load', asyn
 test('a process that hangs is reported with its pid and the size of its queue, and the replica continues', async () => {
   await whilePaused(async () => {
     await trafficUntilWarned()
+
     const { notice, pid, name, queued, text } = JSON.parse(warnings()[0]?.text ?? '')
     equal([notice, pid, name], ['slow-consumer', consumer.pid, 'node'])
     ok(queued > 1000, `queued: ${queued}`)
@@ -92,13 +97,16 @@ test('a process that continues is no longer reported after it has read its messa
 test('if the daemon hangs during a check for slow consumers, the replica still answers, and its process can end', async () => {
   const { daemon } = cluster.node(1)
   await daemon.kill('SIGSTOP')
+
   try {
     await sleep(quietMs)
     const response = await Promise.race([
       replica.order('status', null),
       sleep(hangLimitMs, 'none', { ref: false }),
     ])
+
     is.not(response, 'none', 'the replica hangs')
+
     await replica.order('close', null)
     await waitUntil(() => !replica.alive, 'the process does not end')
   } finally {

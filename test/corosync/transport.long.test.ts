@@ -47,6 +47,7 @@ async function idleProgram(nodeid: number): Promise<Remote<LoadEvent>> {
     ? before
     : await Remote.start<LoadEvent>(cluster.node(nodeid), 'message-streams')
   programs.set(nodeid, remote)
+
   // Once the program answers, all events of its last group have arrived.
   await remote.call('ready')
   remote.events.length = 0
@@ -111,10 +112,13 @@ for (const [size, count] of [
 ] as const) {
   test(`all nodes deliver in the same order while all of them send ${count} messages of ${size} bytes`, async () => {
     const remotes = await joinAll(`order-${size}`, [1, 2, 3])
+
     await Promise.all(remotes.map((remote, stream) => remote.call('stream', stream, count, size)))
     const [first, ...others] = await summaries(remotes, 3 * count)
+
     assert.is(first?.delivered, 3 * count)
     for (const other of others) assert.equal(other, first)
+
     await leaveAll(remotes)
   })
 }
@@ -122,12 +126,14 @@ for (const [size, count] of [
 test('a message of 5 MB arrives whole', async () => {
   const remotes = await joinAll('five-megabytes', [1, 2, 3], 1)
   await remotes[0]?.call('stream', 9, 1, 5_000_000)
+
   for (const remote of remotes) {
     await remote.waitFor('the message', (events) => larges(events).length === 1)
     assert.equal(larges(remote.events), [
       { type: 'large', stream: 9, number: 0, size: 5_000_000, whole: true },
     ])
   }
+
   await leaveAll(remotes)
 })
 
@@ -149,6 +155,7 @@ function deliveredWhile(remote: Remote<LoadEvent>, self: Member): number[] {
     if (event.type === 'view') inside = holds(event, self)
     if (event.type === 'large' && inside) numbers.push(event.number)
   }
+
   return numbers
 }
 
@@ -156,8 +163,10 @@ const joiners = 4
 
 test('members that join during a stream receive all messages since their first view, and no damaged ones', async () => {
   const [sender, witness] = (await joinAll('joiners', [1, 2], 1)) as [Remote<LoadEvent>, Remote<LoadEvent>]
+
   for (let stream = 0; stream < joiners; stream++) {
     const joiner = await Remote.start<LoadEvent>(cluster.node(3), 'message-streams')
+
     // The witness falls behind during a stream. Each joiner gets a new stream, so that the witness can catch
     // up before the next joiner starts.
     const streamed = streamUntilStopped(sender, stream, 3_000_000)
@@ -173,18 +182,22 @@ test('members that join during a stream receive all messages since their first v
       seen.every(({ whole }) => whole),
       'a joiner saw a damaged message',
     )
+
     const numbers = seen.map(({ number }) => number)
     const expected = deliveredWhile(witness, self)
     // The last messages may be missing, because they were ordered while the joiner was closing.
     assert.equal(numbers, expected.slice(0, numbers.length), `joiner of stream ${stream}`)
+
     await joiner.kill()
   }
+
   await leaveAll([sender, witness])
 })
 
 test('if a sender is killed while it sends a large message, the other members deliver no part of it', async () => {
   const remotes = await joinAll('killed-sender', [1, 2, 3], 1)
   const [sender, ...others] = remotes as [Remote<LoadEvent>, Remote<LoadEvent>, Remote<LoadEvent>]
+
   sender.call('stream', 1, 1000, 5_000_000).catch(() => {})
   await others[0].waitFor('some messages', (events) => larges(events).length >= 3)
   await sender.kill()
@@ -194,7 +207,9 @@ test('if a sender is killed while it sends a large message, the other members de
     await other.waitFor('the messages of the next sender', (events) => ofStream(events, 2).length === 3)
     assert.ok(larges(other.events).every(({ whole }) => whole))
   }
+
   assert.equal(larges(others[0].events), larges(others[1].events))
+
   await leaveAll(others)
 })
 
@@ -210,6 +225,7 @@ test('the remaining members deliver large messages once and in order while the m
     await deliversAll(member, 1, await streamed)
     assert.ok(larges(member.events).every(({ whole }) => whole))
   }
+
   await leaveAll([sender, witness])
 })
 
@@ -220,12 +236,15 @@ test('a daemon that was paused until it was expelled returns to the view of all 
   for (const remote of remotes.slice(0, 2)) {
     await remote.waitFor('node 3 to leave', (events) => nodesNow(events) === '1,2')
   }
+
   await paused.kill('SIGCONT')
+
   for (const remote of remotes) {
     const back = (events: readonly LoadEvent[]): boolean =>
       nodesNow(events) === '1,2,3' && views(events).at(-1)?.cause === 'ring'
     await remote.waitFor('a view of all three nodes', back)
   }
+
   // Corosync may form the ring again right away.
   await waitUntil(() => {
     const [first, ...others] = remotes.map((remote) => views(remote.events).at(-1)?.ring)
@@ -235,21 +254,26 @@ test('a daemon that was paused until it was expelled returns to the view of all 
   for (const remote of remotes) {
     await waitUntil(async () => (await remote.call<Summary>('summary')).delivered >= 300)
   }
+
   await leaveAll(remotes)
 })
 
 test('transferring the memory of one message does not change others that arrived with it', async () => {
   const [member] = (await joinAll('transfer', [1], 1)) as [Remote<LoadEvent>]
+
   await member.call('transferAll')
   await member.call('stream', 1, 8, 1500)
   await member.waitFor('all messages', (events) => larges(events).length === 8)
+
   assert.ok(larges(member.events).every(({ whole, size }) => whole && size === 1500))
+
   await leaveAll([member])
 })
 
 test('messages that were accepted are delivered even if the sender closes while the ring is broken', async () => {
   const [sender] = (await joinAll('closing', [1])) as [Remote<LoadEvent>]
   const witness = await Remote.start<LoadEvent>(cluster.node(1), 'message-streams')
+
   await witness.call('join', 'closing')
   const streamed = streamUntilStopped(sender, 1, 100_000)
   await cluster.partition([[1, 2], [3]])
@@ -260,8 +284,10 @@ test('messages that were accepted are delivered even if the sender closes while 
   await sender.call('close')
   await witness.waitFor('the sender to leave', (events) => membersNow(events) === 1)
   const after = await witness.call<Summary>('summary')
+
   assert.ok(before.delivered < count, 'all was delivered before the close')
   assert.is(after.delivered, count)
+
   await cluster.heal()
   await cluster.waitForRing([1, 2, 3])
   await witness.kill()
@@ -281,6 +307,7 @@ for (const size of [16, 20_000_000]) {
     const remotes = await joinAll(`hanging-${size}`, [1, 2, 3])
     const [sender] = remotes as [Remote<LoadEvent>]
     const streamed = streamUntilStopped(sender, 1, size)
+
     await cluster.node(1).daemon.kill('SIGSTOP')
     await sleep(500)
     const response = await Promise.race([
@@ -288,7 +315,9 @@ for (const size of [16, 20_000_000]) {
       sleep(hangLimitMs, undefined, { ref: false }),
     ])
     await cluster.node(1).daemon.kill('SIGCONT')
+
     assert.ok(response, 'the sender hangs')
+
     await sender.call('stop')
     const count = await streamed
     await waitUntil(async () => (await sender.call<Summary>('summary')).delivered >= count)
@@ -299,8 +328,10 @@ for (const size of [16, 20_000_000]) {
 
 test('if the daemon of a sender dies, the membership ends without an uncaught error', async () => {
   const sender = await Remote.start<LoadEvent>(cluster.node(1), 'message-streams')
+
   await sender.call('join', 'dying')
   void streamUntilStopped(sender, 1, 16)
+
   for (let deaths = 1; deaths <= 5; deaths++) {
     await cluster.node(1).daemon.kill('SIGKILL')
     const count = (events: readonly LoadEvent[], type: 'down' | 'up'): number =>
@@ -309,7 +340,9 @@ test('if the daemon of a sender dies, the membership ends without an uncaught er
     await cluster.node(1).daemon.start()
     await sender.waitFor('a new membership', (events) => count(events, 'up') === deaths)
   }
+
   assert.is(sender.stderr, '')
+
   await cluster.waitForRing([1, 2, 3])
   await sender.kill()
 })
@@ -321,17 +354,22 @@ for (const [how, hangs] of [
   test(`closing takes limited time, and the process then ends by itself${how}`, async () => {
     const stdio = ['pipe', 'pipe', 'inherit'] as const
     const child = cluster.node(1).spawn(process.execPath, programArgs('short-lived'), { stdio: [...stdio] })
+
     const lines = createInterface({ input: child.stdout as Readable })
+
     assert.equal(await once(lines, 'line', { signal: AbortSignal.timeout(hangLimitMs) }), ['joined once'])
+
     if (hangs) await cluster.node(1).daemon.kill('SIGSTOP')
     const exit = once(child, 'exit', { signal: AbortSignal.timeout(hangLimitMs) })
     child.stdin?.end()
+
     try {
       // The daemon continues only after the exit, so a close that waits for the daemon would never end.
       assert.equal(await exit, [0, null])
     } finally {
       if (hangs) await cluster.node(1).daemon.kill('SIGCONT')
     }
+
     await cluster.waitForRing([1, 2, 3])
   })
 }
@@ -345,6 +383,7 @@ test('joining a group twice or without a daemon fails with the reason', async ()
   )
   await cluster.node(1).daemon.kill('SIGKILL')
   const second = await Remote.start<LoadEvent>(cluster.node(1), 'message-streams')
+
   await second.call('join', 'no-daemon').then(
     () => assert.unreachable('joined without a daemon'),
     (error) => {
@@ -352,6 +391,7 @@ test('joining a group twice or without a daemon fails with the reason', async ()
       assert.match(error.message, /Is corosync running/)
     },
   )
+
   await killAll([first, second])
 })
 

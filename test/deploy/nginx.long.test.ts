@@ -14,34 +14,45 @@ const test = hasNginx ? uvu.test : uvu.test.skip
 
 test('events of the lock service pass the proxy at once', async () => {
   const group = await DevGroup.open(lockService)
+
   {
     await using nginx = await Nginx.open(group.url(1))
     const { body } = await fetch(`${nginx.url}/watches/locks/changes`, { method: 'POST' })
+
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
+
     match((await reader?.read())?.value ?? '', /^event: item/)
+
     await reader?.cancel()
   }
+
   await group.close()
 })
 
 test('changes of the configuration store pass the proxy at once, and entity tags still work', async () => {
   const limits = { deadlineMs: 60_000 }
   const group = await DevGroup.open(storeService, { limits })
+
   {
     await using nginx = await Nginx.open(group.url(1))
     const put = (value: string, headers = {}) =>
       fetch(`${nginx.url}/keys/a`, { method: 'PUT', headers, body: value })
+
     const watched = changes(nginx.url, {}, new AbortController().signal)
     is((await watched.next()).value?.change, 'current')
     is((await put('x')).status, 201)
+
     let change = await watched.next()
     while (change.value?.change === 'current') change = await watched.next()
     is(change.value?.data.value, 'x')
+
     const tag = (await fetch(`${nginx.url}/keys/a`)).headers.get('etag') ?? ''
     match(tag, /^W/)
     is((await put('y', { 'if-match': tag })).status, 200)
+
     await watched.return()
   }
+
   await group.close()
 })
 
@@ -56,6 +67,7 @@ for (const [title, directives] of Object.entries({
     const token = await group.createToken('ann', { role: 'client' })
     await using client = new StoreClient({ urls: [nginx.url], token, responseTimeoutMs: 60_000 })
     const watch = client.watch('')
+
     await watch.next()
     let requests = 0
     group.node(1).app.server.on('request', () => requests++)
@@ -63,6 +75,7 @@ for (const [title, directives] of Object.entries({
     is((await watch.next()).value.value, 'x')
     is((await client.get('b'))?.value, 'x')
     is(requests === 0, directives === upgradeDirectives)
+
     await client.put('large', 'x'.repeat(500_000))
     is((await client.get('large'))?.value.length, 500_000)
   })

@@ -46,6 +46,7 @@ test.before.each((context) => {
   const path = join(folder, `notify-${++sockets}`)
   context.socket = new NotifySocket(path)
   context.environment = { NOTIFY_SOCKET: path }
+
   context.open = (nodeid) =>
     openReplica({
       machine,
@@ -61,6 +62,7 @@ test.after.each(({ socket }) => socket.close())
 function notify(replica: Replica, environment: NodeJS.ProcessEnv): SystemdNotifier {
   const before = process.env
   process.env = environment
+
   try {
     return notifySystemd(replica)
   } finally {
@@ -78,14 +80,18 @@ async function untilNotified({ socket }: Context, done: RegExp): Promise<string[
     },
     () => `No ${done} in: ${[...new Set(lines)].join(', ')}`,
   )
+
   return lines
 }
 
 test('READY is sent when the replica is ready. Until then, the status says why it is not', async (context) => {
   await using first = await context.open(1)
+
   notify(first, context.environment)
   const before = await untilNotified(context, /^STATUS=not primary \(.*, missing nodes: 2\)/)
+
   not.ok(before.includes('READY=1'))
+
   await using second = await context.open(2)
   await second.ready()
   await untilNotified(context, /^READY=1$/)
@@ -94,6 +100,7 @@ test('READY is sent when the replica is ready. Until then, the status says why i
 test('the loss of the majority and its return are each reported once', async (context) => {
   await using first = await context.open(1)
   await using second = await context.open(2)
+
   await second.ready()
   notify(first, context.environment)
   await untilNotified(context, /^READY=1$/)
@@ -101,16 +108,20 @@ test('the loss of the majority and its return are each reported once', async (co
   const lines = await untilNotified(context, /^STATUS=not primary/)
   context.network.heal()
   lines.push(...(await untilNotified(context, /^STATUS=primary, members: 2/)))
+
   equal(lines, [...new Set(lines)])
 })
 
 test('STOPPING is sent once, and nothing after it', async (context) => {
-  const [first, second] = [await context.open(1), await context.open(2)]
+  const first = await context.open(1)
+  const second = await context.open(2)
   const systemd = notify(first, context.environment)
+
   await untilNotified(context, /^READY=1$/)
   systemd.stopping()
   systemd.stopping()
   await Promise.all([first.close(), second.close()])
+
   const messages = context.socket.received()
   const index = messages.findIndex((lines) => lines.includes('STOPPING=1'))
   equal(messages.slice(index), [['STOPPING=1', 'STATUS=leaving the group']])
@@ -130,6 +141,7 @@ test('while the event loop runs, WATCHDOG is sent twice per interval. Until READ
   await using first = await context.open(1)
   const beats: string[][] = []
   const beganMs = performance.now()
+
   notify(first, environment)
   await waitUntil(() => {
     beats.push(...context.socket.received().filter((lines) => lines.includes('WATCHDOG=1')))
@@ -138,10 +150,12 @@ test('while the event loop runs, WATCHDOG is sent twice per interval. Until READ
   const tookMs = performance.now() - beganMs
   ok(tookMs >= 290, `${beats.length} beats in ${tookMs} ms`)
   equal(beats[0], ['WATCHDOG=1', 'EXTEND_TIMEOUT_USEC=200000'])
+
   context.socket.received()
   const endMs = performance.now() + 500
   while (performance.now() < endMs);
   equal(context.socket.received().flat(), [])
+
   await using second = await context.open(2)
   await second.ready()
   await untilNotified(context, /^READY=1$/)
@@ -159,6 +173,7 @@ test('the watchdog is raised before a migration blocks the event loop, and lower
       return old
     },
   })
+
   const open = (nodeid: number) =>
     openReplica({
       machine: next,
@@ -167,14 +182,17 @@ test('the watchdog is raised before a migration blocks the event loop, and lower
       voters: [1, 2],
       guard: false,
     })
+
   await using first = await open(1)
   const old = await context.open(2)
+
   notify(first, { ...context.environment, WATCHDOG_USEC: '10000000' })
   await untilNotified(context, /^READY=1$/)
   await old.close()
   await using second = await open(2)
   await second.ready()
   lines.push(...(await untilNotified(context, /^WATCHDOG_USEC=10000000$/)))
+
   const before = lines.slice(0, lines.indexOf('migrate'))
   equal(before.slice(-2), ['STATUS=migrating the state', 'WATCHDOG_USEC=600000000'])
 })
@@ -183,8 +201,10 @@ test('if WATCHDOG_PID names another process, no WATCHDOG is sent and a warning i
   const environment = { ...context.environment, WATCHDOG_USEC: '20000', WATCHDOG_PID: '1' }
   await using first = await context.open(1)
   const warned = once(process, 'warning')
+
   notify(first, environment)
   is((await warned)[0].code, 'QUORATE_SYSTEMD')
+
   await sleep(100)
   not.ok(context.socket.received().flat().includes('WATCHDOG=1'))
 })
@@ -192,11 +212,13 @@ test('if WATCHDOG_PID names another process, no WATCHDOG is sent and a warning i
 test('a replica that has stopped by itself sends no WATCHDOG', async (context) => {
   const transport = context.network.node(1)
   await using replica = await openReplica({ machine: failing, group: 'failing', transport, voters: [1] })
+
   notify(replica, { ...context.environment, WATCHDOG_USEC: '20000' })
   await untilNotified(context, /^READY=1$/)
   await replica.submit.fail().catch(() => {})
   const lines = await untilNotified(context, /^STATUS=ended: /)
   match(lines.find((line) => line.startsWith('STATUS=ended')) ?? '', /Too deep, in a bug/)
+
   await sleep(100)
   context.socket.received()
   await sleep(100)
@@ -206,24 +228,29 @@ test('a replica that has stopped by itself sends no WATCHDOG', async (context) =
 test('if the replica has already stopped, notifySystemd reports its end, with at most one WATCHDOG', async (context) => {
   const transport = context.network.node(1)
   await using replica = await openReplica({ machine: failing, group: 'failing', transport, voters: [1] })
+
   await replica.submit.fail().catch(() => {})
   await waitUntil(() => replica.status.ended !== null)
   notify(replica, { ...context.environment, WATCHDOG_USEC: '20000' })
   const lines = await untilNotified(context, /^STATUS=ended: /)
   await sleep(100)
   lines.push(...context.socket.received().flat())
+
   ok(lines.filter((line) => line === 'WATCHDOG=1').length <= 1, lines.join(', '))
 })
 
 test('nothing happens without NOTIFY_SOCKET', async (context) => {
   await using first = await context.open(1)
+
   notify(first, { WATCHDOG_USEC: 'not read' }).stopping()
+
   equal(context.socket.received(), [])
 })
 
 test('a missing service manager causes one warning, and an invalid watchdog interval is refused', async (context) => {
   const warnings: string[] = []
   const listen = ({ message }: Error): unknown => warnings.push(message)
+
   process.on('warning', listen)
   await using first = await context.open(1)
   const NOTIFY_SOCKET = join(folder, 'nobody')
@@ -231,6 +258,7 @@ test('a missing service manager causes one warning, and an invalid watchdog inte
   await waitUntil(() => warnings.length > 0)
   await sleep(100)
   process.off('warning', listen)
+
   is(warnings.length, 1)
   match(warnings[0] ?? '', /ENOENT.*Type=notify/)
   throws(() => notify(first, { NOTIFY_SOCKET, WATCHDOG_USEC: '-1' }), /WatchdogSec=/)

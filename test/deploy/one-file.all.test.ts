@@ -47,8 +47,11 @@ await serve(defineService({ machine, commands: { add: 'client' } }))
 /** Returns the path of the bundle, which is alone in its folder. */
 async function bundle(): Promise<string> {
   const page = readFileSync(join(root, 'docs/server/deploy.md'), 'utf8')
+
   const [command] = /^npx quorate-build [^`]*/m.exec(page) ?? []
+
   ok(command, 'the page has the command')
+
   const { workspace, tarballs } = await packCopy()
   const project = temporaryFolder('project')
   await install(tarballs, project, workspace)
@@ -67,14 +70,18 @@ const env = { PATH: process.env['PATH'] }
 
 /** Waits until the program has printed `expected`, or has ended. Returns the first group of the match. */
 async function waitForOutput(child: ChildProcess, expected: RegExp): Promise<string | undefined> {
-  let [output, hasEnded] = ['', false]
+  let output = ''
+  let hasEnded = false
+
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (output += text))
   child.on('close', () => (hasEnded = true))
   await waitUntil(
     () => hasEnded || expected.test(output),
     () => output,
   )
+
   match(output, expected, output)
+
   return expected.exec(output)?.[1]
 }
 
@@ -84,11 +91,15 @@ async function stop(child: ChildProcess): Promise<void> {
 
 test('with --dev, the bundle answers commands, and serves the page with its assets', async () => {
   const child = spawn(process.execPath, [program, '--dev', '--port', '0'], { env, cwd: '/' })
+
   try {
     const url = await waitForOutput(child, /Node 1 listens on (http:\S+)/)
+
     equal(await (await fetch(`${url}/commands/add`, { method: 'POST' })).json(), { result: 1 })
     is((await fetch(`${url}/openapi.json`)).status, 200)
+
     const page = await (await fetch(`${url}/`)).text()
+
     for (const [ending, type] of [
       ['js', 'text/javascript'],
       ['css', 'text/css'],
@@ -100,6 +111,7 @@ test('with --dev, the bundle answers commands, and serves the page with its asse
   } finally {
     await stop(child)
   }
+
   is(child.exitCode, 0)
 })
 
@@ -112,12 +124,15 @@ test('if the native code cannot be loaded, the error says what to do', async () 
 test('no package that the bundle looks for can be planted above it', async () => {
   const calls = /(?:require\d*|import\.meta\.url\)|__importMeta\.url\))\("([^"]+)"\)/g
   const wanted = [...readFileSync(program, 'utf8').matchAll(calls)].map(([, name = '']) => name)
+
   const planted = new Set(wanted.filter((name) => !isBuiltin(name) && !name.startsWith('.')))
   ok(planted.has('bufferutil') && planted.has('msgpackr-extract'), `${[...planted]}`)
+
   for (const name of planted) {
     mkdirSync(join(program, '../node_modules', name), { recursive: true })
     writeFileSync(join(program, '../node_modules', name, 'index.js'), 'process.exit(99)')
   }
+
   // The later tests also run beside these files.
   match(await run(process.execPath, [program, '--help']), 'Usage:')
 })
@@ -126,10 +141,12 @@ test('an old Node.js gets advice instead of a SyntaxError', async () => {
   const name = `node-linux-${process.arch}`
   for (const version of ['12.22.12', '18.20.4']) {
     const folder = temporaryFolder('node')
+
     await run('npm', ['install', '--no-audit', '--no-fund', '--prefix', folder, `${name}@${version}`])
     const node = join(folder, 'node_modules', name, 'bin/node')
     const { status, stderr } = spawnSync(node, [program, '--help'], { env, encoding: 'utf8' })
     is(status, 1)
+
     const { engines } = JSON.parse(readFileSync(join(root, 'packages/server/package.json'), 'utf8'))
     match(stderr, `needs Node.js ${engines.node.slice(2)} or newer, but ${node} is v${version}`)
   }
@@ -144,10 +161,12 @@ onCorosync(
   async () => {
     await using cluster = await CorosyncCluster.start({ nodes: 1 })
     const node = cluster.node(1)
-    const [storage, TMPDIR] = [temporaryFolder('storage'), temporaryFolder('native')]
+    const storage = temporaryFolder('storage')
+    const TMPDIR = temporaryFolder('native')
     let token: string | undefined
     for (const count of [1, 2]) {
       const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
+
       await waitForOutput(child, /^(?=.*listens on)(?=.*part of a majority)/s)
       const create = [program, 'token', 'create', 'ann', '--role', 'client']
       token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
@@ -159,8 +178,10 @@ onCorosync(
         'POST',
         'http://127.0.0.1:8080/commands/add',
       ])
+
       equal(JSON.parse(stdout), { result: count })
       equal(readdirSync(TMPDIR), [])
+
       await stop(child)
       is(child.exitCode, 0)
     }

@@ -22,6 +22,7 @@ const test = clusterTest(
 
 const folder = temporaryFolder('pacemaker')
 const file = (name: string): string => join(folder, name)
+
 /** The hosts get their own copies of these folders. */
 const ownFolders = ['/var/lib/pacemaker', '/var/log/pacemaker', '/usr/sbin', '/usr/lib/ocf', '/usr/local/bin']
 
@@ -59,9 +60,11 @@ class Host {
 
   async install(): Promise<void> {
     for (const [place, path] of ownFolders.entries()) {
-      const [upper, work] = [file(`${this.node.id}/upper${place}`), file(`${this.node.id}/work${place}`)]
+      const upper = file(`${this.node.id}/upper${place}`)
+      const work = file(`${this.node.id}/work${place}`)
       for (const each of [upper, work]) mkdirSync(each, { recursive: true })
       execFileSync('chown', ['--reference', path, upper])
+
       await this.run(
         'mount',
         '-t',
@@ -72,6 +75,7 @@ class Host {
         path,
       )
     }
+
     this.#write('/usr/sbin/fence_test', fenceAgent)
     this.#write('/usr/local/bin/alert_fenced', readFileSync('debian/pacemaker/alert_fenced', 'utf8'))
     this.#write('/usr/lib/ocf/resource.d/quorate/JobTag', readFileSync('debian/pacemaker/JobTag', 'utf8'))
@@ -135,6 +139,7 @@ const quorate = [...process.execArgv, resolve('services/quorate/src/main.ts')]
 let cluster: CorosyncCluster
 let a: Host
 let b: Host
+
 /** Arguments of `quorate` in the first alert. */
 let firstAlert: string[]
 
@@ -168,6 +173,7 @@ async function untilBothOnline(): Promise<void> {
 
 test('two hosts begin a group with the policy votequorum', async () => {
   chmodSync(folder, 0o1777)
+
   cluster = await CorosyncCluster.start({
     nodes: 2,
     tokenMs: 3000,
@@ -179,6 +185,7 @@ test('two hosts begin a group with the policy votequorum', async () => {
     await host.install()
     host.start()
   }
+
   await waitUntil(() => put(a, 'both'), 'the group confirms a change')
   await waitUntil(async () => {
     const args = ['--replace', '--scope', 'configuration', '--xml-text', configuration]
@@ -189,10 +196,13 @@ test('two hosts begin a group with the policy votequorum', async () => {
 
 test('a job runs where Pacemaker has started its tag', async () => {
   await a.quorate('job', 'add', 'where', '--tag', 'primary', '--', 'hostname')
+
   match(await whereItRuns(), 'node2')
+
   await a.run('crm_resource', '--ban', '--resource', 'primary.tag', '--node', 'node2')
   await a.run('crm_resource', '--wait')
   match(await whereItRuns(), 'node1')
+
   await a.run('crm_resource', '--clear', '--resource', 'primary.tag')
   await untilBothOnline()
 })
@@ -200,15 +210,18 @@ test('a job runs where Pacemaker has started its tag', async () => {
 test('the survivor continues after the fencing, and not before', async () => {
   await cluster.partition([[1], [2]])
   await waitUntil(async () => existsSync(file('fencing.node1')), 'the first host fences')
+
   // Corosync calls both sides quorate, and both would have had time to continue.
   await sleep(3000)
   for (const host of [a, b]) not.ok(await put(host, 'too early'))
   match(await a.ask('GET', '/healthz'), 'quorate fenced')
+
   await b.switchOff()
   writeFileSync(file('off'), '')
   firstAlert = await takeAlert()
   rmSync(file('off'))
   match(await a.quorate(...firstAlert), 'Node 2 counts as fenced')
+
   await waitUntil(() => put(a, 'alone'), 'the survivor confirms a change')
   match(await whereItRuns(), 'node1')
 })
@@ -218,7 +231,9 @@ test('the other host returns with all data', async () => {
   await b.node.daemon.start()
   b.start()
   await waitUntil(async () => (await b.ask('GET', '/readyz')).endsWith(' 200'), 'the host is ready')
+
   match(await b.ask('GET', '/keys/k?stale=true'), 'alone')
+
   await waitUntil(() => put(b, 'both again'), 'the group confirms a change')
 })
 
@@ -226,6 +241,7 @@ test('the same alert does not apply to the new process, in the next partition', 
   await cluster.partition([[1], [2]])
   await cluster.waitForRing([1])
   const { code, stderr } = await a.tryQuorate(...firstAlert)
+
   is(code, 1)
   match(stderr, 'node 2 may have started again since this fencing')
   not.ok(await put(a, 'split'))

@@ -10,10 +10,12 @@ import { run } from '../support/tools.ts'
 
 test("the sweep of all methods of Map, Set and Array passes on the package's Node.js", async () => {
   const folder = temporaryFolder('node')
+
   await installNode(folder)
   const node = join(folder, `debian/node/node_modules/node-linux-${process.arch}/bin/node`)
   const sweep = 'packages/core/src/machine/run/drafts.test.ts'
   const output = await run(node, ['--import', 'tsx', '--conditions=@quorate/source', sweep])
+
   match(output, /Total: +([1-9]\d+)\s+Passed: +\1\s+Skipped: +0/)
 })
 

@@ -18,8 +18,10 @@ import { waitUntil } from '../support/wait-until.ts'
 
 interface Context {
   folder: string
+
   /** Path of the server's certificate, and of another one. */
   own: string
+
   other: string
   server: Server
   url: string
@@ -44,9 +46,11 @@ test.before(async (context) => {
   const spec = { request: { url: context.url }, keepRuns: 1 }
   await context.replica.submit.put({ name: 'a', spec, condition: 'any', by: 'ann' })
 })
+
 test.before.each(() => {
   for (const name of ['SSL_CERT_FILE', 'SSL_CERT_DIR', 'NODE_EXTRA_CA_CERTS']) delete process.env[name]
 })
+
 test.after(async ({ replica, server, folder }) => {
   await replica.close()
   server.close().closeAllConnections()
@@ -67,21 +71,27 @@ test('a request fails if the host does not trust the server', async (context) =>
 
 test('a request trusts the certificates in SSL_CERT_FILE, and follows changes of that file', async (context) => {
   const file = join(context.folder, 'bundle')
+
   process.env['SSL_CERT_FILE'] = file
   match(await request(context), `SSL_CERT_FILE must name a file of certificates (got '${file}'`)
+
   copyFileSync(context.own, file)
   is(await request(context), 'succeeded')
+
   copyFileSync(context.other, file)
   match(await request(context), /self.signed certificate/)
 })
 
 test('a request trusts the hashed certificates in the folders of SSL_CERT_DIR', async (context) => {
   const folder = join(context.folder, 'certificates')
+
   mkdirSync(folder)
   copyFileSync(context.own, join(folder, 'own.pem'))
   process.env['SSL_CERT_DIR'] = `/nowhere:${folder}`
   match(await request(context), /self.signed certificate/)
+
   execFileSync('openssl', ['rehash', folder])
+
   // Even root cannot read this as a file.
   mkdirSync(join(folder, '01234567.0'))
   is(await request(context), 'succeeded')

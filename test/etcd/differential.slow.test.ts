@@ -9,7 +9,9 @@ import { readRecording, recorded } from './recording.ts'
 
 test('the store answers random requests as etcd did', async () => {
   const theirs = readRecording()
+
   ok(theirs.some(({ response }) => JSON.stringify(response['events'] ?? '').includes('DELETE')))
+
   const ours = await playOurs(readEtcdProtocol(), recorded.seed, recorded.count)
   countDifferences(theirs, ours)
 })

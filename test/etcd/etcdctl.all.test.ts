@@ -26,11 +26,15 @@ tests.before(async () => {
   group = await DevGroup.open(service, { insecure: false, log: null, limits: { deadlineMs: hangLimitMs } })
   await group.createToken('root', { role: 'operator', token: 'secret' })
   const timeout = `${hangLimitMs}ms`
+
   env = {
     ETCDCTL_ENDPOINTS: [1, 2, 3].map((nodeid) => group.url(nodeid)).join(),
-    ...{ ETCDCTL_USER: 'root:secret', ETCDCTL_DIAL_TIMEOUT: timeout, ETCDCTL_COMMAND_TIMEOUT: timeout },
+    ETCDCTL_USER: 'root:secret',
+    ETCDCTL_DIAL_TIMEOUT: timeout,
+    ETCDCTL_COMMAND_TIMEOUT: timeout,
   }
 })
+
 tests.after(() => group.close())
 
 /** Returns the output of a program, and then its errors. */
@@ -54,6 +58,7 @@ function start(args: string) {
       output += bytes
     })
   }
+
   return {
     output: () => output,
     async shows(expected: RegExp): Promise<void> {
@@ -75,10 +80,12 @@ const countKeys = (prefix: string): number =>
 
 test('put, get, txn, del, watch and compaction', async () => {
   const watch = start('watch --prefix a/ --rev 1')
+
   is(await etcdctl('put a/1 one'), 'OK')
   match(await etcdctl('txn', 'value("a/1") = "one"\n\nput a/2 two\n\nput a/2 wrong\n\n'), /^SUCCESS/)
   is(await etcdctl('get --prefix a/'), 'a/1\none\na/2\ntwo')
   is(await etcdctl('del a/1'), '1')
+
   await watch.shows(/^PUT\na\/1\none\nPUT\na\/2\ntwo\nDELETE\na\/1\n/)
   await watch.stop()
   is(await etcdctl('get a/1 --rev 2'), 'a/1\none')
@@ -89,7 +96,9 @@ test('put, get, txn, del, watch and compaction', async () => {
 
 test('leases', async () => {
   const [, id] = /^lease (\w+) granted with TTL\(600s\)/.exec(await etcdctl('lease grant 600')) ?? []
+
   await etcdctl(`put leased x --lease ${id}`)
+
   is(await etcdctl(`lease keep-alive --once ${id}`), `lease ${id} keepalived with TTL(600)`)
   match(await etcdctl(`lease timetolive --keys ${id}`), /remaining\(\d+s\), attached keys\(\[leased\]\)/)
   is(await etcdctl('lease list'), `found 1 leases\n${id}`)
@@ -101,10 +110,13 @@ test('a lock and an election pass to the next contender', async () => {
   for (const command of ['lock --ttl 600 m', 'elect e value']) {
     const name = command.startsWith('lock') ? 'm/' : 'e/'
     const first = start(command)
+
     await first.shows(new RegExp(`^${name}`))
     const second = start(command)
     await waitUntil(() => countKeys(name) === 2)
+
     is(second.output(), '')
+
     await first.stop()
     await second.shows(new RegExp(`^${name}`))
     await second.stop()
@@ -115,10 +127,12 @@ test('members, status, health, hashes, alarms and defragmentation', async () => 
   equal((await etcdctl('member list')).match(/http:\S+(?=,)/g), env['ETCDCTL_ENDPOINTS']?.split(','))
   is((await etcdctl('endpoint status')).match(/, 3\.5\.16, /g)?.length, 3)
   is((await etcdctl('endpoint health')).match(/is healthy/g)?.length, 3)
+
   await Promise.all(group.nodes.map(({ replica }) => replica.barrier()))
   equal([...new Set((await etcdctl('endpoint hashkv')).match(/(?<=, )\d+/g))].length, 1)
   is((await etcdctl('defrag')).match(/Finished/g)?.length, 3)
   is(await etcdctl('alarm list'), '')
+
   await group.node(1).replica.part('store').submit.setAlarm(true)
   match(await etcdctl('alarm list'), /alarm:NOSPACE/)
   match(await etcdctl('put a b'), /Error: etcdserver: mvcc: database space exceeded/)
@@ -140,9 +154,11 @@ for (const program of ['etcdctl', 'oldEtcdctl'] as const) {
     const home = temporaryFolder('home')
     const PATH = `${dirname(peers[program])}:${process.env['PATH']}`
     const more = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
+
     const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', more)
     is(await runExample('services/store/etcd.md'), 'OK')
     match(await runExample('docs/operations/move-from-etcd.md'), /^Snapshot saved/)
+
     const status = await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', join(home, 'store.db')])
     is(JSON.parse(status).revision, group.node(1).replica.part('store').state.revision)
   })
@@ -150,6 +166,7 @@ for (const program of ['etcdctl', 'oldEtcdctl'] as const) {
 
 test('a wrong password, no user and a foreign prefix are refused', async () => {
   await group.createToken('ann', { role: 'client', prefixes: { keys: ['ann/'] }, token: 'hers' })
+
   const as = (user: string, args: string) => etcdctl(args, '', { ETCDCTL_USER: user })
   match(await as('root:hers', 'get a'), /Error: etcdserver: authentication failed/)
   match(await as('', 'get a'), /Error: etcdserver: user name is empty/)

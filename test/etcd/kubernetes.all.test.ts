@@ -36,11 +36,13 @@ const tryKubectl = (args: string, input?: object) =>
 
 async function kubectl(args: string, input?: object): Promise<string> {
   const { code, stdout, stderr } = await tryKubectl(args, input)
+
   is(
     code,
     0,
     `kubectl ${args}: ${stderr}\n${readFileSync(hosts.file('kubernetes.log'), 'utf8').slice(-3_000)}`,
   )
+
   return stdout
 }
 
@@ -51,7 +53,9 @@ const untilCount = (what: string, count: number): Promise<void> =>
   }, `there are ${count} ${what}`)
 
 const configMap = (name: string, data: object = {}, metadata: object = {}) => ({
-  ...{ apiVersion: 'v1', kind: 'ConfigMap', data },
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  data,
   metadata: { name, namespace: 'shop', ...metadata },
 })
 
@@ -66,12 +70,16 @@ test('the API server and the controllers start', async () => {
   writeFileSync(key, privateKey.export({ type: 'pkcs1', format: 'pem' }))
   writeFileSync(hosts.file('tokens.csv'), 'tok,admin,1,system:masters\n')
   const config = {
-    ...{ apiVersion: 'v1', kind: 'Config', 'current-context': 'x' },
+    apiVersion: 'v1',
+    kind: 'Config',
+    'current-context': 'x',
     clusters: [{ name: 'x', cluster: { server, 'insecure-skip-tls-verify': true } }],
     users: [{ name: 'x', user: { token: 'tok' } }],
     contexts: [{ name: 'x', context: { cluster: 'x', user: 'x', namespace: 'shop' } }],
   }
+
   writeFileSync(hosts.file('kubeconfig'), JSON.stringify(config))
+
   start(peers.apiserver, {
     'etcd-servers': hosts.urls.join(),
     'etcd-cafile': hosts.file('ca.pem'),
@@ -91,7 +99,9 @@ test('the API server and the controllers start', async () => {
     'token-auth-file': hosts.file('tokens.csv'),
     'authorization-mode': 'RBAC',
   })
+
   await waitUntil(async () => (await tryKubectl('get --raw /readyz')).code === 0, 'the API server is ready')
+
   start(peers.controllerManager, {
     kubeconfig: hosts.file('kubeconfig'),
     'secure-port': 0,
@@ -124,6 +134,7 @@ test('objects are created, changed, listed in pages, watched and deleted', async
       .stderr,
     /Conflict/,
   )
+
   const initial = 'sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true'
   match(
     await kubectl(`get --raw ${maps}?watch=1&timeoutSeconds=3&fieldSelector=metadata.name=a&${initial}`),
@@ -133,6 +144,7 @@ test('objects are created, changed, listed in pages, watched and deleted', async
 
 test('a deployment gets its pods while a host is dead, and they are collected after the host has returned', async () => {
   await hosts.kill(2)
+
   // The client sends calls to the dead host until its pings have failed, as it does with etcd.
   await waitUntil(async () => {
     const { code, stderr } = await tryKubectl('create deployment web --image=none --replicas=20')
@@ -151,6 +163,7 @@ test('events expire, old versions are compacted, and the namespace can be delete
     metadata: { name: 'e' },
     involvedObject: { namespace: 'shop' },
   }
+
   await kubectl('create -f -', event)
   await untilCount('events', 0)
   const old = `get --raw ${maps}?resourceVersionMatch=Exact&resourceVersion=${firstVersion}&limit=1`
@@ -158,6 +171,7 @@ test('events expire, old versions are compacted, and the namespace can be delete
     async () => /Expired|too old/.test((await tryKubectl(old)).stderr),
     'the old version is gone',
   )
+
   // A connection from before the death of host 2 fails only when it is used again.
   await waitUntil(async () => {
     const { code, stderr } = await tryKubectl('delete namespace shop --wait=false')
@@ -167,6 +181,7 @@ test('events expire, old versions are compacted, and the namespace can be delete
     async () => /NotFound/.test((await tryKubectl('get namespace shop')).stderr),
     'the namespace is gone',
   )
+
   ok((await kubectl('get --raw /readyz')).startsWith('ok'))
 })
 

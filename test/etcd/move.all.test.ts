@@ -68,8 +68,10 @@ async function startEtcd(dataDir: string): Promise<void> {
   const urls = `${etcdUrl()},https://127.0.0.1:22379`
   const options = { 'data-dir': dataDir, 'listen-client-urls': urls, 'advertise-client-urls': urls }
   const tls = { 'cert-file': hosts.file('etcd.crt'), 'key-file': hosts.file('etcd.key') }
+
   etcd = spawn('etcd', peers.etcd, formatFlags({ ...options, ...tls, 'bcrypt-cost': 4 }))
   await waitUntil(async () => (await tryEtcdctl(etcdUrl(), 'endpoint', 'health')).code === 0, 'etcd runs')
+
   const users = Object.entries(passwords).flatMap(([name, password]) => [
     `user add ${name}:${password}`,
     `user grant-role ${name} root`,
@@ -87,12 +89,14 @@ function startProxy(target: string): void {
 async function expectClientsToFollow(url: string, number: number): Promise<void> {
   const curl = async (...args: string[]) => (await hosts.clientHost.exec('curl', ['-sS', ...args])).stdout
   await etcdctl(url, 'put', 'traefik/http/services/shop/loadbalancer/servers/0/url', `http://shop-${number}`)
+
   await waitUntil(
     async () => (await curl('127.0.0.1:8080/api/http/services')).includes(`shop-${number}`),
     `Traefik has route ${number}`,
   ).catch((error) => {
     throw new Error(`${error.message}\n${readFileSync(hosts.file('traefik.log'), 'utf8').slice(-4_000)}`)
   })
+
   const config = JSON.parse(await etcdctl(url, 'get', '--print-value-only', '/patroni/shop/config'))
   const changed = { ...config, postgresql: { parameters: { work_mem: `${number}MB` } } }
   await etcdctl(url, 'put', '/patroni/shop/config', JSON.stringify(changed))
@@ -135,7 +139,8 @@ test('Patroni and Traefik run on etcd', async () => {
   const provider = { endpoints: proxyAddress, username: 'traefik', password: passwords['traefik'] }
   const flags = formatFlags({ ...provider, 'tls.ca': hosts.file('both.pem') })
   spawn('traefik', peers.traefik, [
-    ...['--api.insecure', '--global.checkNewVersion=false'],
+    '--api.insecure',
+    '--global.checkNewVersion=false',
     ...flags.map((flag) => flag.replace('--', '--providers.etcd.')),
   ])
   await expectClientsToFollow(etcdUrl(), 11)
@@ -150,6 +155,7 @@ test('Patroni and Traefik run on etcd', async () => {
 
 test('after the import, both follow the store, and the leader has kept its key', async () => {
   const leader = await readLeader(etcdUrl())
+
   writeFileSync(hosts.file('password'), `${passwords['root']}`)
   await untilRenewed()
   await stop(proxy)
@@ -159,6 +165,7 @@ test('after the import, both follow the store, and the leader has kept its key',
   const [url = ''] = hosts.urls
   startProxy(new URL(url).host)
   await expectClientsToFollow(url, 12)
+
   await untilRenewed()
   equal(await readLeader(url), leader)
 })
@@ -166,14 +173,17 @@ test('after the import, both follow the store, and the leader has kept its key',
 test('after the restore of a snapshot, both follow etcd again', async () => {
   const [url = ''] = hosts.urls
   const leader = await readLeader(url)
+
   await stop(proxy)
   await etcdctl(url, 'snapshot', 'save', hosts.file('snapshot.db'))
   const options = { 'data-dir': hosts.file('restored'), 'bump-revision': 1e9, 'mark-compacted': true }
   const restore = ['snapshot', 'restore', hosts.file('snapshot.db'), ...formatFlags(options)]
   is((await hosts.clientHost.exec(peers.etcdutl, restore)).code, 0)
+
   await startEtcd(hosts.file('restored'))
   startProxy('127.0.0.1:22379')
   await expectClientsToFollow(etcdUrl(), 13)
+
   await untilRenewed()
   equal(await readLeader(etcdUrl()), leader)
 })
@@ -181,15 +191,18 @@ test('after the restore of a snapshot, both follow etcd again', async () => {
 test('PostgreSQL has never had two primaries', async () => {
   isOver = true
   await watchdog
+
   equal([...primaries], [1])
   not.match(databases.readLog(2), /promot/i)
 })
 
 test('a node that restarts still lists a dead member, so the cluster is not reported as healthy', async () => {
   const [url = '', , dead = ''] = hosts.urls
+
   await hosts.kill(3)
   await hosts.restart(1)
   ok((await etcdctl(url, 'member', 'list')).includes(dead))
+
   const health = [
     `--user=root:${passwords['root']}`,
     '--command-timeout=5s',
@@ -197,6 +210,7 @@ test('a node that restarts still lists a dead member, so the cluster is not repo
     'health',
     '--cluster',
   ]
+
   const { code, stderr } = await tryEtcdctl(url, ...health)
   is(code, 1)
   match(stderr, `${dead} is unhealthy`)

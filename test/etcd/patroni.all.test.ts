@@ -26,7 +26,9 @@ test('the first database leads, and the second follows it', async () => {
   first = databases.start(1)
   await waitUntil(async () => databases.readLog(1).includes('the leader with the lock'), 'db1 leads')
   databases.start(2)
+
   is(await databases.sql(1, 'create table orders as select 7 as id'), 'SELECT 1')
+
   await databases.waitForSql(2, 'select id from orders', '7')
 })
 
@@ -34,8 +36,10 @@ test('the first database leads, and the second follows it', async () => {
 test('the death of any one host causes no fail-over of the database', async () => {
   const startedAt = await databases.sql(1, 'select pg_postmaster_start_time()')
   const countLoops = (): number => databases.readLog(1).split('the leader with the lock').length
+
   for (const nodeid of nodeids) {
     await hosts.kill(nodeid)
+
     // The loop that meets the dead host ends within `retry_timeout`. Then the leader renews its lease, or
     // steps down.
     await sleep(1_000 * timeouts.loop_wait)
@@ -44,9 +48,12 @@ test('the death of any one host causes no fail-over of the database', async () =
       async () => countLoops() >= loops + 2 || /demot/i.test(databases.readLog(1)),
       'db1 leads again',
     )
+
     not.match(databases.readLog(1), /demot/i)
+
     await hosts.revive(nodeid)
   }
+
   equal(
     [
       await databases.sql(1, 'select pg_postmaster_start_time()'),
@@ -69,7 +76,9 @@ test('after the death of the leader, its lease expires, and the other database t
     '-D',
     hosts.file('db1/data'),
   ]
+
   is((await hosts.clientHost.exec('runuser', stop)).code, 0)
+
   await databases.waitForSql(2, 'insert into orders values (8)', 'INSERT 0 1')
   is(await databases.sql(2, 'select sum(id) from orders'), '15')
   is(await hosts.quorate('kv', 'get', '/patroni/shop/leader'), 'db2')

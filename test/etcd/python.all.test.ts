@@ -28,11 +28,13 @@ for (const library of ['etcd3', 'etcd3gw']) {
       limits,
       tls: new Tls(files),
     })
+
     await group.createToken('app', {
       role: 'client',
       prefixes: { keys: ['app/', '/locks/'] },
       token: 'secret',
     })
+
     const args = ['test/etcd/python-clients.py', library, new URL(group.url(1)).port, files.cert, 'secret']
     is((await promisify(execFile)('/usr/bin/python3', args, { timeout: hangLimitMs })).stdout, 'done\n')
   })

@@ -73,6 +73,7 @@ onCorosync(
         cluster.node(1).spawn('unshare', [...args, 'test/support/programs/contained-node.ts', group]),
       )
     }
+
     await using first = start('first')
     await first.expect(/process 1 commits/)
     await using second = start('second')

@@ -24,6 +24,7 @@ async function bundle(name: string, contents: string): Promise<string> {
   const outfile = join(folder, name)
   const isModule = name.endsWith('.mjs')
   const js = "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)"
+
   await build({
     stdin: { contents, resolveDir: root },
     outfile,
@@ -34,13 +35,16 @@ async function bundle(name: string, contents: string): Promise<string> {
     logLevel: 'error',
     ...(isModule && { format: 'esm', banner: { js } }),
   })
+
   return outfile
 }
 
 for (const name of ['bundled.mjs', 'bundled.cjs']) {
   test(`in ${name}, the error says that the bundler must leave the packages external`, async () => {
     const file = await bundle(name, "import { Cmap } from '@quorate/cmap-config'; Cmap.open()")
+
     const { errors } = await outcomeOf('env', ['NODE_PATH=', process.execPath, file], folder)
+
     assert.match(errors, /--external:@quorate\/\*.*serverExternalPackages/)
   })
 }
@@ -51,6 +55,7 @@ test('each exported error class recognizes the errors of a second copy, and no o
   const code = entries.map((each, place) => `export * as entry${place} from '@quorate/${each}'`).join('\n')
   const copies = await import(pathToFileURL(await bundle('copy.mjs', code)).href)
   let count = 0
+
   for (const [place, entry] of entries.entries()) {
     for (const [name, type] of Object.entries<typeof Error>(await import(`@quorate/${entry}`))) {
       if (!(type?.prototype instanceof Error)) continue
@@ -60,10 +65,12 @@ test('each exported error class recognizes the errors of a second copy, and no o
       assert.ok(Object.create(copy.prototype) instanceof type, name)
       assert.ok(Object.create(Subclass.prototype) instanceof copy, name)
       assert.ok(!(Object.create(type.prototype) instanceof Subclass), name)
+
       const parent = Object.create(Object.getPrototypeOf(type.prototype))
       for (const other of [parent, null, 'text']) assert.ok(!(other instanceof type), name)
     }
   }
+
   assert.ok(count >= 9, `Only ${count} classes were found`)
   assert.ok(isRejection(new copies.entry0.Rejection('empty'), machine, 'empty'))
 })
@@ -87,15 +94,19 @@ const openCounter = () =>
 test('a spy can replace a command of a client or of a replica', async () => {
   await using client = connect<typeof lockService>('http://127.0.0.1:1')
   await using replica = await openCounter()
+
   for (const [commands, name] of [
     [client.submit, 'pause'],
     [replica.submit, 'add'],
   ] as [Record<string, () => unknown>, string][]) {
     const spy = mock.method(commands, name, () => 'spied')
+
     assert.equal(commands[name]?.(), 'spied')
+
     spy.mock.restore()
     assert.notEqual(commands[name], spy)
   }
+
   // A store such as Redux freezes what it is given.
   assert.equal(typeof Object.freeze(client.query).isPaused, 'function')
 })
@@ -118,7 +129,9 @@ test("Vue's ref leaves the clients, and the objects that they return, as they ar
   const session = await locks.openSession()
   const lock = await session.acquire('a')
   await using replica = await openCounter()
+
   const all = [replica, locks, session, lock, client, new StoreClient(options), new JobClient(options)]
+
   for (const each of all) assert.equal(ref(each).value, toRaw(each))
   assert.equal(await ref(locks).value.validate('a', ref(lock).value.token), true)
 })

@@ -38,6 +38,7 @@ test.before(async () => {
     'trixie',
     system,
   ])
+
   chmodSync(system, 0o755)
   copyFileSync('/etc/hosts', join(system, 'etc/hosts'))
 })
@@ -45,6 +46,7 @@ test.before(async () => {
 for (const [user, uid] of Object.entries({ root: 0, nobody: 65_534 })) {
   test(`${user} runs real daemons and compares the C headers, and no test is skipped`, async () => {
     const npmTest = ['node', 'scripts/run.mjs', 'test', 'test/smoke/', 'packages/corosync-ffi/']
+
     const output = await run('unshare', [
       '--mount',
       'sh',
@@ -56,6 +58,7 @@ for (const [user, uid] of Object.entries({ root: 0, nobody: 65_534 })) {
       `${uid}`,
       ...npmTest,
     ])
+
     match(output, /\n\d+ passed, 0 failed\n$/)
   })
 }

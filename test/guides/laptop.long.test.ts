@@ -19,11 +19,15 @@ async function start([program = '', ...args]: readonly string[], edit = 'none') 
   const child = spawn(program, [...args, '--port', '0'], { env: { ...process.env, EDIT: edit } })
   const exit = once(child, 'close')
   let output = ''
+
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text))
   await waitUntil(() => output.includes('in a browser') || child.exitCode !== null)
+
   const [, url, page, token] = /Node 1 listens on (\S+).*Open (\S+)#token=(\S+)/s.exec(output) ?? []
   ok(token, output)
+
   const post = (headers = {}) => fetch(`${url}/commands/add`, { method: 'POST', headers })
+
   return {
     url,
     page,
@@ -46,6 +50,7 @@ async function start([program = '', ...args]: readonly string[], edit = 'none') 
 test('a save keeps the token and the data, and says which edits need a new version in production', async () => {
   const command = [...dev, '--storage', temporaryFolder('dev')]
   const tokens = new Set<string>()
+
   for (const [edit, result, change] of [
     ['none', 1],
     ['none', 2],
@@ -59,10 +64,12 @@ test('a save keeps the token and the data, and says which edits need a new versi
     ['nextVersion', 1001],
   ] as const) {
     await using run = await start(command, edit)
+
     tokens.add(run.token)
     is(await run.add(), result, edit)
     is(run.warnings.length, change ? 1 : 0, `${run.warnings}`)
     if (change) match(run.warnings.join(), new RegExp(`${change}.*version 2`))
+
     if (edit !== 'nextVersion') continue
     // Five runs have added a row, a timer and an effect, and so has this one.
     for (const [query, input] of [
@@ -72,6 +79,7 @@ test('a save keeps the token and the data, and says which edits need a new versi
       is((await run.client.admin.query[query](input)).items.length, 6, query)
     }
   }
+
   is(tokens.size, 1)
 })
 
@@ -87,10 +95,12 @@ test('data that does not fit is moved aside, and the advice brings it back', asy
       await using run = await start(command, edit)
       return { result: await run.add(), log: run.warnings.join('\n') }
     }
+
     await add(before)
     const { result, log } = await add(edit)
     is(result, 1, edit)
     match(log, reason)
+
     execSync(/and run: (.*)/.exec(log)?.[1] as string)
     is((await add(before)).result, 2, edit)
   }
@@ -98,17 +108,20 @@ test('data that does not fit is moved aside, and the advice brings it back', asy
 
 test('edited code that must repeat the log of a killed process leaves a copy of it', async () => {
   const folder = temporaryFolder('dev')
+
   for (const edit of ['none', 'typo']) {
     await using run = await start([...dev, '--storage', folder], edit)
     await run.add()
     run.kill()
   }
+
   const [data = '', copy = ''] = readdirSync(folder)
     .sort()
     .map((name) => join(folder, name))
   rmSync(data, { recursive: true })
   renameSync(copy, data)
   await using run = await start([...dev, '--storage', folder])
+
   is(await run.add(), 2)
 })
 
@@ -127,8 +140,11 @@ test('the data survives the faults of the playground, and SIGKILL', async () => 
   const command = [...dev, '--storage', temporaryFolder('dev')]
   for (const [place, actions] of [['2/wipe'], ['3/crash', '3/restart'], []].entries()) {
     await using run = await start(command)
+
     for (const action of actions) await run.act(action)
+
     is(await run.add(), place + 1)
+
     run.kill()
   }
 })
@@ -136,10 +152,12 @@ test('the data survives the faults of the playground, and SIGKILL', async () => 
 test("the playground of quorate shows a cluster's keys, and explains the framework's own commands", async () => {
   await using run = await start([...node, 'services/quorate/src/main.ts', 'serve', '--dev'])
   let text = ''
+
   for await (const part of (await fetch(`${run.page}playground/events?token=${run.token}`)).body ?? []) {
     text += Buffer.from(part)
     if (text.includes('endedRunsMax')) break
   }
+
   match(text, '"quorate.jobs.endedRunsMax"')
   not.match(text, '"name":"$')
 })

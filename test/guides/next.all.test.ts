@@ -26,8 +26,11 @@ function write(name: string, text: string): void {
 
 test.before(async () => {
   const guide = readFileSync(join(root, 'docs/guides/application.md'), 'utf8')
+
   const files = [...guide.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)]
+
   is(files.length, 4)
+
   for (const [, name = '', text = ''] of files) write(name, text)
   write('package.json', '{ "type": "module" }')
   await installUnpublished(project)
@@ -53,16 +56,19 @@ async function post(host: ClusterNode): Promise<{ fencingToken: number; isEdited
 test('a production build takes a lock on a real daemon', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
   const host = cluster.node(1)
+
   await build(host)
   await using app = start(host, 'start')
   await app.expect(/operator socket: \/run\/shop\/operator/)
   const { fencingToken } = await post(host)
+
   ok((await post(host)).fencingToken > fencingToken)
 })
 
 test('without Corosync, a hot reload keeps the node', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1 })
   const laptop = cluster.node(1)
+
   await laptop.daemon.stop()
   await using app = start(laptop, 'dev')
   await app.expect(/in a browser/)
@@ -71,6 +77,7 @@ test('without Corosync, a hot reload keeps the node', async () => {
   write(route, read(route).replace('{ fencingToken', '{ isEdited: true, fencingToken'))
   write('quorate.js', `${read('quorate.js')}// A save\n`)
   await waitUntil(async () => (await post(laptop)).isEdited, 'the route is reloaded')
+
   ok((await post(laptop)).fencingToken > fencingToken)
   is(app.output.match(/in a browser/g)?.length, 1)
 })
@@ -78,9 +85,13 @@ test('without Corosync, a hot reload keeps the node', async () => {
 test('without serverExternalPackages, Turbopack fails as the guide says, and with webpack the error names that option', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
   const host = cluster.node(1)
+
   write('next.config.mjs', 'export default {}')
+
   match((await tryToBuild(host)).stderr, /koffi\.node.*not placeable/)
+
   await build(host, '--webpack')
+
   // webpack records the path of the build, which the cluster's hosts lack.
   const deployed = join(temporaryFolder('deployed'), 'shop')
   renameSync(project, deployed)

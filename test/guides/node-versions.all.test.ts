@@ -16,6 +16,7 @@ const test = clusterTest('versions of Node.js')
 
 const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const oldest = `${engines.node.replace('>=', '')}.0`
+
 /** 22.14 has libuv 1.49, which rejects a NUL in the name of an abstract socket. */
 const versions = [oldest, '22.14.0', 'latest']
 
@@ -35,10 +36,12 @@ test.before(async () => {
 function startReplica(node: ClusterNode, version: string) {
   const binary = join(binaries, `node_modules/node-${version}/bin/node`)
   const args = ['--import', 'tsx', '--conditions=@quorate/source', '../replica.mts']
+
   // The replica keeps its data in the working directory.
   const child = node.spawn(binary, args, { cwd: mkdtempSync(join(project, 'host-')) })
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += part))
+
   return {
     kill: () => child.kill('SIGKILL'),
     async waitForOutput(pattern: RegExp): Promise<void> {

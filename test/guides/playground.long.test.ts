@@ -20,17 +20,20 @@ const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).st
 async function play(args: readonly string[], visit?: (page: Page) => Promise<void>): Promise<void> {
   const child = spawn(process.execPath, [...args, '--port', '0'], { stdio: ['ignore', 'pipe', 'inherit'] })
   const exit = once(child, 'exit')
+
   try {
     const lines: string[] = []
     for await (const line of createInterface(child.stdout)) {
       if (lines.push(line) && line.includes('in a browser')) break
     }
+
     child.stdout.resume()
     await runExamples(lines.filter((line) => line.startsWith('  ')))
     if (visit !== undefined) await browse(/Open (\S+)/.exec(lines.at(-1) ?? '')?.[1] ?? '', visit)
   } finally {
     child.kill('SIGINT')
   }
+
   equal(await exit, [0, null])
 }
 
@@ -41,17 +44,21 @@ async function runExamples(commands: readonly string[]): Promise<void> {
       .replaceAll(/(npx )?quorate (?=[a-z])/g, `${process.execPath} ${quorate.join(' ')} `)
     return spawn('sh', ['-euc', script], { stdio: ['ignore', 'pipe', 'inherit'] })
   }
+
   const endless = commands.filter((line) => line.endsWith('# until Ctrl-C'))
   const finite = commands.filter((line) => !endless.includes(line))
   const [exports = ''] = finite
   const followers = endless.map((line) => shell([exports, `exec ${line}`]))
   let silent = followers.length
   for (const { stdout } of followers) stdout.once('data', () => silent--)
+
   try {
     // A follower that starts late prints the changes of a later pass.
     do {
       const child = shell(finite)
+
       const exit = once(child, 'exit')
+
       match(await text(child.stdout), /10I have the lock\n.*hello +every 1m /s)
       equal(await exit, [0, null])
       for (const { exitCode } of followers) is(exitCode, null)
@@ -65,8 +72,10 @@ async function browse(address: string, visit: (page: Page) => Promise<void>): Pr
   if (executablePath === '') {
     return console.log('The tour is skipped. It needs a browser: apt-get install chromium.')
   }
+
   await build({ root: 'packages/page', logLevel: 'warn' })
   const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
+
   try {
     const page = await browser.newPage()
     page.setDefaultTimeout(hangLimitMs)
@@ -80,10 +89,12 @@ async function browse(address: string, visit: (page: Page) => Promise<void>): Pr
 async function takeTour(page: Page): Promise<void> {
   const first = page.getByRole('region', { name: 'Node 1' })
   const third = page.getByRole('region', { name: 'Node 3' })
+
   async function step(title: string, outcome: RegExp): Promise<void> {
     await page.getByRole('button', { name: title }).click()
     await page.getByRole('region', { name: 'Guided tour' }).getByText(outcome).waitFor()
   }
+
   // The sample load competes for a lock.
   await first
     .getByText(/acquire printer/)

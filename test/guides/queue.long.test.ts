@@ -31,27 +31,34 @@ const hasCode = (code: string) => (error: Rejection) => error.code === code
 
 test('workers drain the queue while the memory is full, and get the task of a dead one', async () => {
   const { stage, submit } = await openQueue()
+
   for (const task of 'abc') submit.post(task)
   stage.setMemoryFull(true)
   throws(() => submit.post('d'), hasCode('memory-full'))
   is(submit.claim().task, 'a')
+
   const work = (): string => {
     const { task, receipt } = submit.claim()
     submit.finish(receipt)
     return task
   }
+
   equal([work(), work()], ['b', 'c'])
+
   stage.advance(120_000)
   is(work(), 'a')
+
   stage.advance(120_000)
   throws(() => submit.claim(), hasCode('empty'))
 })
 
 test('claims cannot add to a full memory without end', async () => {
   const { stage, submit } = await openQueue()
+
   for (let count = 0; count <= 1_000; count++) submit.post('a')
   stage.setMemoryFull(true)
   for (let count = 0; count < 1_000; count++) submit.claim()
+
   throws(() => submit.claim(), hasCode('too-many-timers'))
 })
 

@@ -81,6 +81,7 @@ function startReplica(node: ClusterNode) {
     const [, index, digest, step] = line.split(' ').map(Number)
     if (line.startsWith('state')) states.set(index, { digest, step })
   })
+
   return { child, lines, states, countSums: () => lines.filter((line) => /^\d+$/.test(line)).length }
 }
 

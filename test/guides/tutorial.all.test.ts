@@ -45,6 +45,7 @@ function start(commands: string) {
       await exit
     },
   }
+
   child.stdout.on('data', (part) => (terminal.output += part))
   child.stderr.on('data', (part) => (terminal.errors += part))
   return terminal
@@ -54,11 +55,13 @@ function start(commands: string) {
 async function build(commands: string): Promise<void> {
   const copies = join(project, 'copies')
   await run('sh', ['-ec', `scp() { echo "$1 $2" >>copies; }\n${commands}`], project)
+
   for (const [, file = '', name = ''] of readFileSync(copies, 'utf8').matchAll(/^(\S+) root@(\w):$/gm)) {
     const target = host('abc'.indexOf(name) + 1)
     target.write(join(home, basename(file)), readFileSync(join(project, file)))
     await target.run(`chmod +x ${basename(file)}`)
   }
+
   rmSync(copies)
 }
 
@@ -66,22 +69,30 @@ async function follow(page: string): Promise<void> {
   let printed = ''
   let server: ReturnType<typeof start> | undefined
   await using _ = { [Symbol.asyncDispose]: async () => server?.[Symbol.asyncDispose]() }
+
   for (const [, language, marks = '', text = ''] of page.matchAll(/^```(\w+)(.*?)\n(.*?)^```/gms)) {
     const nodes = /node=(\S+)/.exec(marks)?.[1]
-    if (language === 'text') is(printed, text)
-    else if (language !== 'sh') writeFileSync(join(project, 'src', /^\/\/ (\S+)/.exec(text)?.[1] ?? ''), text)
-    else if (marks.includes('in-clone')) await run('sh', ['-ec', text], clone)
-    else if (text.includes('npm run build')) await build(text)
-    else if (nodes !== undefined) {
+    if (language === 'text') {
+      is(printed, text)
+    } else if (language !== 'sh') {
+      writeFileSync(join(project, 'src', /^\/\/ (\S+)/.exec(text)?.[1] ?? ''), text)
+    } else if (marks.includes('in-clone')) {
+      await run('sh', ['-ec', text], clone)
+    } else if (text.includes('npm run build')) {
+      await build(text)
+    } else if (nodes !== undefined) {
       for (const id of nodes === 'each' ? [1, 2, 3] : [Number(nodes)]) printed = await host(id).run(text)
-    } else if (!marks.includes('keeps-running')) printed = await start(text).finish()
-    else {
+    } else if (!marks.includes('keeps-running')) {
+      printed = await start(text).finish()
+    } else {
       const started = start(text)
+
       server = started
       await waitUntil(
         () => started.output.includes('in a browser') || started.child.exitCode !== null,
         () => started.output,
       )
+
       match(started.output, 'listens on', `${text}${started.output}${started.errors}`)
     }
   }
@@ -89,13 +100,16 @@ async function follow(page: string): Promise<void> {
 
 test('each step works, from a clone to three hosts', async () => {
   const files = 'git ls-files -z --cached --others --exclude-standard'
+
   await run('sh', [
     '-ec',
     `mkdir "$0"; ${files} | tar c --null --ignore-failed-read -T - | tar x -C "$0"`,
     clone,
   ])
+
   await installCluster()
   await follow(untilUpgrade)
+
   ok(existsSync(join(project, 'dist/tickets.mjs')))
 })
 
@@ -108,8 +122,10 @@ test('npm run dev keeps the data through each save', async () => {
       () => dev.output.split('in a browser').length > count,
       () => dev.output + dev.errors,
     )
+
   await untilStarts(1)
   const seats = ['A1']
+
   for (const [from, to] of [
     ['reducers: {', 'reducers: { clear({ seats }) { seats.clear() },'],
     ['initial: () => ({', 'initial: () => ({ visits: 0,'],
@@ -117,12 +133,15 @@ test('npm run dev keeps the data through each save', async () => {
     ['', ''],
   ] as const) {
     const order = `'{"seat": "A1${seats.length}", "customer": "ann"}'`
+
     await start(`for verb in hold buy; do npx tsx src/main.ts call $verb ${order} || true; done`).finish()
     seats.push(`A1${seats.length}`)
     writeFileSync(file, original.replace(from, to))
     await untilStarts(seats.length)
+
     equal(JSON.parse(await start(`npx tsx src/main.ts call seatsOf '"ann"'`).finish()), seats, to)
   }
+
   match(dev.output, /adds reducer 'clear'.*adds field 'visits'.*changes reducer 'buy'/s)
 })
 
@@ -161,6 +180,7 @@ test('a client loses nothing and sees no error during a reboot and the upgrade',
     await waitUntil(() => client.output.length > length + 100 || client.child.exitCode !== null)
     ok(client.output.length > length + 100, client.errors)
   }
+
   await untilProgress()
   await host(1).reboot()
   await untilActive(1)
@@ -173,10 +193,13 @@ test('a client loses nothing and sees no error during a reboot and the upgrade',
 
 test('the node runs as its own user in a sandbox, and talks to the others on a fixed port', async () => {
   const pid = 'pid=$(systemctl show --property=MainPID --value tickets)'
+
   const process = `${pid}; stat -c %U /proc/$pid; grep -E '^(NoNewPrivs|CapBnd)' /proc/$pid/status`
+
   match(await host(2).run(process), /^tickets\nCapBnd:\t0+\nNoNewPrivs:\t1\n$/)
   is(await host(2).run("stat -c '%U %a' /var/lib/tickets"), 'tickets 700\n')
   match(await host(2).run('cat /proc/net/tcp'), `:${(18_080).toString(16).toUpperCase()} `)
+
   await waitUntil(
     async () => /^All nodes are ready\. /.test((await host(2).exec('tickets status')).stdout),
     'no problem',
@@ -233,8 +256,10 @@ test('if the old build cannot open the data either, the new one stays', async ()
 
 test('nothing of the host is taken over or removed because it has the name of the service', async () => {
   const listFiles = () => host(2).run('ls -lR /etc/systemd/system /usr/local /etc/corosync; ls -l /var/lib')
+
   host(2).write('/usr/local/bin/mine', '')
   const before = await listFiles()
+
   for (const [name, taken] of [
     ['backup', /the user backup/],
     ['ssh', /the unit ssh.service/],
@@ -248,12 +273,15 @@ test('nothing of the host is taken over or removed because it has the name of th
       await failToInstall(`NAME=${name} ./other.mjs ${verb}`, taken)
     }
   }
+
   is(await listFiles(), before)
 })
 
 test('the service stops and starts with Corosync, and is not installed without it', async () => {
   await host(2).run('systemctl stop corosync')
+
   is((await host(2).exec('systemctl is-active tickets')).stdout, 'inactive\n')
+
   await failToInstall('./tickets.mjs install', /Corosync is stopped/)
   await host(2).run('systemctl start corosync')
   await untilActive(2)
@@ -275,10 +303,12 @@ test('a node that the group needs is not restarted, and a node without a majorit
 test('uninstall keeps the data, with which a later install continues', async () => {
   // Corosync has restarted on this host, and so has read the user from uidgid.d.
   match(await host(2).run('tickets uninstall 2>&1'), 'run "corosync-cfgtool -R"')
+
   await host(2).run('corosync-cfgtool -R')
   is((await host(2).run('./tickets.mjs uninstall 2>&1')).includes('Corosync admits'), false)
   is(await host(2).run('find /etc /usr/local /run /var/lib -name "tickets*"'), '/var/lib/tickets\n')
   match(await host(2).run('./tickets.mjs replay /var/lib/tickets --json'), '"sold":1')
+
   await host(2).run('umask 077; ./tickets.mjs install')
   await checkWorks()
 })
@@ -286,8 +316,10 @@ test('uninstall keeps the data, with which a later install continues', async () 
 test('a host is not removed while it votes here, even if it does not run the service', async () => {
   await host(3).run('tickets uninstall')
   const { code, stderr } = await host(3).exec('quorate cluster remove c')
+
   is(code, 1)
   match(stderr, 'votes in the group tickets. First run "tickets members remove 3"')
+
   await host(1).run('tickets members remove 3')
   await host(1).run('quorate cluster remove c')
   await checkWorks()
@@ -297,8 +329,10 @@ test('on two hosts, a new group needs a choice of its policy', async () => {
   for (const id of [1, 2]) {
     await host(id).run('systemctl stop tickets; tickets uninstall; rm -r /var/lib/tickets')
   }
+
   await failToInstall('./tickets.mjs install', /QUORATE_POLICY=votequorum/)
   for (const id of [1, 2]) host(id).write('/etc/default/tickets', 'QUORATE_POLICY=votequorum\n')
+
   equal(JSON.parse(await host(2).run('./tickets.mjs install --json')), { state: 'bootstrap', missing: [1] })
   match(await host(1).run('./tickets.mjs install'), 'The node is up to date. The group runs version 2.')
 })

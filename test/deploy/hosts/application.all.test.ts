@@ -35,8 +35,11 @@ let lastToken = 0
 async function takeTurns(...hostIds: number[]): Promise<void> {
   for (const id of hostIds) {
     const response = await untilOutput(id, 'curl -sS -XPOST http://127.0.0.1:3000/report', /fencingToken/)
+
     const { fencingToken } = JSON.parse(response)
+
     ok(fencingToken > lastToken, `${fencingToken} after ${lastToken}`)
+
     lastToken = fencingToken
   }
 }
@@ -44,6 +47,7 @@ async function takeTurns(...hostIds: number[]): Promise<void> {
 test('the application runs as its own user, beside a Corosync in the sandbox', async () => {
   await bootFresh(ids)
   const program = await buildFromSources(join(root, 'examples/hono/main.ts'), 'shop')
+
   for (const each of hosts) {
     each.write('/usr/bin/node', readFileSync(process.execPath))
     each.write('/opt/shop/main.js', program)
@@ -54,6 +58,7 @@ test('the application runs as its own user, beside a Corosync in the sandbox', a
     each.write('/etc/corosync/uidgid.d/shop', 'uidgid {\n  uid: shop\n}\n')
     each.write('/etc/quorate/corosync-sandbox.conf', readFileSync(join(root, 'debian/corosync-sandbox.conf')))
   }
+
   // The other block restarts Corosync with pcs.
   await runBlocks(caseOf('sandbox').slice(0, 1))
   for (const each of hosts) await each.run('systemctl restart corosync')
@@ -65,15 +70,20 @@ test('the application runs as its own user, beside a Corosync in the sandbox', a
 test('it outlives a restart of Corosync', async () => {
   const readPid = (): Promise<string> => host(1).run('systemctl show --property=MainPID shop')
   const before = await readPid()
+
   await host(1).run('systemctl restart corosync')
   await takeTurns(1, 2, 3)
+
   is(await readPid(), before)
 })
 
 test('its start does not start a Corosync that the operator has stopped', async () => {
   await host(1).run('systemctl stop shop; systemctl stop corosync; systemctl start shop')
+
   is((await host(1).exec('systemctl is-active corosync')).stdout, 'inactive\n')
+
   await takeTurns(2, 3)
+
   // By default, systemd gives up after five quick starts.
   await untilOutput(1, 'systemctl show --value --property=NRestarts shop', /^([6-9]|\d\d+)$/m)
   await host(1).run('systemctl start corosync')

@@ -10,7 +10,9 @@ const asNobody = 'setpriv --reuid=nobody --regid=nogroup --clear-groups'
  */
 export async function runAsAttackers(script: string): Promise<void> {
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
+
   is(await host(1).run(`${asNobody} sh /usr/local/bin/attack; true`), 'nobody\n')
+
   const [code, output] = await runJob(`${script}\nid -un`, { nodes: 'every' })
   equal([code, output.match(/^[a-z-]+$/gm)], [0, ['quorate-job', 'quorate-job', 'quorate-job']], output)
 }
@@ -49,6 +51,7 @@ export async function attackService(url: string): Promise<void> {
       host(1).run('quorate job show victim --json; quorate kv get victim; quorate token ls --json'),
       ...[1, 2, 3].map(pidOf),
     ])
+
   const before = await readAll()
   const script = [
     `cd "$(mktemp -d)"; export QUORATE_URL=${url}`,
@@ -60,8 +63,11 @@ export async function attackService(url: string): Promise<void> {
     'curl -sf $QUORATE_URL/metrics >metrics && ! grep -q victim metrics || echo metrics',
     'rm -r "$PWD"; cd /',
   ]
+
   await runAsAttackers(script.join('\n'))
   await runAsAttackers(`${flood} || echo flood`)
+
   equal(await readAll(), before)
+
   await host(1).run('quorate job delete victim; quorate kv delete victim')
 }

@@ -7,14 +7,17 @@ const test = hostSuite('backups')
 
 test('the nightly backup keeps the newest 14 files, and deletes nothing if it fails', async () => {
   const folder = '/var/backups/quorate'
+
   const names = async (): Promise<string[]> => (await host(3).run(`ls -A ${folder}`)).trim().split('\n')
   match(await host(3).run('systemctl list-timers'), /quorate-backup\.timer +quorate-backup\.service/)
   match(await host(3).run(`quorate replay ${folder}/*`), /app\/greeting/)
+
   await host(3).run(`cd ${folder}; rm *; touch 200001{01..20}T020000Z.backup`)
   const old = await names()
   await host(3).run('systemctl stop quorate')
   is((await host(3).exec('systemctl start quorate-backup')).code, 1)
   equal(await names(), old)
+
   await host(3).run('systemctl start quorate quorate-backup')
   const kept = await names()
   equal(kept.slice(0, -1), old.slice(-13))
@@ -24,7 +27,9 @@ test('the nightly backup keeps the newest 14 files, and deletes nothing if it fa
 test('a backup can be restored', async () => {
   await host(1).run('quorate kv delete app/greeting')
   await runCase('restore')
+
   is(await greeting(3), 'hello')
+
   await untilSecure(3)
 })
 
@@ -32,6 +37,7 @@ test('after the authority is replaced, tokens still work, and the old authority 
   await host(1).run('cp ca.pem old.pem')
   await runCase('leak')
   for (const id of [1, 2, 3]) await untilSecure(id)
+
   is((await host(1).exec('curl --cacert old.pem https://10.0.0.2:8090/healthz')).code, 60)
 })
 

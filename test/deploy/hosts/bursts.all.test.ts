@@ -53,6 +53,7 @@ test('transactions that copy large values restart no node', async () => {
     host(1).write(`${home}/body`, JSON.stringify({ key, value }))
     await host(1).run('curl -sf --unix-socket /run/quorate/operator --json @body http://localhost/v3/kv/put')
   }
+
   const copy = (some: readonly string[], count: number): Promise<string> => {
     const success = some.map((key) => ({ request_put: { key, ignore_value: true } }))
     return post('quorate', '/v3/kv/txn', { success }, count)
@@ -61,9 +62,11 @@ test('transactions that copy large values restart no node', async () => {
   match(await copy(keys, 500), 'Use fewer keys')
   // Five values are the most that the limit admits.
   match(await copy(keys.slice(0, 5), 5), '"revision"')
+
   for (const id of ids) {
     await waitUntil(async () => (await host(id).exec('quorate kv put burst/end 1')).code === 0, 'a write')
   }
+
   equal(await listStarts('quorate'), before)
 })
 
@@ -98,11 +101,13 @@ test("1,000 commands of 25 ms restart no node of a user's service, which respond
     .finally(() => {
       isDone = true
     })
+
   const probing = waitUntil(async () => {
     for (const id of ids) match(await probe(id), 'ready')
     return isDone
   }, 'the end of the burst')
   await Promise.all([burst, probing])
+
   equal(await listStarts('costly'), before)
 })
 
@@ -112,15 +117,19 @@ test('their replay may take longer than the start timeout, and probes get its pr
   await onAll('systemctl start --no-block costly')
   await waitUntil(async () => /replaying its log/.test(await probe(1)), 'the progress')
   await untilDone(1000)
+
   for (const starts of await listStarts('costly')) match(starts, 'NRestarts=0')
 })
 
 test('the journal names a slow reducer, and one that hangs still trips the watchdog', async () => {
   const isLogged = (text: string) => async (): Promise<boolean> =>
     (await onAll('journalctl -u costly')).every((journal) => journal.includes(text))
+
   await post('costly', '/commands/work', 1500)
   await waitUntil(isLogged("The reducer 'work' has blocked"), 'the warning')
+
   is(await isLogged('Watchdog timeout')(), false)
+
   await host(1).exec('curl -m 5 --unix-socket /run/costly/operator --json 1e9 http://localhost/commands/work')
   await waitUntil(isLogged('Watchdog timeout'), 'the watchdog')
 })

@@ -17,8 +17,11 @@ test('`doctor` and `status` say that the service is stopped, or why it keeps fai
     ])
     return doctor.code === 1 && cause.test(doctor.stdout) && cause.test(status.stderr)
   }
+
   await host(2).run('systemctl stop quorate')
+
   ok(await diagnose(/service is stopped/))
+
   await host(2).run(
     'echo QUORATE_TLS_CERT=/nowhere >>/etc/default/quorate; systemctl start --no-block quorate',
   )
@@ -30,22 +33,27 @@ test('`doctor` and `status` say that the service is stopped, or why it keeps fai
 
 test('an isolated node shows the others as unknown, and `force` stops because they have a majority', async () => {
   await host(1).run('quorate token create watcher --role reader >watcher.token; quorate tls ca >ca.pem')
+
   // Only Corosync is cut off, as by a wrong firewall rule.
   const rule = (verb: string) =>
     cluster.node(1).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
   is((await rule('add')).stderr, '')
+
   await waitUntil(
     async () => (await healthOf(1)) === 'no-quorum' && (await healthOf(2)) === 'ok',
     'an isolated node',
   )
   match((await host(1).exec('quorate status')).stdout, /^2 +unknown/m)
+
   const urls = [1, 2, 3].map((id) => `--url https://10.0.0.${id}:8090`).join(' ')
   const { stdout } = await host(1).exec(`quorate status ${urls} --ca ca.pem --token-file watcher.token`)
   match(stdout, /^2 +ready/m)
   not.match(stdout, 'force')
+
   const { nodes }: Status = JSON.parse((await host(1).exec('quorate status --json')).stdout)
   const force = `quorate force --missing ${nodes.slice(1).map(({ node }) => node)} --voters 1`
   match((await host(1).exec(force)).stderr, /is part of a majority/)
+
   // After a restart, the node has no reports with the URLs of the others.
   await host(1).run('systemctl kill --signal=KILL quorate')
   await waitUntil(
@@ -59,12 +67,15 @@ test('an isolated node shows the others as unknown, and `force` stops because th
 test('the journal has readable warnings with their priority, and JSON on request', async () => {
   const warnings = (): Promise<string> =>
     host(1).run('journalctl --unit=quorate --identifier=quorate --priority=warning --output=cat')
+
   match(await warnings(), /^Nothing can be committed here/m)
   not.match(await warnings(), /^\{|Audit/m)
+
   await host(1).run(
     'echo QUORATE_LOG_FORMAT=json >>/etc/default/quorate; touch /var/lib/quorate/notes; systemctl restart quorate',
   )
   match(await warnings(), /^\{"level":40,.*'notes'/m)
+
   await untilReady()
 })
 

@@ -23,6 +23,7 @@ const test = hostSuite('failures')
 test('cluster.md changes keys, ciphers and links of the running cluster', async () => {
   for (const node of cluster.nodes) await addSecondAddress(node.id)
   await runPage(clusterPage)
+
   is(await greeting(3), 'hello')
 })
 
@@ -30,15 +31,19 @@ test('the diagnostic commands of incidents.md work', () => runPage(incidentsPage
 
 test('systemd restarts a service that hangs, which then catches up', async () => {
   const before = await pidOf(2)
+
   await host(2).run(`kill -STOP ${before}`)
   await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'another process')
   await host(2).run('systemctl start quorate')
+
   is(await greeting(2), 'hello')
 })
 
 test('a service whose corosync is down keeps trying, and joins when corosync is back', async () => {
   await host(2).run('systemctl stop quorate corosync; systemctl mask --runtime corosync')
+
   is((await host(2).exec('systemctl start quorate')).code, 1)
+
   // systemd gives up after 5 starts by default.
   await waitUntil(
     async () => /NRestarts=([6-9]|..)/.test(await host(2).run('systemctl show --property=NRestarts quorate')),
@@ -60,6 +65,7 @@ test('/healthz fails with `no-response` until corosync has excluded a dead host,
     seen.push(await healthOf(1))
     return seen.length > 1 && seen.at(-1) === 'ok'
   }, 'host 1 is healthy without host 3')
+
   // On a busy host, corosync may have excluded host 3 before the first check, which may then meet the
   // handshake.
   if (seen[0] !== 'ok' && seen[0] !== 'no-quorum') is(seen[0], 'no-response')
@@ -84,6 +90,7 @@ test('after two hosts are lost for good, the operator forces the third one to co
   await waitUntil(async () => (await healthOf(1)) === 'no-quorum', 'host 1 reports that it has no quorum')
   await runCase('force')
   await waitUntil(async () => (await healthOf(1)) === 'ok', 'healthy')
+
   is(await greeting(1), 'hello')
 })
 

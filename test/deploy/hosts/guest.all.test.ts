@@ -19,6 +19,7 @@ test('the package says that it gets the file access of root', async () => {
     each.write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
     await each.run('chmod 600 /etc/default/notes')
   }
+
   const printed: string[] = []
   for (const each of hosts) {
     printed.push(
@@ -26,7 +27,9 @@ test('the package says that it gets the file access of root', async () => {
         echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart --no-block quorate`),
     )
   }
+
   await untilReady()
+
   match(`${printed}`, /user quorate can become root/)
   for (const command of sandboxCommand.split(' && ')) match(`${printed}`, command)
 })
@@ -36,35 +39,44 @@ test('so does `install`, which then changes nothing without a flag', async () =>
   await host(1).run('! id notes; test ! -e /usr/local/lib/notes')
   for (const each of hosts) await each.run('./notes.mjs install --allow-root-access')
   await untilNotesReady(1)
+
   // The operator has already agreed.
   await host(1).run('./notes.mjs install')
 })
 
 test('`doctor` and `uninstall` name a user whom the service has admitted, and their advice removes it', async () => {
   match(await doctor(1), /^ok +access +.*root, .*notes.*quorate/m)
+
   await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.uid.$(id -u nobody) u8 1`)
   const forged = 'x\nuidgid.config.uid.$(id -u nobody) (u8) = 1'
   await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.note str "${forged}"`)
   match(await doctor(1), /^warning +access +.*nobody/m)
+
   const printed = await host(1).run('notes uninstall 2>&1')
   match(printed, /admits .*nobody/)
+
   await host(1).run(`${/"(corosync-cmapctl .*?)"/.exec(printed)?.[1]}`)
   match(await doctor(1), /^ok +access /m)
   not.match(await doctor(1), /^ok +access .*(nobody|notes)/m)
+
   await host(1).run('./notes.mjs install --allow-root-access')
 })
 
 test('`doctor` tries the way of a fencing to each service', async () => {
   match(await doctor(1), /^warning +fencing .*no alert/m)
+
   await runCase('alert')
   match(await doctor(1), /^ok +fencing .*quorate, notes/m)
+
   await host(1).run('systemctl stop notes')
   match(await doctor(1), /^FAILED +service notes .*stopped/m)
   not.match(await doctor(1), /^ok +fencing /m)
+
   await host(1).run('systemctl start notes; systemctl stop quorate-fenced.socket')
   const advice = /^FAILED +fencing .*\n.*?"(.*?)"/m.exec(await doctor(1))?.[1]
   await host(1).run(`${advice}`)
   match(await doctor(1), /^ok +fencing /m)
+
   await untilNotesReady(1)
 })
 
@@ -83,6 +95,7 @@ test("after Pacemaker's fencing, each service continues on the survivor", async 
   for (const command of ['quorate kv put app/greeting hello', 'notes call add']) {
     await waitUntil(async () => (await host(1).exec(command)).code === 0, command)
   }
+
   await cluster.heal()
   await host(2).run('pcs cluster start --wait=300')
   await untilReady()
@@ -124,12 +137,15 @@ test('the usual recovery commands harm neither Corosync nor the services', async
   const readPids = (): Promise<string> =>
     host(1).run('systemctl show --property=MainPID corosync quorate notes')
   const before = await readPids()
+
   for (const command of recoveryCommands) {
     const { code, stderr } = await host(1).exec(command)
     equal(await readPids(), before, command)
     is(code === 127 || /usage/i.test(stderr), false, `${command}: ${stderr}`)
   }
+
   match(await host(1).run('corosync-quorumtool -s'), /^Quorate: +Yes/m)
+
   await host(1).run('quorate kv put app/greeting alone; notes call add; pcs cluster start b --wait=300')
   await untilReady()
   await untilNotesReady(1)
@@ -138,9 +154,11 @@ test('the usual recovery commands harm neither Corosync nor the services', async
 
 test('the steps of deploy.md for an existing cluster confine Corosync, and let its token rest', async () => {
   const before = await doctor(1)
+
   match(before, /^warning +sandbox /m)
   match(before, /^warning +latency /m)
   match(before, `"${caseOf('latency')[0]?.text.trim()}"`)
+
   await runCase('sandbox')
   await runCase('latency')
   await untilReady()

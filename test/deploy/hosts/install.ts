@@ -49,7 +49,9 @@ test('section 1 has, for each host, `apt install` and one more command', () => {
 test("the service can read neither Corosync's key nor a copy of it, and its log has none", async () => {
   const search = `key=$(base64 -w0 /etc/corosync/authkey | cut -c1-40)
     grep -rlF "$key" /var/lib/quorate /var/lib/quorate-join /var/cache/quorate /var/log || true`
+
   for (const each of hosts) is(await each.run(search), '')
+
   const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
   for (const attack of [
     'cat /etc/corosync/authkey',
@@ -64,7 +66,9 @@ test('`init` and `join` can be repeated, and then restart nothing', async () => 
   const readPids = (): Promise<string[]> =>
     Promise.all(hosts.map((each) => each.run('systemctl show --property=MainPID corosync quorate')))
   const before = await readPids()
+
   const command = readJoinCommand(await host(1).run('quorate cluster init'))
+
   for (const _ of [1, 2]) match(await host(2).run(command), /node 2, a voter/)
   match((await host(3).exec(command)).stderr, /Another host has used this join token/)
   equal(await readPids(), before)
@@ -72,7 +76,9 @@ test('`init` and `join` can be repeated, and then restart nothing', async () => 
 
 test('without TLS, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
   await host(1).run('quorate tls disable')
+
   is((await host(2).exec('curl http://10.0.0.1:8090/healthz')).code, 7)
+
   await attackService('http://127.0.0.1:8090')
   match((await host(1).exec('quorate lock run big -- true')).stderr, /cannot fail over.*needs TLS/)
   match((await host(1).exec('quorate tls ca')).stderr, /no certificate authority/)
@@ -81,7 +87,9 @@ test('without TLS, other hosts cannot connect, and a default job and `nobody` ge
 test('section 2 has at most five commands', () => {
   const page = readFileSync(join(root, 'docs/operations/deploy.md'), 'utf8')
   const blocks = readBlocks(page.slice(page.indexOf('\n## 2.'), page.indexOf('\n## 3.')))
+
   const commands = blocks.flatMap(({ node, text }) => (node ? text.trim().split(/(?<!\\)\n/) : []))
+
   ok(commands.length > 0 && commands.length <= 5, commands.join('\n'))
 })
 
@@ -101,8 +109,10 @@ test('an upgrade lets a running job finish, and the time for that can be raised'
     runCase('drain-timeout'),
   ])
   await waitUntil(async () => !(await runs()).includes('running'), 'ended runs')
+
   equal(await runs(), ['succeeded', 'succeeded', 'succeeded'])
   match(await host(2).run('systemctl show quorate'), /^TimeoutStopUSec=10min 20s$/m)
+
   await untilReady()
   await host(1).run('quorate job delete slow')
 })

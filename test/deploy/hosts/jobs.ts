@@ -11,21 +11,26 @@ test('the privileged process refuses users that are not listed, even if the serv
     $s = IO::Socket::UNIX->new("/run/quorate-privileged") or die;
     print $s pack "N/a*", pack "(N/a*)*", "start", 1, 9 x 18, $ARGV[0], "/", 1, "/usr/bin/id";
     sysread $s, $_, 999, length or die until /refused|ended/; print'`
+
   const askFor = (user: string) => host(1).run(`setpriv --reuid=quorate --clear-groups ${ask} ${user}`)
+
   match(await askFor('quorate-job'), /uid=\d+\(quorate-job\)/)
   for (const user of ['root', 'quorate']) match(await askFor(user), /does not permit/)
 })
 
 test('a job takes secrets only from files that its user may read', async () => {
   const key = '/etc/quorate/key.pem'
+
   for (const each of hosts) await each.run(`echo key | install -m 640 -g quorate /dev/stdin ${key}`)
   const request = { url: 'http://127.0.0.1:1', headerFiles: { key } }
   for (const fields of [{ envFiles: { KEY: key } }, { command: undefined, request }]) {
     match((await runJob('echo "$KEY"', fields))[1], /the user quorate-job may not read it/)
   }
+
   for (const each of hosts) {
     await each.run('echo hunter2 | install -m 640 -g quorate-job /dev/stdin /etc/secret')
   }
+
   match((await runJob('echo "<$KEY>"', { envFiles: { KEY: '/etc/secret' } }))[1], /<hunter2>/)
 })
 
@@ -60,8 +65,10 @@ const untilHidden = (count: number): Promise<void> =>
 
 test('commands end with the service and with the privileged process, and none run while that is down', async () => {
   await startHiddenJob()
+
   // The hidden job reads its own output. This must not hold up others.
   is((await runJob('true', { nodes: 'every' }))[0], 0)
+
   await host(2).run(`kill -KILL ${await pidOf(2)}`)
   await untilHidden(2)
   await host(3).run(`systemctl stop quorate-privileged.socket
@@ -72,8 +79,10 @@ test('commands end with the service and with the privileged process, and none ru
       const [, output] = await runJob('hostname', { nodes: 'every' })
       return `${output.match(/^[abc]$/gm)?.sort()}` === names
     }, `commands on ${names}`)
+
   await untilHosts('a,b')
   match(await host(3).run('journalctl --unit=quorate'), /runs no commands until/)
+
   await host(3).run('systemctl start quorate-privileged.socket')
   await untilHosts('a,b,c')
   await host(1).run('quorate job delete hidden; quorate job delete probe')

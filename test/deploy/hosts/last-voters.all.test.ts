@@ -22,11 +22,37 @@ const rejected: Readonly<Record<string, readonly [args: string, reason: RegExp]>
 
 /** These stop no running voter, and take no vote. A new command belongs here, or needs a case. */
 const harmless = [
-  ...['call', 'job', 'kv', 'lock', 'config', 'tls', 'token', 'upgrade', 'fenced', 'serve'],
-  ...['completion', 'doctor', 'events', 'help', 'page', 'status', 'version'],
-  ...['backup', 'check', 'inspect', 'log', 'replay', 'restore'],
-  ...['cluster init', 'cluster join', 'cluster resume', 'cluster token'],
-  ...['members add', 'members ls', 'node drain', 'node resume'],
+  'call',
+  'job',
+  'kv',
+  'lock',
+  'config',
+  'tls',
+  'token',
+  'upgrade',
+  'fenced',
+  'serve',
+  'completion',
+  'doctor',
+  'events',
+  'help',
+  'page',
+  'status',
+  'version',
+  'backup',
+  'check',
+  'inspect',
+  'log',
+  'replay',
+  'restore',
+  'cluster init',
+  'cluster join',
+  'cluster resume',
+  'cluster token',
+  'members add',
+  'members ls',
+  'node drain',
+  'node resume',
 ]
 
 /** Returns the commands in the help of a CLI, except the harmless ones. */
@@ -50,18 +76,22 @@ test('while all voters work, `node drain` does not warn, and `uninstall` says wh
     each.write('/etc/default/notes', notesSettings)
     await each.run('./notes.mjs install')
   }
+
   // A rollback needs a previous build.
   await host(2).run('echo >>notes.mjs; ./notes.mjs install')
   await untilReady()
   await untilNotesReady(2)
+
   not.match(await host(2).run('quorate node drain 2>&1; quorate node resume'), 'Warning')
   match(await host(3).run('notes uninstall 2>&1'), /Node 3 keeps its vote.*"notes members remove 3"/)
+
   await host(3).run('systemctl stop quorate')
 })
 
 test('each command that would take node 2 away fails, and changes nothing', async () => {
   const before = await readPids()
   const seen = new Set<string>()
+
   for (const cli of ['quorate', 'notes']) {
     for (const command of await listCommands(cli)) {
       seen.add(command)
@@ -69,8 +99,10 @@ test('each command that would take node 2 away fails, and changes nothing', asyn
       if (reason !== undefined) await checkFails(2, `${cli} ${command} ${args}`, reason)
     }
   }
+
   equal([...seen].sort(), Object.keys(rejected))
   is(await readPids(), before)
+
   await host(2).run('quorate kv put app/greeting hello; notes call add')
 })
 
@@ -96,6 +128,7 @@ test('the advice of `uninstall` leads to one voter that works, and then to none'
   await host(1).run('notes members remove 2')
   await untilOutput(2, 'notes members', /^2 +b +standby/m)
   not.match(await host(2).run('notes uninstall 2>&1'), 'vote')
+
   await host(1).run('notes call add')
   const advice = /anyway, first run "(.*?)"/.exec(
     await checkFails(1, 'notes uninstall', /no voter to spare/),

@@ -36,6 +36,7 @@ async function untilStanding(id: number, code: string): Promise<string> {
   }, `${code} on host ${id}`).catch((error: Error) => {
     throw new Error(`${error.message}. It says: ${line}`)
   })
+
   return line
 }
 
@@ -84,6 +85,7 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
       `sed -i 's/ring0_addr: 10.0.0.\\(.*\\)/&\\n ring1_addr: 10.0.1.\\1/' /etc/corosync/corosync.conf`,
     )
   }
+
   await host(1).run('corosync-cfgtool -R')
   await waitUntil(
     async () => /^ok +links .*\(4\)/m.test((await host(1).exec('quorate doctor')).stdout),
@@ -93,12 +95,14 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
     "quorate lock run db -- sh -c 'touch started; until [ -e done ]; do sleep 0.2; done'",
   )
   await waitUntil(async () => (await host(1).exec('test -e started')).code === 0, 'the command')
+
   // Only the addresses of link 0 are blocked.
   await cluster.partition([])
   await host(1).run('systemctl stop quorate')
   await sleep((await readStatus(2)).leaseMs + 2_000)
   const held = await host(2).run('quorate lock ls')
   await host(1).run('touch done; systemctl start quorate')
+
   is((await locked).code, 0, (await locked).stderr)
   match(held, /db: held/)
 })
@@ -106,13 +110,17 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
 test('a dead link is a problem in `status`, the metrics and `doctor`, until it works again', async () => {
   const listDown = async (): Promise<string[]> =>
     (await readStatus(1)).problems.filter(({ code }) => code === 'link-down').map(({ message }) => message)
+
   await waitUntil(async () => (await listDown()).length === 3, 'a problem of each node')
   match(`${await listDown()}`, /^Node 1: .*link 0 to node 2, link 0 to node 3,Node 2: /)
+
   const metrics = await host(1).run('curl -s http://127.0.0.1:8090/metrics')
   match(metrics, 'quorate_link_up{peer="2",link="0"} 0\n')
   match(metrics, 'quorate_link_up{peer="2",link="1"} 1\n')
+
   const { stdout } = await host(1).exec('quorate doctor')
   match(stdout, /^FAILED +links .*link 0 to node 2, link 0 to node 3$/m)
+
   await cluster.heal()
   await untilReady()
   ok(/^ok +peers /m.test(await host(1).run('quorate doctor')))
@@ -133,7 +141,9 @@ test('`status` and `doctor` give the same advice for a hung Corosync, and it wor
   await host(3).run('systemctl kill --signal=STOP corosync')
   const line = await untilStanding(3, 'ring-unstable')
   const [, command = 'false'] = /"(systemctl .*?)"/.exec((await host(3).exec('quorate doctor')).stdout) ?? []
+
   match(line, `"${command}"`)
+
   await host(3).run(command)
   await untilReady()
   await waitUntil(

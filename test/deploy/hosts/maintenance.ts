@@ -43,6 +43,7 @@ test("root's long-running commands continue while the service of their host is s
   await waitUntil(() => exists(1, 'started'), 'the command')
   match(await host(2).run('quorate token ls'), /^operator\.\w+ .*client .*big/m)
   not.match(await host(1).run('cat started'), /quorate_[0-9a-f]{40}/)
+
   await host(1).run('systemctl stop quorate')
   const { leaseMs }: Status = JSON.parse((await host(2).exec('quorate status --json')).stdout)
   await sleep(leaseMs + 2_000)
@@ -51,8 +52,10 @@ test("root's long-running commands continue while the service of their host is s
     'grep -qx 2 conf/size && grep -q "size.*2" keys && grep -q small locks && grep -qi "node 1" events'
   await waitUntil(async () => (await host(1).exec(seen)).code === 0, 'the changes')
   match(await host(2).run('quorate lock ls'), /big: held.*boss: held/s)
+
   await host(1).run('touch done')
   equal([(await locked).code, (await watchers).code], [0, 0], (await locked).stderr)
+
   await waitUntil(
     async () => !(await host(2).run('quorate token ls')).includes('operator.'),
     'revoked delegations',
@@ -63,6 +66,7 @@ test("root's long-running commands continue while the service of their host is s
 test('commands read their token file again when the old token is revoked', async () => {
   const create =
     'quorate token create rotated --role client --json | sed \'s/.*"token":"\\([^"]*\\).*/\\1/\' >rotated.token'
+
   await host(1).run(`${create}; quorate tls ca >ca.pem`)
   const [, id] = /"id":"(\w+)"/.exec(await host(1).run('quorate token ls --json')) ?? []
   const connection = '--url https://10.0.0.2:8090 --ca ca.pem --token-file rotated.token'
@@ -71,8 +75,10 @@ test('commands read their token file again when the old token is revoked', async
   await waitUntil(async () => (await exists(1, 'started')) && exists(1, 'copy/size'), 'the commands')
   await host(1).run(`${create}; quorate token revoke rotated --id ${id}; quorate kv put conf/size 3`)
   await sleep(JSON.parse(await host(1).run('quorate status --json')).leaseMs + 2_000)
+
   is(await host(1).run('cat copy/size; touch done'), '3')
   is((await locked).code, 0, (await locked).stderr)
+
   await host(1).run('rm started done')
 })
 
@@ -82,8 +88,10 @@ test('a job can drain its own node and reinstall the package, which restarts the
   const before = await pidOf(2)
   const command = `quorate node drain && apt-get install --reinstall ${home}/quorate_0.1.0_amd64.deb && quorate node resume`
   const [code, output] = await runJob(command, { user: 'root', whenLost: 'fail' })
+
   is(code, 0, output)
   match(await host(2).run('dpkg-query --status quorate'), /^Status: install ok installed$/m)
+
   await waitUntil(async () => !['0', before].includes(await pidOf(2)), 'a restart')
   await untilReady()
 })
@@ -96,12 +104,14 @@ test('`cluster remove` waits for a job beyond the drain timeout, and kills it on
   is(code, 0, stderr)
   match(stderr, /node 3 to finish run \d+ of long/)
   equal(await listRuns('long'), ['succeeded', 'succeeded', 'succeeded'])
+
   await untilLeft(3)
   await host(3).run(await invite(1))
   await untilReady()
   await startJob('endless', 'c', 'sleep 7003')
   await host(1).run('quorate cluster remove c --kill-jobs')
   is(await countProcesses('sleep', '7003'), 0)
+
   await untilLeft(3)
   await host(1).run('quorate job delete endless; quorate job delete long; quorate job delete probe')
   await host(3).run(await invite(1))

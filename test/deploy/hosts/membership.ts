@@ -41,6 +41,7 @@ test('an additional host finds its address in both networks, and becomes a voter
   await boot(4)
   await runCase('add')
   is(await greeting(4), 'hello')
+
   await untilLists('1,2,3,4', 4)
   match(await host(2).run('cat /etc/corosync/corosync.conf'), /aes128.*ring1_addr: 10\.0\.1\.4/s)
 })
@@ -60,7 +61,9 @@ test('a voter that was off during two changes fetches the node list before its C
   await host(1).run('quorate cluster remove b')
   await untilLists('1,3,5', 2)
   await host(3).run('systemctl start corosync')
+
   is(await host(3).run("corosync-cmapctl nodelist.node | sed -n 's/.*nodeid.* //p' | xargs"), '1 3 5\n')
+
   await host(3).run('systemctl start quorate')
   await untilLists('1,3,5', 3)
 })
@@ -85,8 +88,10 @@ test('two hosts join at the same time, through different hosts', async () => {
 async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promise<void> {
   await cluster.partition([[1, 2, 4], [3]])
   if (lost === 'both links') await setSecondNetwork(3, 'down')
+
   try {
     match(await host(4).run('quorate cluster remove d'), /is removed/)
+
     await untilLeft(4)
     await host(4).run(await invite(1))
     const conf = await host(3).run('cat /etc/corosync/corosync.conf')
@@ -95,6 +100,7 @@ async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promis
     await cluster.heal()
     await setSecondNetwork(3, 'up')
   }
+
   const lists = new RegExp(`^(1,3,\\d,${nodeid}):( \\1){4}$`)
   await waitUntil(async () => lists.test(await readLists(3)), 'host 3 with the new node')
 }
@@ -112,13 +118,16 @@ test('a host that was removed while it was off can join again at once', async ()
   await host(4).run(await invite(1))
   await host(4).run('systemctl stop quorate corosync')
   await host(1).run('quorate cluster remove d')
+
   match(await host(4).run(await invite(1)), /node 11, a /)
+
   await host(1).run('quorate cluster remove d')
 })
 
 test('`init` and `join` refuse a host with another configuration, other data, or another cluster', async () => {
   await untilLeft(4)
   const command = await invite(1)
+
   for (const [path, rejection] of [
     ['/etc/corosync/corosync.conf', /was not written by/],
     ['/etc/corosync/authkey', /key of another cluster/],
@@ -128,11 +137,14 @@ test('`init` and `join` refuse a host with another configuration, other data, or
     for (const each of [command, 'quorate cluster init']) match((await host(4).exec(each)).stderr, rejection)
     is(await host(4).run(`cat ${path}; rm ${path}`), 'mine')
   }
+
   match((await host(4).exec('quorate cluster init')).stderr, /--address.*10\.0\.0\.4, 10\.0\.1\.4/)
+
   await host(4).run('quorate cluster init --address 10.0.0.4 --patient')
   match(await host(4).run('corosync-cmapctl -g runtime.config.totem.token'), /= 5000$/m)
   match((await host(4).exec(command)).stderr, /part of another cluster/)
   match(await host(4).run('quorate cluster remove d'), /the last one/)
+
   await untilLeft(4)
 })
 

@@ -41,9 +41,11 @@ export async function checkFails(
   output = /^$/,
 ): Promise<string> {
   const { code, stdout, stderr } = await host(id).exec(command)
+
   equal(code, 1, stderr)
   match(stdout, output, stdout)
   match(stderr, reason, stderr)
+
   return stderr
 }
 

@@ -18,7 +18,9 @@ async function expectHealth(value: string): Promise<void> {
   for (const id of [1, 2]) {
     await untilReady()
     await host(id).run('systemctl stop quorate')
+
     is(await host(3 - id).run('quorate kv get last'), value)
+
     await host(id).run('systemctl start quorate')
   }
   await untilReady()
@@ -43,7 +45,9 @@ async function returnAlone(value: string): Promise<string> {
 /** Runs a command that must fail, and then the one that its error suggests. Returns the error. */
 async function runSuggested(id: number, command: string): Promise<string> {
   const { code, stderr } = await host(id).exec(command)
+
   is(code, 1)
+
   await host(id).run(/^ {2}(quorate force .*)$/m.exec(stderr)?.[1] ?? 'false')
   return stderr
 }
@@ -52,24 +56,29 @@ test('two hosts start a group with the policy votequorum', startPcsPair)
 
 test('the host with all data returns alone, and advises `pcs quorum unblock`, which helps', async () => {
   const status = await returnAlone('unblocked')
+
   match(status, '`pcs quorum unblock`')
   not.match(status, 'quorate force')
   match((await host(1).exec('quorate doctor')).stdout, 'pcs quorum unblock')
+
   await waitUntil(async () => (await journal(1)).includes('pcs quorum unblock'), 'the advice in the log')
   const { code, stderr } = await host(1).exec('quorate fenced b')
   is(code, 1)
   match(stderr, /does not let the group continue.*pcs quorum unblock/)
   // An alert is no mistake of an operator.
   match(await host(1).run('quorate fenced 2 --at $(date +%s) 2>&1'), 'pcs quorum unblock')
+
   await waitUntil(
     async () => (await host(1).exec('crmadmin --dc_lookup --timeout 2s')).code === 0,
     'Pacemaker',
   )
+
   // Without a terminal, pcs cannot ask for its confirmation.
   await host(1).run('pcs quorum unblock --force')
   await untilOutput(1, 'quorate status', /^1 +ready/m)
   is(await host(1).run('quorate kv get last'), 'unblocked')
   match(await host(1).run('quorate fenced 2'), 'already works without node 2')
+
   await host(2).run('pcs cluster start')
   await expectHealth('unblocked')
 })
@@ -88,6 +97,7 @@ test('the host that has handed over says that the other one has newer data', asy
   await host(1).run('pcs cluster stop --force')
   await host(2).run('pcs cluster start')
   not.match(await untilOutput(2, 'quorate status', /node 1 is missing.*newer data there/), 'unblock')
+
   await host(1).run('pcs cluster start')
   await expectHealth('newer')
 })
@@ -97,6 +107,7 @@ test('without pcs, the command of pacemaker.md ends the wait', async () => {
   await runCase('cancel-wait')
   await untilOutput(1, 'quorate status', /^1 +ready/m)
   await host(2).run('pcs cluster start')
+
   await expectHealth('cancelled')
 })
 
@@ -109,6 +120,7 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
     (await host(1).exec('quorate force --missing 2 --voters 1')).stderr,
     /\n {2}quorate force --missing 2\n/,
   )
+
   await runCase('force-one-of-two')
   await untilOutput(1, 'quorate kv get last', /^cancelled/)
   await write(1, 'forced')
@@ -119,6 +131,7 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
 
 test('a healthy group gives up a voter only after a confirmation, and the status says how to undo that', async () => {
   match(await runSuggested(1, 'quorate force --voters 2'), 'node 1 would lose the vote for good')
+
   const [, cure = ''] =
     /"(quorate force .*?)"/.exec(await untilOutput(1, 'quorate status', /node 1 cannot vote/)) ?? []
   await runSuggested(1, cure)
@@ -129,6 +142,7 @@ test('a failed disk is replaced without `force` while the other host keeps runni
   await write(1, 'replaced')
   await host(2).run(`systemctl kill --signal=KILL quorate; systemctl stop quorate; ${moveDataAway}`)
   await host(2).run('systemctl start quorate')
+
   await expectHealth('replaced')
 })
 
@@ -153,6 +167,7 @@ test('without two_node, pacemaker.md gives one host a quorum, and the status say
     }
     await host(1).run('corosync-cfgtool -R')
   }
+
   await setTwoNode(0)
   await untilOutput(1, 'quorate status', /Set "two_node: 1".*corosync-cfgtool -R/)
   await host(2).run('pcs cluster stop --force')
@@ -162,6 +177,7 @@ test('without two_node, pacemaker.md gives one host a quorum, and the status say
   await host(2).run('pcs cluster start')
   await untilOutput(1, 'quorate status', /^2 +ready/m)
   await setTwoNode(1)
+
   await expectHealth('expected')
 })
 

@@ -18,6 +18,7 @@ test('a build takes its variables from /etc/default, and says so if it lacks one
     each.write('/etc/default/notes', notesSettings)
     match(await each.run('./notes-1.mjs install 2>&1'), /all groups.*Node\.js .*\/usr\/lib\/quorate/s)
   }
+
   await untilNotesReady(1)
   await host(1).run('notes call add; notes backup notes.backup')
   await checkFails(1, 'notes rollback', /no previous build/)
@@ -25,6 +26,7 @@ test('a build takes its variables from /etc/default, and says so if it lacks one
 
 test('no other user can read the settings, and `doctor` finds each secret that is opened later', async () => {
   const settings = ['/etc/default/notes', '/etc/default/quorate']
+
   for (const path of settings) await checkFails(1, `runuser -u quorate-job cat ${path}`, /Permission denied/)
   await checkFails(1, 'runuser -u quorate-job /usr/local/bin/notes status', /as root/)
   await host(1).run(`umask 077; touch /etc/quorate/api.key /etc/default/notes.bak
@@ -34,8 +36,10 @@ test('no other user can read the settings, and `doctor` finds each secret that i
   const paths = [...settings, ...added, '/etc/corosync/authkey', '/var/lib/notes/storage']
   await host(1).run(`chmod o+r ${paths.join(' ')}`)
   const report = await untilOutput(1, 'quorate doctor', /^warning +secrets /m)
+
   // The check of Corosync's key has its own advice, which comes first.
   for (const [, advice = ''] of report.matchAll(/"(chmod .*?)"/g)) await host(1).run(advice)
+
   is(await host(1).run(`find ${paths.join(' ')} -maxdepth 0 -perm /o=r; rm ${added.join(' ')}`), '')
 })
 
@@ -53,14 +57,18 @@ test('`install` shows what a build throws at its start', async () => {
 
 test('`status` reports a build that keeps crashing, and its advice leads back to the old one', async () => {
   const crash = "setTimeout(() => { throw new Error('Connection lost') }, 20_000)"
+
   await copyNotes('crashes.mjs', 1, crash)
   await host(1).run('./crashes.mjs install')
   const versions = (await untilOutput(2, 'notes status', /VERSION/)).match(/1 \(\w+\)$/gm)
   is(new Set(versions).size, 2)
+
   const status = await untilOutput(2, 'notes status', /[Nn]ode 1.*crashed 2 times/s)
   not.match(status, /^All nodes are ready\. /)
+
   await checkFails(2, './crashes.mjs install', /keeps crashing on node 1/)
   match(await host(1).run('journalctl --unit=notes --priority=err'), 'Connection lost')
+
   await host(1).run(`${/"(notes rollback)"/.exec(status)?.[1]}`)
   await checkInstalled(1, 'notes-1.mjs')
   not.match(await untilNotesReady(2), 'VERSION')
@@ -78,11 +86,13 @@ test('`rollback` also leads back from a build that never gets ready', async () =
 test('a rollback that the data no longer allows stops nothing', async () => {
   await copyNotes('notes-2.mjs', 2)
   for (const each of hosts) await each.run('./notes-2.mjs install')
+
   // Installing the same build again keeps the previous one.
   await host(1).run('./notes-2.mjs install')
   const readPid = (): Promise<string> => host(1).run('systemctl show --property=MainPID notes')
   const before = await readPid()
   await checkFails(1, 'notes rollback', /group already runs version 2.*has only version 1/)
+
   is(await readPid(), before)
 })
 
@@ -95,9 +105,11 @@ test('`join` keeps an edited list of job users, and names the service that the n
   is(await host(3).run("grep -v '^#' /etc/quorate/job-users"), 'quorate-job\nbackup\n')
   match(printed, /job-users.*\broot\b/)
   match(printed, /notes does not run on this host.*votes/)
+
   await untilReady()
   match((await host(3).exec('quorate doctor')).stdout, /^warning +service notes .*does not run on this host/m)
   match((await host(1).exec('quorate doctor')).stdout, /^warning +service notes .*[Nn]ode 3/m)
+
   await host(1).run(
     'scp /etc/default/notes 10.0.0.3:/etc/default; scp /usr/local/lib/notes/notes.mjs 10.0.0.3:',
   )
@@ -109,7 +121,9 @@ test('`join` keeps an edited list of job users, and names the service that the n
 test('`join` names the job users that it adds to an unedited list', async () => {
   await boot(4)
   await host(4).run('apt install ./quorate_0.1.0_amd64.deb')
+
   match(await host(4).run(`${await invite(1)} 2>&1`), /Jobs can .*\broot\b/)
+
   await host(4).run('grep -x root /etc/quorate/job-users')
 })
 
@@ -119,6 +133,7 @@ test('the service restarts and uninstalls after the removal of the package, whic
     await host(3).run('corosync-cmapctl uidgid.uid.'),
     `.${await host(3).run('printf $(id -u quorate)')} `,
   )
+
   await host(3).run('systemctl restart notes; notes call add; notes uninstall')
   await host(3).run('test ! -e /usr/local/lib/notes')
 })

@@ -8,7 +8,9 @@ const test = hostSuite('package')
 
 test('removing the package keeps the data, and purging it leaves nothing', async () => {
   await host(3).run('apt remove quorate')
+
   match(await host(3).run('ls /var/lib/quorate'), /^storage$/m)
+
   await host(3).run('apt purge quorate')
   const left = 'find / -xdev -name "*quorate*" -not -path "$HOME/*"'
   is(await host(3).run(left), '')
@@ -17,6 +19,7 @@ test('removing the package keeps the data, and purging it leaves nothing', async
 test('a host with a running cluster needs nothing but the package', async () => {
   await host(3).run('systemctl restart corosync')
   await host(3).run('apt install ./quorate_0.2.0_amd64.deb')
+
   is(await host(3).run('systemctl is-active quorate'), 'active\n')
 })
 

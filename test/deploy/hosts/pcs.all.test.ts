@@ -19,6 +19,7 @@ test('pcs makes a cluster of two hosts', bootPcsCluster)
 test('neither installing the package nor a boot starts Corosync', async () => {
   await onBoth('apt install ./quorate_0.1.0_amd64.deb')
   await startAsAtBoot()
+
   is(await readStates(), 'inactive inactive inactive')
   match((await host(1).exec('quorate status')).stderr, /Corosync is stopped/)
 })
@@ -40,7 +41,9 @@ test('`pcs cluster start` also starts the service, whose upgrade and stop leave 
   await host(1).run(
     'quorate kv put app/greeting hello; apt install ./quorate_0.2.0_amd64.deb; systemctl stop quorate',
   )
+
   equal(await readPids(), before)
+
   await host(1).run('systemctl start quorate')
 })
 
@@ -48,6 +51,7 @@ test('after `pcs cluster stop`, a restart of the service does not start Corosync
   await host(1).run('pcs cluster stop --all')
   await host(1).exec('systemctl restart quorate')
   match(await readStates(), /^inactive inactive /)
+
   await host(1).run('pcs cluster start --all')
   await untilReady()
   is(await greeting(2), 'hello')

@@ -34,6 +34,7 @@ test('on the first host of a running cluster, the installation names the missing
   await bootPcsCluster()
   await host(1).run('pcs cluster start --all')
   const printed = await install(1)
+
   not.match(printed, /timed out|Could not execute/)
   match(printed, /Start node 2/)
   match(printed, /survives no failure.*QUORATE_POLICY=votequorum/s)
@@ -43,19 +44,23 @@ test('with the default policy, `status` and `doctor` say that two hosts survive 
   await install(2)
   await host(1).run('quorate kv put app/greeting hello')
   await waitUntil(async () => /survives no failure.*restore/s.test(await status(1)), 'the problem')
+
   match(await doctor(1), /^warning +quorum .*survives no failure/m)
 })
 
 test('a policy that is set too late stops the service with advice, and a restore changes it', async () => {
   await host(2).exec('echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart quorate')
   await waitUntil(async () => /keeps failing.*restore a backup/.test(await doctor(2)), 'the cause')
+
   await runBlocks(
     caseOf('change-policy').map((block) => ({
       ...block,
       text: block.text.replace('majority', 'votequorum'),
     })),
   )
+
   await untilReady()
+
   equal([await readVoters(), await greeting(2)], ['1,2 by votequorum', 'hello'])
 })
 
@@ -64,6 +69,7 @@ test('pacemaker.md starts a group with the policy votequorum', async () => {
   await runCase('policy')
   await runCase('alert')
   await untilReady()
+
   is(await readVoters(), '1,2 by votequorum')
 })
 
@@ -71,13 +77,17 @@ test('a third host with another policy is told to change its own, and the others
   await boot(3)
   await installPcs([3])
   await runCase('third-host')
+
   for (const id of [1, 3]) {
     await waitUntil(async () => /another policy/.test(await status(id)), 'the obstacle')
     const text = await status(id)
+
     match(text, /Keep the data of nodes 1, 2/)
     not.match(text, /empty|away/)
   }
+
   match((await host(3).exec('quorate force --missing 1,2 --voters 3')).stderr, /is part of a majority/)
+
   await host(2).run('quorate kv put app/greeting last')
 })
 
@@ -86,9 +96,11 @@ test('pacemaker.md leads to three voters, which have all data, and survive the l
   await runCase('no-alert')
   await untilReady()
   is(await readVoters(), '1,2,3 by majority')
+
   await host(1).powerOff()
   await waitUntil(async () => (await healthOf(3)) === 'ok', 'a majority')
   is(await greeting(3), 'last')
+
   await host(3).run('quorate kv put app/greeting hello')
 })
 

@@ -73,7 +73,9 @@ async function forceSecond(): Promise<string> {
   for (const name of services) await untilOutput(2, `${name} status`, /cannot know.*force/)
   await untilQdeviceVotes(2)
   const printed = await host(2).run('quorate force --missing 1 2>&1')
+
   not.match(await host(2).run('notes force --missing 1 2>&1'), 'its own group')
+
   await write(2, 'forced')
   return printed
 }
@@ -92,8 +94,10 @@ async function surviveAlone(value: string): Promise<void> {
   await checkFails(1, await loseSecond(), reason, /^Groups reached: notes, quorate\. .*\n$/)
   const status = await untilOutput(1, 'quorate status', /only while its host is certainly off/)
   not.match(status, 'pcs')
+
   const advice = readAdvice(status, 'If the qdevice is down')
   match(await doctor(), advice)
+
   await host(1).run(advice)
   await write(1, value)
   await host(3).run('systemctl start corosync-qnetd')
@@ -101,28 +105,34 @@ async function surviveAlone(value: string): Promise<void> {
   const reminder = await untilOutput(1, 'quorate status', /^All nodes are ready.*The qdevice has no vote/s)
   const undo = readAdvice(status, 'undo this')
   is(readAdvice(reminder, 'that host is back'), undo)
+
   await host(1).run(undo)
   await expectHealth(value)
+
   await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*has no vote)/s)
 }
 
 test('two hosts and a qdevice, configured as by pcs or Proxmox, run two services', async () => {
   await bootFresh([1, 2, 3])
+
   await Promise.all([
     host(3).run('apt install corosync-qnetd'),
     onBoth(`apt install corosync-qdevice ./quorate_0.1.0_amd64.deb
       echo QUORATE_POLICY=votequorum >>/etc/default/quorate`),
     copyNotes('notes.mjs', 1),
   ])
+
   writeConf([1, 2], `${caseOf('qdevice')[0]?.text}`)
   for (const id of [1, 2, 3]) {
     host(id).write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
   }
+
   await host(1).run(`corosync-keygen; scp -p /etc/corosync/authkey 10.0.0.2:/etc/corosync
     corosync-qdevice-net-certutil -Q -n demo 10.0.0.3 10.0.0.1 10.0.0.2`)
   await onBoth(`systemctl enable corosync-qdevice; systemctl restart corosync corosync-qdevice quorate
     ./notes.mjs install --allow-root-access`)
   await write(1, 'first')
+
   await expectHealth('first')
 })
 
@@ -130,7 +140,9 @@ test('`status` and `doctor` say that nobody reports a fencing, unless the group 
   for (const name of services) {
     await untilOutput(1, `${name} status`, /survives no failure unattended.*\n.*three voters.*majority/)
   }
+
   match(await doctor(), /^warning +fencing .*\n.*Three voters with the policy majority/m)
+
   await host(1).run('quorate token create manager --role fencer')
   await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*unattended)/s)
 })
@@ -140,8 +152,10 @@ test('without wait_for_all, the advice lets a host continue without the qdevice,
 
 test('`force` names the other service, and its advice keeps the other host from continuing', async () => {
   const printed = await forceSecond()
+
   match(printed, /keep the host of node 1 off until.*"After force"/)
   match(printed, 'See "notes status"')
+
   await cluster.partition([[1], [2, 3]])
   await host(1).restorePower()
   await untilOutput(1, 'quorate status', /Corosync has no quorum/)
@@ -150,6 +164,7 @@ test('`force` names the other service, and its advice keeps the other host from 
   await host(1).losePower()
   await host(1).exec('systemctl is-system-running --wait')
   not.match((await host(1).exec('quorate status; notes status')).stdout, 'ready')
+
   await cluster.heal()
   await runCase('let-return')
   await host(1).losePower()
@@ -161,9 +176,11 @@ test('in a cluster that has wait_for_all, a host that boots after `force` waits'
   await forceSecond()
   await bootFirstApart()
   match((await host(1).exec('corosync-quorumtool -s')).stdout, /^Quorate: +No/m)
+
   for (const name of services) {
     await untilOutput(1, `${name} status`, /^Nothing can be committed.*never if the group was forced there/)
   }
+
   await write(2, 'only')
   await cluster.heal()
   await expectHealth('only')
@@ -171,7 +188,9 @@ test('in a cluster that has wait_for_all, a host that boots after `force` waits'
 
 test('a report to one service names the other one', async () => {
   const advice = await loseSecond()
+
   match(await host(1).run('quorate fenced 2 2>&1'), 'See "notes status"')
+
   await host(1).run(advice)
   await write(1, 'reported')
 })
@@ -184,6 +203,7 @@ test('the host with all data boots alone, and the advice ends its wait', async (
   )
   await write(1, 'booted')
   await host(2).restorePower()
+
   await expectHealth('booted')
 })
 
@@ -210,14 +230,17 @@ test('the host of the qdevice becomes the third voter of each service, and a fai
   await host(3).run('systemctl restart corosync; ./notes.mjs install --allow-root-access')
   const count = Number(await host(1).run('notes call add'))
   await runCase('change-policy')
+
   await runBlocks(
     caseOf('change-policy')
       .filter(({ text }) => !text.includes('cluster resume'))
       .map((block) => ({ ...block, text: block.text.replaceAll('quorate', 'notes') })),
   )
+
   await untilReady()
   await untilNotesReady(1)
   await host(1).powerOff()
+
   is(await host(3).run('notes call add; quorate kv get last'), `${count + 1}\nboth`)
 })
 

@@ -13,11 +13,14 @@ for (const [[block], nodes, flags] of [
 ] as const) {
   test(`corosync accepts the quorum settings for ${block?.case}`, async () => {
     await using small = await CorosyncCluster.start({ nodes, daemons: [] })
+
     for (const path of small.nodes.map((node) => node.path('/etc/corosync/corosync.conf'))) {
       writeFileSync(path, readFileSync(path, 'utf8').replace(/^quorum \{[^}]*\}/m, block?.text ?? ''))
     }
+
     await Promise.all(small.nodes.map(({ daemon }) => daemon.start()))
     await small.waitForQuorate()
+
     match((await small.node(1).exec('corosync-quorumtool', ['-s'])).stdout, flags)
   })
 }

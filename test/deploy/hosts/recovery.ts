@@ -31,6 +31,7 @@ async function mountDisk(id: number): Promise<void> {
   const image = join(temporaryFolder('disk'), 'image')
   await run('mkfs.ext4', ['-q', image, '64M'])
   const device = execFileSync('losetup', ['--find', '--show', image], { encoding: 'utf8' }).trim()
+
   try {
     await host(id).run(
       `mknod /dev/disk1 b 7 ${device.replace(/\D/g, '')}; mount --mkdir /dev/disk1 /var/lib/quorate`,
@@ -50,19 +51,23 @@ test('a host with a dedicated disk joins, and says what it waits for while UDP i
   const joined = host(3).exec(`${await invite(1)} --address 10.0.0.3 2>join.log`)
   await waitUntil(async () => /Allow port 5405/.test((await host(3).exec('cat join.log')).stdout), 'a hint')
   await rule('del')
+
   is((await joined).code, 0, await host(3).run('cat join.log'))
   is(await greeting(3), 'hello')
 })
 
 test('`doctor` and `status` name a full disk', async () => {
   await host(3).exec('cat /dev/zero >/var/lib/quorate/filler')
+
   // The log has preallocated two segments of 4 MiB.
   await host(1).run('for _ in $(seq 20); do head -c 700000 /dev/urandom | quorate kv put filler; done')
   await waitUntil(
     async () => /keeps failing.*full/.test((await host(3).exec('quorate status')).stderr),
     'the cause',
   )
+
   match((await host(3).exec('quorate doctor')).stdout, /^FAILED +disk .*is full/m)
+
   await host(3).run('rm /var/lib/quorate/filler; systemctl restart quorate')
   await untilReady()
 })
@@ -72,9 +77,11 @@ test('`cluster remove` fails if the host cannot archive its data. After the fix,
   const { code, stderr } = await host(1).exec('quorate cluster remove c')
   is(code, 1)
   match(stderr, /cannot leave its cluster: Cannot copy/)
+
   await host(3).run('mv /usr/bin/cp.away /usr/bin/cp; systemctl restart --no-block quorate')
   await untilLeft(3)
   is(await host(3).run('ls -A /var/lib/quorate'), 'lost+found\n')
+
   await host(3).run(await invite(1))
   is(await greeting(3), 'hello')
 })
@@ -82,6 +89,7 @@ test('`cluster remove` fails if the host cannot archive its data. After the fix,
 test('a removed host can join again while it is still leaving', async () => {
   await host(3).run('systemctl stop quorate corosync')
   await host(1).run('quorate cluster remove c')
+
   // This holds up the editor after it has archived the data, and before it deletes corosync.conf.
   host(3).write(
     '/usr/local/bin/systemctl',
@@ -90,16 +98,19 @@ test('a removed host can join again while it is still leaving', async () => {
   await host(3).run(`chmod +x /usr/local/bin/systemctl; systemctl start --no-block corosync quorate
     while [ -e /var/lib/quorate/storage ]; do sleep 0.1; done`)
   const joined = host(3).exec(await invite(1))
+
   // The service has started the first editor, and `join` starts the second.
   await host(3).run(`until [ $(systemctl list-units --no-legend 'quorate-nodelist@*' | wc -l) -ge 2 ]
     do sleep 0.1; done; rm /usr/local/bin/systemctl`)
   const { code, stderr } = await joined
+
   is(code, 0, stderr)
   is(await greeting(3), 'hello')
 })
 
 test('`doctor` names a changed address, and cluster.md brings the host back', async () => {
   const neighbour = 'ip neighbour replace 10.0.0.13 lladdr 02:00:00:00:00:03 dev eth0'
+
   const change = `ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0
     for id in 1 2; do ip neighbour replace 10.0.0.$id lladdr 02:00:00:00:00:0$id dev eth0; done`
   for (const [id, script] of [neighbour, neighbour, change].entries()) {
@@ -109,6 +120,7 @@ test('`doctor` names a changed address, and cluster.md brings the host back', as
     (await host(3).exec('quorate doctor')).stdout,
     /^FAILED +configuration .*does not have .* It has 10\.0\.0\.13/m,
   )
+
   await waitUntil(async () => /silent/.test((await host(1).exec('quorate status')).stdout), 'a silent node')
   await runCase('address')
   await untilReady()
@@ -128,10 +140,12 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   const empty = await host(1).exec('quorate cluster init --from-backup - < /dev/null')
   ok(empty.code !== 0, empty.stdout)
   is(await readConf(), conf)
+
   await runCase('disaster')
   for (const id of [2, 3]) await host(id).run(await invite(1))
   is(await greeting(3), 'hello')
   match(await host(3).run('quorate status'), /restored from a backup/)
+
   const readLastSuccess = async (): Promise<number> =>
     JSON.parse(await host(2).run('quorate job show tick --json')).lastSuccessMs
   const before = await readLastSuccess()
@@ -141,6 +155,7 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
     (await host(1).exec('quorate cluster init --from-backup quorate.backup')).stderr,
     /nothing was restored/,
   )
+
   await host(2).run('quorate cluster resume')
   await waitUntil(async () => (await readLastSuccess()) > before, 'a run')
   await untilReady()
@@ -151,6 +166,7 @@ test('`restore` takes its node and its voters from the node list: at most five, 
     (id) => `node {\n nodeid: ${id}\n ring0_addr: 10.0.0.${id === 16 ? 1 : id}\n}`,
   )
   host(1).write(`${home}/six.conf`, `nodelist {\n${nodes.join('\n')}\n}\n`)
+
   for (const [policy, expected] of [
     ['majority', [11, 12, 13, 14, 16]],
     ['votequorum', [11, 12, 13, 14, 15, 16]],

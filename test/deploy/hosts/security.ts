@@ -30,8 +30,11 @@ test('a default job and `nobody` reach neither Corosync nor the keys, storage an
   const script = Object.entries(attacks)
     .map(([name, command]) => `if (${command}) >/dev/null 2>&1; then echo ${name}; fi`)
     .join('\n')
+
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
+
   is(await host(1).run('sh /usr/local/bin/attack; true'), `${Object.keys(attacks).join('\n')}\nroot\n`)
+
   await runAsAttackers(script)
 })
 
@@ -42,12 +45,15 @@ test('with TLS, a default job and `nobody` get nothing either', async () => {
 
 test('a client checks the authority as `tls enable` says, and uses a certificate until it is revoked', async () => {
   const advice = (await host(1).run('quorate tls enable')).split('\n').filter((line) => line.startsWith('  '))
+
   is(await host(2).run(advice.join('\n')), 'ca.pem: OK\n')
+
   await host(1).run('quorate tls client shop --role reader')
   for (const id of [1, 2, 3]) await untilSecure(id, '--cert shop.crt --key shop.key')
   const ask =
     'quorate kv get app/greeting --url https://10.0.0.2:8090 --ca ca.pem --cert shop.crt --key shop.key'
   is(await host(1).run(ask), 'hello')
+
   await host(1).run('quorate token revoke shop')
   match((await host(1).exec(ask)).stderr, /revoked/)
   match(await host(1).run('quorate members'), /(^\d .* https:\/\/10\.0\.0\.\d:8090\n){3}/m)

@@ -63,7 +63,9 @@ export async function addSecondAddress(id: number): Promise<void> {
   const neighbours = others.map(
     (other) => `ip neighbour add 10.0.1.${other} lladdr 02:00:00:00:00:0${other} dev eth0`,
   )
+
   const commands = [`ip address add 10.0.1.${id}/24 dev eth0`, ...neighbours]
+
   is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
 }
 
@@ -102,11 +104,13 @@ export async function bootPcsCluster(): Promise<void> {
 /** Starts a group with the policy `votequorum` on two fresh hosts with pcs. Pacemaker does not fence. */
 export async function startPcsPair(): Promise<void> {
   await bootPcsCluster()
+
   for (const each of hosts) {
     await each.run(
       'apt install ./quorate_0.1.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
     )
   }
+
   await host(1).run(
     'pcs cluster enable --all; pcs cluster start --all --wait=300; pcs property set stonith-enabled=false',
   )
@@ -304,6 +308,7 @@ export async function untilLeft(id: number): Promise<void> {
     async () => (await host(id).exec('test ! -e /etc/corosync/corosync.conf')).code === 0,
     'an archive',
   )
+
   const left =
     'ls -d 2>/dev/null /etc/corosync/* /var/lib/quorate{,.removed-*}/storage || true; systemctl is-active corosync quorate || true'
   match(

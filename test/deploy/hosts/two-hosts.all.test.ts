@@ -32,6 +32,7 @@ async function whileWriting(id: number, work: () => Promise<unknown>): Promise<v
   await host(id).run('rm -f done count')
   const loop = `until [ -e done ]; do n=$((n+1)); ${put('count', '$n')} >&2; echo $n >count; sleep 0.1; done`
   const writer = host(id).exec(`quorate lock run db -- sh -ec '${loop}'`)
+
   try {
     await waitUntil(async () => (await host(id).exec('test -e count')).code === 0, 'a write')
     await work()
@@ -39,7 +40,9 @@ async function whileWriting(id: number, work: () => Promise<unknown>): Promise<v
   } finally {
     await host(id).run('touch done')
   }
+
   const { code, stderr } = await writer
+
   is(code, 0, stderr.slice(-1000))
   is(await host(3 - id).run('quorate kv get count; echo'), await host(id).run('cat count'))
 }
@@ -53,6 +56,7 @@ test('`pcs cluster stop` lets a running job finish, and hands over', () =>
       host(1).run('pcs cluster stop b'),
       host(2).run('while pidof pacemakerd; do sleep 0.5; done; touch /run/stopping'),
     ])
+
     try {
       ok(await canWrite(1))
       equal(await listRuns('long'), ['succeeded', 'succeeded'])
@@ -74,8 +78,10 @@ test('both hosts are rebooted in turn', async () => {
 
 test('a restart of Corosync leaves the service running', async () => {
   const before = await pidOf(2)
+
   await host(2).run('systemctl restart corosync')
   await untilReady()
+
   is(await pidOf(2), before)
 })
 
@@ -90,9 +96,11 @@ test('a host that has handed over does not continue alone, and the one that stop
   is(code, 1)
   match(stderr, /newer data there.*start it/)
   not.ok(await canWrite(2))
+
   await host(2).run('systemctl stop quorate')
   await host(1).run('systemctl start quorate')
   ok(await canWrite(1))
+
   await host(2).run('systemctl start quorate')
   await untilReady()
 })
@@ -100,10 +108,12 @@ test('a host that has handed over does not continue alone, and the one that stop
 test('after a crash of Corosync, the service says that it cannot hand over, and a report helps', async () => {
   await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync')
   await waitUntil(async () => (await healthOf(2)) === 'corosync-down', 'the crash')
+
   match(
     await host(2).run('systemctl stop quorate; journalctl --sync; journalctl -n 20 -u quorate'),
     /without a hand-over/,
   )
+
   await host(1).run('quorate fenced b')
   await waitUntil(() => canWrite(1), 'a write')
   await host(2).run('pcs cluster start')
@@ -116,9 +126,12 @@ test('a later partition has no writer until one host is fenced', async () => {
     async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum no-quorum',
     'a partition',
   )
+
   // Corosync calls both sides quorate, and both would have had time to continue.
   await sleep(3000)
+
   equal(await Promise.all([1, 2].map(canWrite)), [false, false])
+
   await host(1).powerOff()
   await host(2).run('quorate fenced a')
   await waitUntil(() => canWrite(2), 'a write')
