@@ -19,6 +19,7 @@ async function splitLogs(hosts: Hosts): Promise<void> {
     [1, 2].map((nodeid) => hosts.replica(nodeid).submit.add(`from ${nodeid}`)),
   )
   await setImmediate()
+
   hosts.network.drain()
   hosts.network.partition([[1], [2], [3]])
   for (const nodeid of [1, 2]) await hosts.waitForObstacle(nodeid, 'no-quorum')
@@ -44,6 +45,7 @@ for (const chosen of [1, 2]) {
   test(`force continues with the log that the operator names: node ${chosen}`, async () => {
     await using hosts = new Hosts()
     await splitLogs(hosts)
+
     await using first = await serve(hosts, 1)
     await using second = await serve(hosts, 2)
     const socket = hosts.unusedPath()

@@ -27,6 +27,7 @@ debianTest(
     await using hosts = new Hosts([1])
     await hosts.start()
     await hosts.add('first')
+
     const conf = hosts.unusedPath()
     const key = hosts.unusedPath()
     const storage = hosts.directory(1)
@@ -41,6 +42,7 @@ debianTest(
 
     match(await check(), 'move everything in this directory away')
     await hosts.stop()
+
     const oldData = hosts.unusedPath()
     mkdirSync(oldData)
     for (const name of readdirSync(storage)) renameSync(join(storage, name), join(oldData, name))
@@ -54,7 +56,7 @@ debianTest(
 
 const nodeOptions = { log: null, insecure: true, meetsOtherGroups: true, limits: { deadlineMs: hangLimitMs } }
 
-/** Opens the cluster's own service on host 1 of two. */
+/** Opens the cluster's own service on the first of two hosts. */
 async function openCluster(hosts: Hosts) {
   const nodeList = [1, 2].map((nodeid) => ({
     nodeid,
@@ -66,6 +68,7 @@ async function openCluster(hosts: Hosts) {
     return { clusterId: '0123abcd', paths: hostPaths }
   }
   const parts = { locks: service.parts.locks, cluster: defineStatelessService({ commands, queries, setup }) }
+
   const node = await openNode(combineServices({ name: 'quorate', version: 1, parts }), {
     ...nodeOptions,
     group: 'quorate',
@@ -115,6 +118,7 @@ for (const { policy, voters } of groups) {
       await nodes[0].listenForOperator(socket)
       await nodes[0].replica.ready()
       await nodes[0].replica.submit.add('first')
+
       const { error } = await cluster.remove(2, nodes.length)
       is(error.code, 'votes-elsewhere')
       match(error.message, /backup FILE.*stop the application.*repeat this command.*data away.*restore FILE/)

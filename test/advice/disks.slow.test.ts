@@ -102,9 +102,11 @@ test("if all voters are empty, force continues with a learner's data", async () 
   await hosts.start(voters)
   await hosts.start([4], { role: 'learner' })
   await hosts.add('first')
+
   await hosts.stop(voters)
   hosts.moveAway(voters)
   await hosts.start(voters)
+
   const reportsEarlierGroup = (nodeid: number): boolean => {
     const { obstacle } = hosts.replica(nodeid).status
     return obstacle?.reason === 'bootstrap' && obstacle.missing.length === 0
@@ -138,6 +140,7 @@ test('a restore is undone, although the node that stopped last was behind', asyn
   await hosts.add('first')
   const file = hosts.unusedPath()
   await backUp(hosts.replica(1), file)
+
   await hosts.stop([1])
   await hosts.add('second')
   await hosts.stop()

@@ -26,6 +26,7 @@ test('nodes that each listed only themselves join the chosen node, and become vo
     await hosts.start([nodeid], { voters: [nodeid] })
     await hosts.add(`from ${nodeid}`, [nodeid])
   }
+
   hosts.network.heal()
   await waitUntil(() => hosts.replica(2).status.conflict !== null)
 
@@ -44,6 +45,7 @@ test('after a restore on two hosts, one of them starts empty and joins the other
   await hosts.start()
   await hosts.add('a')
   await hosts.stop()
+
   const file = await hosts.backUp(hosts.directory(1))
   hosts.moveAway()
   for (const nodeid of [1, 2]) await hosts.restore(file, nodeid)
@@ -105,6 +107,7 @@ async function meetOtherLog(hosts: Hosts): Promise<void> {
   await hosts.start()
   await Promise.all(nodeids.map((nodeid) => hosts.replica(nodeid).ready()))
   await hosts.stop()
+
   const copies = [2, 3].map((nodeid) => ({ directory: hosts.directory(nodeid), copy: hosts.unusedPath() }))
   for (const { directory, copy } of copies) cpSync(directory, copy, { recursive: true })
 

@@ -21,6 +21,7 @@ test('if a replay cannot reproduce the state, a backup of a running node saves i
   await hosts.start()
   await hosts.add('a')
   await hosts.stop([1])
+
   // The reducer depends on something that has changed on all hosts, such as a file.
   await expectMachineChanged(hosts.start([1], upperCase))
 
@@ -38,9 +39,10 @@ test('if a replay cannot reproduce the state, a backup of a running node saves i
   await hosts.assertRows(['a'])
 })
 
-test('the only node that ran a poisonous command starts empty beside a repaired majority', async () => {
+test('the only node that ran a poisonous command starts empty and joins the repaired majority', async () => {
   const overflow = (input: string): string => (input === 'poison' ? `${overflow(input)}.` : input)
   const repaired = { machine: defineRows((input) => (input === 'poison' ? 'handled' : input)) }
+
   await using hosts = new Hosts()
   await hosts.start([1])
   await hosts.start([2, 3], { machine: defineRows(overflow) })
@@ -64,6 +66,7 @@ test('if no node opens, accepting the history of the newest directory keeps all 
   await hosts.stop([1])
   await hosts.add('b')
   await hosts.stop()
+
   const nodeids = [1, 2, 3]
   for (const nodeid of nodeids) await expectMachineChanged(hosts.start([nodeid], upperCase))
 

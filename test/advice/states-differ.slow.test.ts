@@ -15,7 +15,9 @@ function openGroup(hosts: Hosts, machine: ReturnType<typeof defineRows>) {
   })
 }
 
-/** Lets the states differ, backs up the chosen node, and stops all nodes. Returns the chosen node's rows. */
+/**
+ * Makes the states diverge, backs up the chosen node, and stops all nodes. Returns the chosen node's rows.
+ */
 async function backUpDifferingNode(hosts: Hosts, chosen: number, file: string): Promise<string[]> {
   let calls = 0
   const impure = defineRows((input) => `${input} ${++calls}`)

@@ -1,4 +1,5 @@
-// Runs each bench of the folder `bench` briefly, so that no change breaks one unnoticed. It judges no figure.
+// Runs each benchmark in `bench/` briefly, so that no change breaks one unnoticed. The measured values are
+// not checked.
 
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
@@ -8,15 +9,20 @@ import { clusterTest } from '../support/cluster-test.ts'
 import { findMissing } from '../support/peers.ts'
 import { run } from '../support/tools.ts'
 
-const onDaemons = clusterTest('benches on daemons')
+const onDaemons = clusterTest('benchmarks on daemons')
 const withPeers = clusterTest('the comparison', findMissing('etcd'))
 if (missingRestate() !== null) console.log(`Restate is ${missingRestate()}.`)
 
+function chooseSuite(name: string, needsCluster: boolean) {
+  if (name === 'compare') return withPeers
+  return needsCluster ? onDaemons : test
+}
+
 for (const name of benchNames()) {
   const { needsCluster = false } = await loadBench(name)
-  const suite = name === 'compare' ? withPeers : needsCluster ? onDaemons : test
+  const suite = chooseSuite(name, needsCluster)
 
-  suite(`the bench "${name}" runs, and measures each figure that has a goal`, async () => {
+  suite(`the "${name}" benchmark runs, and reports a result for each of its goals`, async () => {
     const args = [...process.execArgv, 'scripts/bench.ts', name, '--smoke', '--json']
 
     const { rows } = JSON.parse(await run(process.execPath, args)) as { readonly rows: readonly Row[] }

@@ -23,14 +23,14 @@ async function bundleClient(): Promise<string> {
 
 test('a page uses keys, locks and jobs, although its first node is dead', async ({ group, show }) => {
   const page = await show('', { bypassCSP: true })
-
   await page.addScriptTag({ content: await bundleClient() })
   await group.crash(3)
-  const seen = await page.evaluate(
+
+  const results = await page.evaluate(
     async (urls) => {
-      const end = new AbortController()
+      const controller = new AbortController()
       const store = new quorate.StoreClient({ urls })
-      const watch = store.watch('a/', { signal: end.signal })
+      const watch = store.watch('a/', { signal: controller.signal })
       await watch.next()
       await store.put('a/../b', '\ufeffä')
       const { value: change } = await watch.next()
@@ -43,34 +43,33 @@ test('a page uses keys, locks and jobs, although its first node is dead', async 
 
       const jobs = new quorate.JobClient({ urls })
       const missing = await jobs.get('none')
-      end.abort()
+      controller.abort()
       return [change.key, change.value, conflict, isValid, lock.signal.aborted, missing]
     },
     [group.url(3), group.url(2)],
   )
 
-  equal(seen, ['a/../b', '\ufeffä', 'revision-mismatch', true, true, null])
+  equal(results, ['a/../b', '\ufeffä', 'revision-mismatch', true, true, null])
 })
 
-test('with a relative URL, twenty watches and the calls share one WebSocket', async ({ show }) => {
+test('with a relative URL, twenty watches and a query share one WebSocket', async ({ show }) => {
   const page = await show('', { bypassCSP: true })
-
   await page.addScriptTag({ content: await bundleClient() })
   let sockets = 0
   page.on('websocket', () => sockets++)
-  const seen = await page.evaluate(async () => {
+
+  const timeType = await page.evaluate(async () => {
     const client = quorate.connect('/')
     await Promise.all(Array.from({ length: 20 }, () => client.admin.watch.timeline().start()))
     return typeof (await client.admin.query.time()).nowMs
   })
 
-  equal([seen, sockets], ['number', 1])
+  equal([timeType, sockets], ['number', 1])
 })
 
 test('the page makes its calls on a WebSocket, under its own security policy', async ({ show }) => {
   const page = await show('')
   const posts: string[] = []
-
   page.on('request', (request) => request.method() === 'POST' && posts.push(request.url()))
   const received = new Promise((resolve) =>
     page.on('websocket', (socket) =>

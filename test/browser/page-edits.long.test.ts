@@ -1,4 +1,4 @@
-// The web page in a real browser: a change affects only what the user means, and no edit is lost.
+// The web page in a real browser: a change affects only what the user intended, and no edit is lost.
 
 import { DevGroup } from '@quorate/server'
 import type { Page } from 'playwright-core'
@@ -23,6 +23,7 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   const put = { type: 'put', key: 'etcd', value: Buffer.from('1'), lease: id } as const
   await store.submit.transact({ comparisons: [], success: [put], failure: [], caller })
   await putKey(store, 'ttl', '1', 3_000_000)
+
   const listAttached = (): string[] => [...store.state.attached].map(([name]) => name)
   const before = listAttached()
 
@@ -45,6 +46,7 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
 test('an edit survives the deletion of its key', async ({ group, show }) => {
   await putKey(group.node(1).replica.part('store'), 'doomed', '1')
   const page = await show('keys/doomed')
+
   await findValue(page).fill('typed')
   await group.node(1).app.inject({ method: 'DELETE', url: '/keys/doomed' })
   await press(page, 'Create')
@@ -56,9 +58,9 @@ test('an edit survives the deletion of its key', async ({ group, show }) => {
 test('a saved job stays paused', async ({ group, show }) => {
   const jobs = group.node(1).replica.part('jobs')
   const spec = { every: '1h', handler: 'mail' }
-
   await jobs.submit.put({ name: 'paused', spec, condition: 'any', by: 'ann', isPaused: true })
   const page = await show('jobs/paused/edit')
+
   await page.getByLabel('Time between two starts').fill('2h')
   await press(page, 'Save')
   await page.getByText('Saved paused.').waitFor()
@@ -66,7 +68,7 @@ test('a saved job stays paused', async ({ group, show }) => {
   is(jobs.state.jobs.get('paused')?.isPaused, true)
 })
 
-test('a setting of one node never lands on another', async ({ group, show }) => {
+test('a setting for one node is never saved on another', async ({ group, show }) => {
   const page = await show('settings', overHttp)
   const save = async (): Promise<void> => {
     await press(page, 'Save')
@@ -116,10 +118,10 @@ test('each form keeps its edits when the user leaves it, until they are discarde
     [other.url(1), 'command/allocate', 'owner'],
   ] as const) {
     const page = await show('')
-
     await page.goto(`${url}/#/${address}`)
-    const named = { name: label, exact: true }
-    const field = page.getByRole('textbox', named).or(page.getByRole('combobox', named))
+
+    const byLabel = { name: label, exact: true }
+    const field = page.getByRole('textbox', byLabel).or(page.getByRole('combobox', byLabel))
     const readField = async (): Promise<string | null> => {
       if (opener) await press(page, opener)
       return address === 'keys/draft' ? field.textContent() : field.inputValue()
@@ -145,19 +147,21 @@ test('each form keeps its edits when the user leaves it, until they are discarde
   }
 })
 
-test('a kept edit conflicts with a change that was made meanwhile, and a reload asks first', async (context) => {
+test('an unsaved edit conflicts with a concurrent change, and a reload asks for confirmation', async (context) => {
   const store = context.group.node(1).replica.part('store')
-
   for (const key of ['first', 'second']) await putKey(store, key, 'old')
   const page = await context.show('keys/first')
+
   await findValue(page).fill('mine')
   await page.getByRole('treeitem', { name: 'second' }).click()
   await putKey(store, 'first', 'theirs')
   await page.getByLabel('Unsaved edits').getByRole('link', { name: 'first' }).click()
   await page.getByText('Somebody has changed this key').waitFor()
-  const asked = page.waitForEvent('dialog')
+
+  const dialogOpened = page.waitForEvent('dialog')
   await page.evaluate('setTimeout(() => location.reload())')
-  await (await asked).dismiss()
+  await (await dialogOpened).dismiss()
+
   await press(page, 'Keep my text')
   await press(page, 'Save')
   await page.getByText('Saved first.').waitFor()
@@ -167,7 +171,7 @@ test('a kept edit conflicts with a change that was made meanwhile, and a reload 
   is(await page.getByLabel('Unsaved edits').count(), 0)
 })
 
-test('Back returns to each search', async ({ show }) => {
+test('the Back button restores the search on each tab', async ({ show }) => {
   const page = await show('')
   for (const address of ['keys', 'locks', 'jobs', 'timeline', 'runs', 'events', 'log', 'settings']) {
     await page.evaluate(`location.hash = '#/${address}'`)
@@ -185,15 +189,16 @@ test('Back returns to each search', async ({ show }) => {
 
 test('an edit survives the loss of the token', async ({ show }) => {
   await using group = await DevGroup.open(service, { insecure: false, log: null })
-
   await putKey(group.node(1).replica.part('store'), 'token', 'old')
   const first = await group.createToken('first', { role: 'operator' })
   const second = await group.createToken('second', { role: 'operator' })
+
   const page = await show('')
   await page.goto(`${group.url(1)}/#token=${first}`)
   await openTab(page, 'Keys')
   await page.getByRole('treeitem', { name: 'token' }).click()
   await findValue(page).fill('new')
+
   const headers = { authorization: `Bearer ${second}` }
   await group
     .node(1)

@@ -1,4 +1,5 @@
-// The tab State of the web page in a real browser, for the service of a user: the allocator of examples/ipam.
+// The State tab of the web page in a real browser, for a user-defined service: the allocator in
+// examples/ipam.
 
 import { DevGroup } from '@quorate/server'
 import type { Page } from 'playwright-core'
@@ -19,11 +20,12 @@ async function show({ show }: PageContext, url: string, width = 1280): Promise<P
 
 const range = { network: '10.0.0', first: 1, last: 9 }
 
-test('forms submit commands, and the tables and timers show what these have done', async (context) => {
+test('forms submit commands, and the tables and timers show the results', async (context) => {
   await using group = await openAllocator()
   const page = await show(context, `${group.url(1)}/#/state`)
   await page.getByText('The table pools is empty').waitFor()
   is(await page.getByLabel('Parts of the service').getByRole('link', { name: 'admin/' }).count(), 0)
+
   const submit = async (
     command: string,
     fields: Readonly<Record<string, string | number>>,
@@ -36,10 +38,13 @@ test('forms submit commands, and the tables and timers show what these have done
 
     await page.getByRole('button', { name: 'Submit' }).click()
   }
+
   await submit('allocate', { pool: 'lab', owner: 'ann' })
   await page.getByText("There is no pool 'lab'").waitFor()
+
   await submit('createPool', { name: 'lab', 'range.network': '10.0.0', 'range.first': 1, 'range.last': 9 })
   await page.getByText('has no result').waitFor()
+
   await submit('allocate', { pool: 'lab', owner: 'ann' })
   await page.getByLabel('Result').getByText('10.0.0.1').waitFor()
   await group.node(2).replica.submit.allocate({ pool: 'lab', owner: '<b>bob</b>' })
@@ -57,12 +62,12 @@ test('forms submit commands, and the tables and timers show what these have done
   await page.getByRole('option', { name: /10\.0\.0\.2.*expire/ }).waitFor()
 })
 
-test('an effect shows its last error, also on a phone', async (context) => {
+test('an effect shows its last error, even on a phone', async (context) => {
   await using group = await openAllocator()
   const { submit } = group.node(1).replica
-
   await submit.createPool({ name: 'lab', range, webhook: `${group.url(1)}/no-such-hook` })
   await submit.allocate({ pool: 'lab', owner: 'ann', forMs: 100 })
+
   const page = await show(context, `${group.url(1)}/#/state/ipam/effects`, 390)
   await page.getByRole('option', { name: 'notify' }).click()
   await page.locator('.facts').getByText('responded with 404').waitFor()
@@ -75,6 +80,7 @@ test('during an upgrade, a new node shows the state of the version that the grou
   await group.node(1).replica.submit.createPool({ name: 'lab', range })
   await group.crash(1)
   await group.restart(1, v2)
+
   const page = await show(context, `${group.url(1)}/#/overview`)
   await page.getByText('version 1').waitFor()
   await page.getByLabel('The service ipam').getByRole('link').click()

@@ -1,4 +1,4 @@
-// The web page in a real browser: the way to a key in a large store, and from a problem or event to its
+// The web page in a real browser: navigating to a key in a large store, and from a problem or event to its
 // subject.
 
 import { StoreClient } from '@quorate/client'
@@ -12,19 +12,21 @@ const { suite, test } = pageSuite('navigation on the web page')
 
 test('problems and events link to their job, run and node', async ({ group, show }) => {
   const { submit } = group.node(1).replica.part('jobs')
-
   await submit.put({ name: 'a/broken', spec: { command: 'exit 3' }, condition: 'any', by: 'ann' })
   await submit.run({ name: 'a/broken', by: 'ann' })
+
   const page = await show('overview')
   const problem = page.getByLabel('Problems').getByRole('listitem').filter({ hasText: 'is failing' })
   is((await problem.textContent())?.includes('quorate job'), false)
 
   await problem.getByRole('link', { name: 'Job a/broken' }).click()
   await page.getByRole('heading', { name: 'a/broken' }).waitFor()
+
   await page.getByRole('link', { name: 'Events' }).click()
   await page.getByRole('link', { name: 'Run 1' }).click()
   await page.getByRole('heading', { name: 'Run 1 failed' }).waitFor()
   await page.goBack()
+
   await group.crash(3)
   await page.locator('.standing').getByRole('link', { name: 'Node 3' }).waitFor()
   await group.restart(3)
@@ -32,7 +34,7 @@ test('problems and events link to their job, run and node', async ({ group, show
   match((await page.locator('tr[aria-current] th').textContent()) ?? '', /^3/)
 })
 
-test('an operator drains a node, and resumes it, also on a phone', async ({ group, show }) => {
+test('an operator can drain and resume a node, even on a phone', async ({ group, show }) => {
   const listDrained = (): number[] => group.node(1).replica.status.drains.map(({ nodeid }) => nodeid)
   const page = await show('overview', { viewport: { width: 390, height: 800 } })
 
@@ -52,6 +54,7 @@ test('an operator drains a node, and resumes it, also on a phone', async ({ grou
 
 test('the log shows a readable line for each record', async ({ group, show }) => {
   await putKey(group.node(1).replica.part('store'), 'app/size', 'large')
+
   const page = await show('log')
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.filter({ hasText: 'app/size' }).waitFor()
@@ -65,9 +68,9 @@ test('the log shows a readable line for each record', async ({ group, show }) =>
 
 test('a binary value appears in hex, even if it is valid UTF-8', async ({ group, show }) => {
   const store = group.node(1).replica.part('store')
-
   await putKey(store, 'protobuf', 'k8s\0\n\x02v1')
   await putKey(store, 'bytes', Uint8Array.of(0xff, 0x41))
+
   const page = await show('keys/protobuf')
 
   match((await page.locator('.hex').textContent()) ?? '', /^0000 {2}6b 38 73 00 0a 02 76 31 +k8s\.\.\.v1$/)
@@ -80,25 +83,26 @@ test('a store with 20,000 keys shows all its folders, and a search finds any key
   show,
 }) => {
   await using client = new StoreClient({ urls: [group.url(1)], ...timeouts })
-
   for (const folder of ['events', 'pods']) {
     await client.putAll(
-      Array.from({ length: 10_000 }, (_, place) => ({ key: `/registry/${folder}/${place}`, value: '' })),
+      Array.from({ length: 10_000 }, (_, index) => ({ key: `/registry/${folder}/${index}`, value: '' })),
     )
   }
-
   await client.put('the-last', '')
+
   const page = await show('keys')
   const findRow = (name: string) => page.getByRole('treeitem', { name: new RegExp(`(^|\\s)${name}$`) })
   await findRow('the-last').waitFor()
   for (const name of ['/ 20,000', 'registry/ 20,000', 'pods/ 10,000']) await findRow(name).click()
   await findRow('0').waitFor()
+
   const tree = page.getByRole('tree')
-  const measure = (): Promise<number> => tree.evaluate(({ scrollHeight }) => scrollHeight)
-  const height = await measure()
+  const measureHeight = (): Promise<number> => tree.evaluate(({ scrollHeight }) => scrollHeight)
+  const height = await measureHeight()
   await tree.evaluate((element) => element.scrollTo(0, element.scrollHeight))
   await findRow('Show more …').click()
-  await waitUntil(async () => (await measure()) > height)
+  await waitUntil(async () => (await measureHeight()) > height)
+
   await page.getByRole('searchbox').fill('PODS/9999')
   await findRow('/registry/pods/9999').click()
   await page.getByRole('heading', { name: '/registry/pods/9999' }).waitFor()

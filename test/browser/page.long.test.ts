@@ -1,4 +1,4 @@
-// The web page in a real browser, on three nodes of this process.
+// The web page in a real browser, on three nodes in this process.
 
 import { hostname } from 'node:os'
 import { decodeValue, LockClient, StoreClient } from '@quorate/client'
@@ -14,7 +14,7 @@ import { overHttp, type PageContext, pageSuite } from './page.test-support.ts'
 const { suite, test } = pageSuite('the web page')
 
 /** Opens a session that requests locks. Returns its name. */
-async function hold({ group }: PageContext, name: string, ...locks: readonly string[]): Promise<string> {
+async function holdLocks({ group }: PageContext, name: string, ...locks: readonly string[]): Promise<string> {
   const { submit } = group.node(1).replica.part('locks')
   const session = `anybody:${name}`
   await submit.openSession({ id: session, client: 'anybody', ttlMs: 300_000, lockDelayMs: 0 })
@@ -60,9 +60,10 @@ test('the overview shows the message of /status, and all nodes', async ({ group,
   )
 })
 
-test('the editor of a key asks before it overwrites a change that somebody else has made', async (context) => {
+test("the key editor asks before it overwrites somebody else's change", async (context) => {
   await put(context, 'app/size', 'small')
   const page = await context.show('keys/app/size')
+
   await page.getByLabel('Value').fill('large')
   await put(context, 'app/size', 'medium')
   await page.getByText('Somebody has changed this key').waitFor()
@@ -79,15 +80,14 @@ test('the editor of a key asks before it overwrites a change that somebody else 
   equal(differences.slice(0, 3), ['-medium\n+large\n', '-small\n+medium\n', '+small\n'])
 })
 
-test('the history says who has changed a key, and each change can be reverted', async (context) => {
+test('the history shows who changed a key, and each change can be reverted', async (context) => {
   const bytes = Uint8Array.of(0xff, 0)
-
   for (const value of [bytes, 'text']) await put(context, 'reverted', value)
   const page = await context.show('keys/reverted')
   const changes = page.locator('.changes li')
-  const revert = async (place: number, count: number): Promise<unknown> => {
-    for (const _ of ['ask', 'confirm']) await changes.nth(place).getByRole('button').click()
-    await changes.nth(count - 1).waitFor()
+  const revert = async (index: number, expectedCount: number): Promise<unknown> => {
+    for (const _ of ['ask', 'confirm']) await changes.nth(index).getByRole('button').click()
+    await changes.nth(expectedCount - 1).waitFor()
     return get(context, 'reverted')
   }
 
@@ -103,9 +103,9 @@ test('the history says who has changed a key, and each change can be reverted', 
 
 test('the editor keeps the carriage returns of a value, and the dots and slashes of its key', async (context) => {
   const key = 'windows//../file'
-
   await put(context, key, 'a\r\nb\r\n')
   const page = await context.show(`keys/${key}`)
+
   const field = page.getByLabel('Value', { exact: true })
   await field.press('Control+Home')
   await field.pressSequentially('xy\nz')
@@ -115,7 +115,7 @@ test('the editor keeps the carriage returns of a value, and the dots and slashes
   is(await get(context, key), 'xy\r\nza\r\nb\r\n')
 })
 
-test('the editor checks JSON, keeps its keys from the shortcuts, and obeys the security policy', async (context) => {
+test('the editor validates JSON, does not trigger page shortcuts, and obeys the security policy', async (context) => {
   await put(context, 'limits', '{"size": 1}')
   const page = await context.show('overview')
   const violations: string[] = []
@@ -123,11 +123,13 @@ test('the editor checks JSON, keeps its keys from the shortcuts, and obeys the s
     'console',
     (message) => message.text().includes('Content Security') && violations.push(message.text()),
   )
+
   await page.goto(`${context.group.url(1)}/#/keys/limits`)
   const field = page.getByLabel('Value', { exact: true })
   await field.press('End')
   await field.press('1')
   await page.getByText('This is not valid JSON').waitFor()
+
   await field.fill('{"size": 2}')
   await page.getByText('This is not valid JSON').waitFor({ state: 'detached' })
   await field.press('Control+Enter')
@@ -141,19 +143,22 @@ test('a value can be edited even if the editor cannot be loaded', async (context
   await put(context, 'plain', 'old')
   const page = await context.show('overview')
   await page.route('**/assets/code-editor*', (route) => route.abort())
+
   await page.goto(`${context.group.url(1)}/#/keys/plain`)
   await page.getByLabel('Value', { exact: true }).fill('new')
   await page.getByRole('button', { name: 'Save' }).click()
+
   await waitUntil(async () => (await get(context, 'plain')) === 'new')
 })
 
-test('a holder is named by its program and host, and the tile of the locks counts it', async ({
+test('a holder is named after its application and host, and the locks tile counts it', async ({
   group,
   show,
 }) => {
   await using client = new LockClient({ urls: [group.url(1)], ...timeouts })
   await using session = await client.openSession({ ttlMs: 300_000 })
   await session.acquire('named')
+
   const page = await show('overview')
   await page.getByLabel('The service locks').getByText('held1', { exact: true }).waitFor()
   await page.getByLabel('The service locks').getByRole('link').click()
@@ -162,11 +167,12 @@ test('a holder is named by its program and host, and the tile of the locks count
 
 test('the log hides renewals unless asked, but shows that a session has expired', async (context) => {
   const { submit } = context.group.node(1).replica.part('locks')
-  const session = await hold(context, 'renewed', 'renewed')
-
+  const session = await holdLocks(context, 'renewed', 'renewed')
   await submit.keepAlive([session])
+
   const page = await context.show('log')
   await page.getByRole('option', { name: 'anybody:renewed' }).first().waitFor()
+
   await submit.keepAlive([session])
   await submit.openSession({ id: 'anybody:brief', client: 'anybody', ttlMs: 1, lockDelayMs: 0 })
   await page.getByRole('option', { name: 'expire anybody:brief' }).waitFor()
@@ -180,8 +186,9 @@ test('the log hides renewals unless asked, but shows that a session has expired'
 })
 
 test('a lock named .. can be seen, although browsers remove these dots from a path', async (context) => {
-  const session = await hold(context, 'dots', '..')
+  const session = await holdLocks(context, 'dots', '..')
   const page = await context.show('locks/..')
+
   await page.getByRole('button', { name: 'Release' }).waitFor()
   await context.group.node(1).replica.part('locks').submit.closeSession(session)
 })
@@ -190,6 +197,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
   await put(context, 'typed', '1', 3_000_000)
   const page = await context.show('keys/typed', overHttp)
   const field = page.getByLabel('Value', { exact: true })
+
   await field.fill('12')
   await page.route('**/commands/store/put', async (route) => {
     await field.press('3')
@@ -209,7 +217,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
   await page.getByText('Renewed typed.').waitFor()
   is(await field.textContent(), '123')
 
-  // The user's own change is no conflict.
+  // The user's own change does not count as a conflict.
   await page.getByRole('button', { name: 'Save' }).click()
   await waitUntil(async () => (await get(context, 'typed')) === '123')
 })
@@ -217,12 +225,13 @@ test('the editor keeps text that the user types while a key is saved or its leas
 test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) => {
   const page = await context.show('new-key', overHttp)
   const sent: Route[] = []
-
   await page.route('**/commands/store/put', (route) => void sent.push(route))
+
   const name = page.getByLabel('Name', { exact: true })
   await name.fill('twice')
   await name.press('Control+s')
   await waitUntil(() => sent.length > 0)
+
   await name.press('Control+s')
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')
 
@@ -232,21 +241,24 @@ test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) 
 test('the error for a taken key name still links to that key after the user types another name', async (context) => {
   await put(context, 'taken', '')
   const page = await context.show('new-key')
+
   const name = page.getByLabel('Name', { exact: true })
   await name.fill('taken')
   await name.press('Control+Enter')
   const link = page.getByRole('alert').getByRole('link')
   await link.waitFor()
+
   await name.fill('taken-2')
 
   is(await link.getAttribute('href'), '#/keys/taken')
 })
 
-test('a key with a modifier, such as Alt+Left for "back", does not close a branch', async (context) => {
+test('a keystroke with a modifier, such as Alt+Left for "back", does not collapse a branch', async (context) => {
   await put(context, 'branch/leaf', '1')
   const page = await context.show('keys/branch/leaf')
   const leaf = page.getByRole('treeitem', { name: 'leaf' })
   await leaf.waitFor()
+
   await page.getByRole('tree').press('Alt+ArrowLeft')
 
   is(await leaf.getAttribute('aria-selected'), 'true')
@@ -259,51 +271,56 @@ test('the list of keys stays complete while the page moves to another node', asy
   await key.waitFor()
 
   // The next node has sent no keys yet.
-  const asked = new Promise((resolve) => page.route(`${context.group.url(2)}/queries/store/folder`, resolve))
+  const folderRequested = new Promise((resolve) =>
+    page.route(`${context.group.url(2)}/queries/store/folder`, resolve),
+  )
   await page.getByLabel('Node that serves').selectOption('2')
-  await asked
+  await folderRequested
 
   is(await key.count(), 1)
 })
 
 test('the page shows that somebody else has renewed a lease', async ({ group, show }) => {
   const store = group.node(2).replica.part('store')
-
   await putKey(store, 'leased', '1', 3_000_000)
   const page = await show('keys/leased')
-  const seconds = async (): Promise<number> => Number(await page.getByLabel('expires after').inputValue())
+  const readSeconds = async (): Promise<number> => Number(await page.getByLabel('expires after').inputValue())
 
   // The page may show 3,001 seconds: it counts from the time of its last status, which can be older than the
   // key.
-  is((await seconds()) < 4_000, true)
+  is((await readSeconds()) < 4_000, true)
 
   const caller = { name: 'ann', hasShare: false }
   await store.submit.renew({ key: 'leased', condition: 'any', ttlMs: 6_000_000, caller })
-  await waitUntil(async () => (await seconds()) > 4_000)
+  await waitUntil(async () => (await readSeconds()) > 4_000)
 })
 
-test('a request that no node has answered is repeated', async (context) => {
+test('a request that got no response is retried', async (context) => {
   await put(context, 'lonely', 'here')
   const page = await context.show('keys')
   const key = page.getByRole('treeitem', { name: 'lonely' })
   await key.waitFor()
+
   await page.context().setOffline(true)
   await key.click()
   await page.locator('.details').getByText('No node responds.').first().waitFor()
+
   await page.context().setOffline(false)
   await page.getByLabel('Value', { exact: true }).waitFor()
   await page.locator('.changes li').waitFor()
 })
 
-test('the page says so while no node responds', async ({ show }) => {
+test('the page shows an alert while no node responds', async ({ show }) => {
   const page = await show('overview', overHttp)
   const alert = page.getByRole('alert').filter({ hasText: 'No node responds' })
   await page.getByLabel('Node that serves this page').last().waitFor()
+
   await page.route('**/watches/**', (route) => route.abort())
 
   // This restarts the streams. They never become live.
   await page.getByRole('combobox', { name: 'Node that serves this page' }).selectOption('2')
   await alert.waitFor()
+
   await page.unrouteAll()
   await alert.waitFor({ state: 'detached' })
 })
@@ -317,8 +334,10 @@ test('the state can be seen as it was before a change', async (context) => {
   await paint('red')
   const index = replica.status.applied
   await paint('blue')
+
   const page = await context.show(`log/${index}/jobs/jobs/app%2Fcolor/spec/description`)
   await page.locator('.part pre').getByText('red').first().waitFor()
+
   await page.getByLabel('Entry after').click()
   await page.locator('.part pre').getByText('blue').first().waitFor()
 })
@@ -326,6 +345,7 @@ test('the state can be seen as it was before a change', async (context) => {
 test('a key can be selected in the state tree even if it has the same name as the row "Show more …"', async (context) => {
   await put(context, 'Show more …', 'x')
   const index = context.group.node(2).replica.status.applied
+
   const page = await context.show(`log/${index}/store/keys/none`)
   await page.getByRole('treeitem', { name: 'Show more …' }).click()
   await page.getByRole('heading', { name: 'Show more …' }).waitFor()
@@ -336,17 +356,20 @@ test('an empty log is not blamed on a filter that was cleared', async ({ show })
   await page.route('**/queries/admin/log', (route) =>
     route.fulfill({ headers: { 'quorate-node': '1' }, json: { result: { records: [], before: null } } }),
   )
+
   await page.getByRole('link', { name: 'Log' }).click()
   const filter = page.getByPlaceholder('Filter')
   await filter.fill('x')
   await page.getByText('No entry in the log matches the filter.').waitFor()
+
   await filter.fill('')
   await page.getByText('The log is empty').waitFor()
 })
 
 test('an operator can take a lock from its holder, after a warning', async (context) => {
-  await hold(context, 'me', 'backup')
+  await holdLocks(context, 'me', 'backup')
   const page = await context.show('locks')
+
   await page.getByRole('option', { name: 'backup' }).click()
   await page.getByRole('button', { name: 'Release …' }).click()
   match((await page.getByRole('dialog').textContent()) ?? '', 'anybody:me loses this lock immediately')
@@ -357,11 +380,12 @@ test('an operator can take a lock from its holder, after a warning', async (cont
 })
 
 test('the Release dialog closes when the user goes back to another lock', async (context) => {
-  await hold(context, 'two', 'first', 'second')
+  await holdLocks(context, 'two', 'first', 'second')
   const page = await context.show('locks/first')
   await page.getByRole('heading', { name: 'first' }).waitFor()
   await page.getByRole('option', { name: 'second' }).click()
   await page.getByRole('heading', { name: 'second' }).waitFor()
+
   await page.getByRole('button', { name: 'Release …' }).click()
   await page.goBack()
   await page.getByRole('heading', { name: 'first' }).waitFor()
@@ -369,18 +393,18 @@ test('the Release dialog closes when the user goes back to another lock', async 
   is(await page.getByRole('dialog').count(), 0)
 })
 
-test('if the nodes refuse a search, the page shows why', async (context) => {
-  await hold(context, 'searched', 'present')
+test('if the nodes reject a search, the page shows why', async (context) => {
+  await holdLocks(context, 'searched', 'present')
   const page = await context.show('locks')
   await page.getByRole('option', { name: 'present' }).waitFor()
+
   await page.getByPlaceholder('Starts with').fill('x'.repeat(3_000))
   await page.locator('.problem').waitFor()
 })
 
 test('the list of sessions shows how many requests each session has', async (context) => {
-  const session = await hold(context, 'counted', 'x', 'y')
+  const session = await holdLocks(context, 'counted', 'x', 'y')
   const page = await context.show('sessions')
-
   const row = page.getByRole('option', { name: session })
 
   is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '1')
@@ -390,15 +414,16 @@ test('the list of sessions shows how many requests each session has', async (con
   await page.getByRole('heading', { name: 'Requests for locks 1' }).waitFor()
 })
 
-test('the page continues with another node when its own dies', async (context) => {
+test('the page fails over to another node when its node dies', async (context) => {
   const { group, show } = context
   const page = await show('keys')
   await page.getByRole('treeitem', { name: 'app/' }).waitFor()
 
   // Start waiting before the crash. The notice is shown for only a few seconds, and `crash` may take longer.
-  const told = page.getByText(/^The page now uses node [23]\.$/).waitFor()
+  const noticeShown = page.getByText(/^The page now uses node [23]\.$/).waitFor()
   await group.crash(1)
-  await told
+  await noticeShown
+
   await put(context, 'after-the-loss', 'yes')
   await page.getByRole('treeitem', { name: 'after-the-loss' }).waitFor()
   await group.restart(1)
@@ -407,9 +432,11 @@ test('the page continues with another node when its own dies', async (context) =
 test('the page leaves an isolated node for one that has a majority', async ({ group, show }) => {
   const page = await show('')
   await page.getByText('All nodes are ready').first().waitFor()
-  const told = page.getByText(/^The page now uses node [23]\.$/).waitFor()
+
+  const noticeShown = page.getByText(/^The page now uses node [23]\.$/).waitFor()
   group.network.partition([[1], [2, 3]])
-  await told
+  await noticeShown
+
   group.network.heal()
   await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
 })
@@ -431,11 +458,11 @@ test('the editor shows how long a lease lasts, even after the clocks were set', 
 
 test('the log shows no entries that the group has lost', async (context) => {
   const { group, show } = context
-
   for (let count = 0; count < 20; count++) await put(context, 'lost', `${count}`)
   const page = await show('log')
   const rows = page.getByRole('option')
   await rows.filter({ hasText: 'lost' }).first().waitFor()
+
   for (const nodeid of [1, 2, 3]) await group.crash(nodeid)
   await Promise.all([1, 2, 3].map((nodeid) => group.restart(nodeid)))
   await put(context, 'found', 'yes')
@@ -444,13 +471,15 @@ test('the log shows no entries that the group has lost', async (context) => {
   is(await rows.filter({ hasText: 'lost' }).count(), 0)
 })
 
-test('older entries that arrive after the filter has changed are left out', async (context) => {
+test('older entries that arrive after the filter changed are discarded', async (context) => {
   await put(context, 'needle', '')
   for (let count = 0; count < 250; count++) await put(context, 'hay', `${count}`)
+
   const page = await context.show('log', overHttp)
   const rows = page.getByRole('listbox').getByRole('option')
   await rows.first().waitFor()
-  const asked = new Promise<Route>((resolve) =>
+
+  const intercepted = new Promise<Route>((resolve) =>
     page.route('**/queries/admin/log', (route) => {
       const { limit, before } = JSON.parse(`${route.request().postData()}`)
       return limit === 200 && before !== undefined ? resolve(route) : route.continue()
@@ -458,11 +487,12 @@ test('older entries that arrive after the filter has changed are left out', asyn
   )
 
   await page.getByRole('listbox').press('End')
-  const late = await asked
+  const lateRoute = await intercepted
   await page.getByPlaceholder('Filter').fill('needle')
   await waitUntil(async () => (await rows.count()) === 1)
-  const responded = page.waitForResponse((response) => response.request() === late.request())
-  await late.continue()
+
+  const responded = page.waitForResponse((response) => response.request() === lateRoute.request())
+  await lateRoute.continue()
   await (await responded).finished()
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')
 
@@ -476,24 +506,24 @@ test('the End key leads to older entries, even after thousands of new ones', asy
   const rows = list.getByRole('option')
   const oldest = rows.filter({ hasText: 'oldest' })
   await oldest.waitFor()
-  const size = async (): Promise<number> => Number(await rows.first().getAttribute('aria-setsize'))
+  const countRecords = async (): Promise<number> => Number(await rows.first().getAttribute('aria-setsize'))
 
   // The page keeps 5,000 records. Add only 250 at a time: if the log grows too fast, the page leaves some
   // out.
-  for (let shown = await size(); shown < 5_000; shown = await size()) {
+  for (let shown = await countRecords(); shown < 5_000; shown = await countRecords()) {
     await Promise.all(Array.from({ length: 250 }, (_, count) => put(context, 'newer', `${count}`)))
-    await waitUntil(async () => (await size()) >= Math.min(shown + 250, 5_000))
+    await waitUntil(async () => (await countRecords()) >= Math.min(shown + 250, 5_000))
   }
 
   await page.getByRole('button', { name: 'Pause' }).click()
 
   await waitUntil(async () => {
-    const before = await size()
+    const before = await countRecords()
     await list.press('End')
 
     // Check after the response to each press: the next one may scroll past `oldest`, to entries from before
     // this test.
-    await waitUntil(async () => (await size()) > before || (await oldest.count()) === 1)
+    await waitUntil(async () => (await countRecords()) > before || (await oldest.count()) === 1)
     return (await oldest.count()) === 1
   })
 })
@@ -507,32 +537,34 @@ test('no tab is wider than a phone', async ({ show }) => {
   }
 })
 
-test('the page asks for a token, and says what the role of this token does not permit', async (context) => {
+test("the page asks for a token, and shows what the token's role does not permit", async (context) => {
   const { show } = context
-
   await context.group.close()
   context.group = await DevGroup.open(service, { insecure: false, log: null })
   await context.group.createToken('ann', { role: 'reader', token: 'ann' })
+
   const page = await show('log')
   await page.clock.install()
   await page.reload()
   await page.getByLabel('Token').waitFor()
 
-  // The nodes do answer: they ask for the token.
+  // The nodes are responding, if only to ask for a token.
   await page.clock.runFor(10_000)
   is(await page.getByText('No node responds').count(), 0)
 
   await page.getByLabel('Token').fill('wrong')
   await page.keyboard.press('Enter')
   await page.getByText('The token is unknown').waitFor()
+
   await page.getByLabel('Token').fill('ann')
   await page.keyboard.press('Enter')
   await page.getByText('needs the role operator').waitFor()
+
   await page.getByLabel('Tabs').getByRole('link', { name: 'Keys' }).click()
   is(await page.getByRole('button', { name: 'New key' }).isDisabled(), true)
 })
 
-test('an identity with prefixes is offered only what it may use, and none of its requests is refused', async ({
+test('an identity with prefixes is offered only what it may use, and none of its requests is denied', async ({
   group,
   show,
 }) => {
@@ -549,8 +581,9 @@ test('an identity with prefixes is offered only what it may use, and none of its
   }
 
   const page = await show('overview', overHttp)
-  const refused: string[] = []
-  page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
+  const denied: string[] = []
+  page.on('response', (response) => response.status() === 403 && denied.push(response.url()))
+
   await page.goto(`${group.url(1)}/#token=${token}`)
   await page.getByRole('link', { name: 'Log' }).waitFor({ state: 'hidden' })
   equal(await page.getByLabel('Tabs').getByRole('link').allTextContents(), ['Overview', 'Keys', 'Jobs'])
@@ -562,7 +595,6 @@ test('an identity with prefixes is offered only what it may use, and none of its
   ]) {
     await page.goto(`${group.url(1)}/#/${address}`)
     await page.getByText(`${text}`, { exact: true }).waitFor()
-
     await page
       .getByLabel(/^(Keys|Jobs)$/)
       .getByText('size')
@@ -572,7 +604,7 @@ test('an identity with prefixes is offered only what it may use, and none of its
     is(await page.getByText('foreign').count(), 0)
   }
 
-  equal(refused, [])
+  equal(denied, [])
 })
 
 suite.run()

@@ -1,4 +1,4 @@
-// The web page in a real browser, on three nodes of this process.
+// Test suites that open the web page in a real browser, on three nodes in this process.
 
 import { spawnSync } from 'node:child_process'
 import { DevGroup } from '@quorate/server'
@@ -16,7 +16,7 @@ export interface PageContext {
   show(address: string, options?: BrowserContextOptions & Partial<typeof overHttp>): Promise<Page>
 }
 
-/** Makes the page fall back to HTTP, so that a test can intercept single calls. */
+/** Makes the page fall back to HTTP, so that a test can intercept individual calls. */
 export const overHttp = { rejectsWebSockets: true }
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
@@ -37,21 +37,24 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
 
     context.show = async (address, { rejectsWebSockets, ...options } = {}) => {
-      const browsing = await context.browser.newContext(options)
-      browsing.setDefaultTimeout(hangLimitMs)
-      if (rejectsWebSockets) await browsing.routeWebSocket('**/websocket', (socket) => socket.close())
-      const page = await browsing.newPage()
+      const browserContext = await context.browser.newContext(options)
+      browserContext.setDefaultTimeout(hangLimitMs)
+      if (rejectsWebSockets) await browserContext.routeWebSocket('**/websocket', (socket) => socket.close())
+
+      const page = await browserContext.newPage()
       await page.goto(`${context.group.url(1)}/#/${address}`)
       return page
     }
   })
 
   suite.after.each(async ({ browser }) => {
-    await Promise.all(browser.contexts().map((each) => each.close()))
+    await Promise.all(browser.contexts().map((browserContext) => browserContext.close()))
   })
+
   suite.after(async ({ browser, group }) => {
     await browser?.close()
     await group?.close()
   })
+
   return { suite, test: suite }
 }

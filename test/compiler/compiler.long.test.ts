@@ -9,12 +9,13 @@ import { test } from 'uvu'
 import { ok } from 'uvu/assert'
 import { type Case, cases, prelude } from './cases.ts'
 
-/** The compiler starts with the type of the wrong value, which it cuts at 320 characters. */
+/** A compiler message starts with the offending value's type, truncated to 320 characters. */
 const messageLengthMax = 420
+
 const modules = join(import.meta.dirname, '../../node_modules')
 const folder = mkdtempSync(join(tmpdir(), 'quorate-compiler-'))
 const file = join(folder, 'cases.mts')
-const blocks = cases.map(({ code }, place) => `{ // case ${place}\n${code}\n}`)
+const blocks = cases.map(({ code }, index) => `{ // case ${index}\n${code}\n}`)
 const lines = [prelude, ...blocks].join('\n').split('\n')
 
 const compilerOptions = {
@@ -53,17 +54,17 @@ function findProblem({ expectedError, mayBeLong }: Case, messages: readonly stri
 function checkOutput(output: string): void {
   const errors = [...output.matchAll(/cases\.mts\((\d+),\d+\): error TS\d+: (.*(?:\n .*)*)/g)].map(
     ([, line, message = '']) => ({
-      start: lines.slice(0, Number(line)).findLast((each) => each.startsWith('{ // case ')),
+      start: lines.slice(0, Number(line)).findLast((text) => text.startsWith('{ // case ')),
       message,
     }),
   )
 
-  const problems = cases.flatMap((each, place) => {
+  const problems = cases.flatMap((testCase, index) => {
     const messages = errors
-      .filter(({ start }) => start === `{ // case ${place}`)
+      .filter(({ start }) => start === `{ // case ${index}`)
       .map(({ message }) => message)
-    const problem = findProblem(each, messages)
-    return problem === null ? [] : [[`${each.name}: ${problem}`, ...messages].join('\n    ')]
+    const problem = findProblem(testCase, messages)
+    return problem === null ? [] : [[`${testCase.name}: ${problem}`, ...messages].join('\n    ')]
   })
 
   const inPrelude = errors.filter(({ start }) => start === undefined).map(({ message }) => message)
@@ -86,6 +87,7 @@ test('TypeScript 5.8 does the same', () => {
   const { options } = ts.convertCompilerOptionsFromJson(compilerOptions, folder)
   const program = ts.createProgram([file], options)
   const errors = program.getSemanticDiagnostics(program.getSourceFile(file))
+
   checkOutput(ts.formatDiagnostics(errors, ts.createCompilerHost(options)))
 })
 

@@ -1,5 +1,5 @@
 // Connections to corosync without a daemon, without access, and after the daemon has died. Corosync admits
-// user 0, group 0, and the users and groups that the files in /etc/corosync/uidgid.d name.
+// user 0, group 0, and the users and groups listed in /etc/corosync/uidgid.d.
 
 import { mkdirSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -20,11 +20,11 @@ let cluster: CorosyncCluster
 let root: CpgProgram
 let advice = ''
 
-/** Starts a program that runs as the user nobody. */
+/** Starts a process that runs as the user nobody. */
 async function startAsNobody(): Promise<CpgProgram> {
-  const program = await startCpg(cluster.node(1))
-  await program.call('becomeNobody')
-  return program
+  const client = await startCpg(cluster.node(1))
+  await client.call('becomeNobody')
+  return client
 }
 
 test('without a daemon, opening fails with CS_ERR_LIBRARY and the advice to start it', async () => {
@@ -63,7 +63,6 @@ test('a user without access gets CS_ERR_ACCESS, and instructions to get access',
 
 test('the command in the instructions gives the user access', async () => {
   const node = cluster.node(1)
-
   mkdirSync(node.path('/etc/corosync/uidgid.d'), { recursive: true })
 
   const [, command = ''] = /(printf .*)$/.exec(advice) ?? []
@@ -85,8 +84,10 @@ test('the command in the instructions gives the user access', async () => {
 test('if the daemon dies, a handle emits one `down` event, frees its descriptor, and fails with CLOSED', async () => {
   await joinGroup(root, 'dying')
   const fd = await root.call<number>('get', 'dying', 'fd')
+
   await cluster.node(1).daemon.kill('SIGKILL')
   await waitForLines(root, 'dying', ['down'])
+
   is(await root.call('get', 'dying', 'open'), false)
   is((await failureOf(root.call('descriptorFlags', fd))).code, 'ENOENT')
   for (const [operation, ...args] of [
@@ -110,7 +111,6 @@ test('the same process can open a new handle once the daemon is back', async () 
 
 test('closed handles leave neither native callbacks nor descriptors behind', async () => {
   const first = await root.call<Record<string, number>>('openMany', 5)
-
   const second = await root.call<Record<string, number>>('openMany', 100)
 
   equal([second['before'], second['after']], [first['after'], first['after']])

@@ -1,4 +1,4 @@
-// Every function of libcmap, called on a real daemon through the class `CmapConnection`, which does not
+// Every function of libcmap, called on a real daemon through the `CmapConnection` class, which does not
 // reconnect. cmap-tracking.long.test.ts tests the functions that report changes.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -12,10 +12,9 @@ import { failureOf } from '../support/programs/cpg-client.ts'
 const test = clusterTest('libcmap', needsRoot)
 
 let cluster: CorosyncCluster
-let program: CmapProgram
+let client: CmapProgram
 
-const call = <T>(operation: string, ...args: unknown[]): Promise<T> =>
-  program.call<T>(operation, 'c', ...args)
+const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 const find = (key: string): Promise<CmapValue> => call('find', key)
 
 /** Returns what corosync-cmapctl prints. */
@@ -25,7 +24,7 @@ async function cmapctl(...args: string[]): Promise<string> {
 
 test('without a daemon, opening fails with CS_ERR_LIBRARY', async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, daemons: [] })
-  program = await startCmap(cluster.node(1))
+  client = await startCmap(cluster.node(1))
 
   is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
 })
@@ -63,9 +62,9 @@ test('cmap_track_add rejects flags that select no event', async () => {
 const floatMax = (2 - 2 ** -23) * 2 ** 127
 
 /** Formats a number as C does with `%f`. */
-const printed = (value: number): string => `${BigInt(value)}.000000`
+const formatFloat = (value: number): string => `${BigInt(value)}.000000`
 
-const samples: readonly [CmapType, unknown, bytes: number, asShown: string][] = [
+const samples: readonly [CmapType, unknown, bytes: number, cmapctlOutput: string][] = [
   ['int8', -128, 1, '(i8) = -128'],
   ['int8', 127, 1, '(i8) = 127'],
   ['uint8', 0, 1, '(u8) = 0'],
@@ -83,11 +82,11 @@ const samples: readonly [CmapType, unknown, bytes: number, asShown: string][] = 
   ['uint64', 0n, 8, '(u64) = 0'],
   ['uint64', 2n ** 64n - 1n, 8, '(u64) = 18446744073709551615'],
   ['float', 1.5, 4, '(flt) = 1.500000'],
-  ['float', floatMax, 4, `(flt) = ${printed(floatMax)}`],
-  ['float', -floatMax, 4, `(flt) = ${printed(-floatMax)}`],
+  ['float', floatMax, 4, `(flt) = ${formatFloat(floatMax)}`],
+  ['float', -floatMax, 4, `(flt) = ${formatFloat(-floatMax)}`],
   ['double', -0.125, 8, '(dbl) = -0.125000'],
-  ['double', Number.MAX_VALUE, 8, `(dbl) = ${printed(Number.MAX_VALUE)}`],
-  ['double', -Number.MAX_VALUE, 8, `(dbl) = ${printed(-Number.MAX_VALUE)}`],
+  ['double', Number.MAX_VALUE, 8, `(dbl) = ${formatFloat(Number.MAX_VALUE)}`],
+  ['double', -Number.MAX_VALUE, 8, `(dbl) = ${formatFloat(-Number.MAX_VALUE)}`],
   ['double', Number.MIN_VALUE, 8, '(dbl) = 0.000000'],
   ['double', Number.NEGATIVE_INFINITY, 8, '(dbl) = -inf'],
   ['string', 'twelve bytes', 13, '(str) = twelve bytes'],
@@ -96,7 +95,7 @@ const samples: readonly [CmapType, unknown, bytes: number, asShown: string][] = 
   ['binary', new Uint8Array(0), 0, '(bin)'],
 ]
 
-for (const [type, value, length, asShown] of samples) {
+for (const [type, value, length, cmapctlOutput] of samples) {
   const name = type === 'binary' ? `value of ${length} bytes` : JSON.stringify(String(value))
 
   test(`cmap_set stores the ${type} ${name}, and cmap_get and corosync-cmapctl return it`, async () => {
@@ -106,12 +105,13 @@ for (const [type, value, length, asShown] of samples) {
 
     equal(await find(key), { type, value, length })
     equal(await call('get', key, type), value)
-    match(await cmapctl('-g', key), `${key} ${asShown}`)
+    match(await cmapctl('-g', key), `${key} ${cmapctlOutput}`)
   })
 }
 
-test('a value that does not fit its type is refused before it is sent', async () => {
+test('a value that does not fit its type is rejected before it is sent', async () => {
   const error = await failureOf(call('set', 'test.uint8', 'uint8', 256))
+
   equal([error.name, error.message.includes('uint8 cannot hold 256')], ['RangeError', true])
   is(await call('get', 'test.uint8', 'uint8'), 255)
 })
@@ -145,6 +145,7 @@ test('changing a read-only key fails with CS_ERR_ACCESS', async () => {
 
 test('reading a key as another type, or incrementing a string, fails with CS_ERR_INVALID_PARAM', async () => {
   await call('set', 'test.text', 'string', '5')
+
   is(await codeOf(call('get', 'test.text', 'uint32')), 'CS_ERR_INVALID_PARAM')
   is(await codeOf(call('increment', 'test.text')), 'CS_ERR_INVALID_PARAM')
 })
@@ -153,6 +154,7 @@ test('every invalid key name fails with CS_ERR_NAME_TOO_LONG, even one that is t
   for (const key of ['ab', 'a b', 'ä.b', 'k'.repeat(256)]) {
     is(await codeOf(call('set', key, 'uint8', 1)), 'CS_ERR_NAME_TOO_LONG')
   }
+
   for (const key of ['a-Z', 'quorate.a:b/c-d_e.limits.x0', 'k'.repeat(255)]) {
     await call('set', key, 'uint8', 1)
     is(await call('get', key, 'uint8'), 1)
@@ -162,11 +164,11 @@ test('every invalid key name fails with CS_ERR_NAME_TOO_LONG, even one that is t
 test('closing a connection frees its descriptors, even after a key name that was too long', async () => {
   const before = await call('descriptors')
 
-  await program.call('open', 'long')
-  is(await codeOf(program.call('keys', 'long', 'k'.repeat(256))), 'CS_ERR_NAME_TOO_LONG')
-  is(await codeOf(program.call('track', 'long', 't', 'k'.repeat(256), ['ADD'])), 'CS_ERR_NAME_TOO_LONG')
+  await client.call('open', 'long')
+  is(await codeOf(client.call('keys', 'long', 'k'.repeat(256))), 'CS_ERR_NAME_TOO_LONG')
+  is(await codeOf(client.call('track', 'long', 't', 'k'.repeat(256), ['ADD'])), 'CS_ERR_NAME_TOO_LONG')
 
-  await program.call('close', 'long')
+  await client.call('close', 'long')
   is(await call('descriptors'), before)
 })
 
@@ -193,6 +195,7 @@ test('cmap_iter_* lists the type and length of all keys, or of those with a pref
   await call('set', 'iterate.b', 'string', 'abc')
   await call('set', 'iterate.a', 'uint16', 1)
   await call('set', 'iterated', 'uint8', 1)
+
   equal(await call('keys', 'iterate.'), [
     { key: 'iterate.a', type: 'uint16', length: 2 },
     { key: 'iterate.b', type: 'string', length: 4 },
@@ -218,16 +221,16 @@ test('cmap_get and cmap_iter_* return the same values, keys and errors on anothe
   is(await codeOf(call('keysOnThread', 'k'.repeat(256))), 'CS_ERR_NAME_TOO_LONG')
 })
 
-test('on another thread, a call to a hung daemon does not block the event loop, and close ends the call', async () => {
-  await program.call('open', 'hang')
+test('a call to a hung daemon on another thread does not block the event loop, and close aborts it', async () => {
+  await client.call('open', 'hang')
   await cluster.node(1).daemon.kill('SIGSTOP')
 
   try {
-    const response = failureOf(program.call('getOnThread', 'hang', 'iterate.b', 'string'))
+    const response = failureOf(client.call('getOnThread', 'hang', 'iterate.b', 'string'))
 
-    is(await codeOf(program.call('get', 'hang', 'iterate.b', 'string')), 'CS_ERR_TRY_AGAIN')
+    is(await codeOf(client.call('get', 'hang', 'iterate.b', 'string')), 'CS_ERR_TRY_AGAIN')
 
-    await program.call('close', 'hang')
+    await client.call('close', 'hang')
     is((await response).code, 'CS_ERR_LIBRARY')
   } finally {
     await cluster.node(1).daemon.kill('SIGCONT')
@@ -243,13 +246,13 @@ test('a key that is set on one node does not appear on another', async () => {
 })
 
 test('cmap_initialize_map: the stats map can be read and iterated, but not written', async () => {
-  await program.call('open', 'stats', { map: 'stats' })
-  const keys = await program.call<CmapKey[]>('keys', 'stats', 'stats.ipcs.')
+  await client.call('open', 'stats', { map: 'stats' })
+  const keys = await client.call<CmapKey[]>('keys', 'stats', 'stats.ipcs.')
 
   ok(keys.some(({ key, type }) => key === 'stats.ipcs.global.active' && type === 'uint64'))
-  ok((await program.call<bigint>('get', 'stats', 'stats.ipcs.global.active', 'uint64')) > 0n)
-  is(await codeOf(program.call('set', 'stats', 'stats.ipcs.global.active', 'uint64', 1)), 'CS_ERR_ACCESS')
-  is(await codeOf(program.call('delete', 'stats', 'stats.clear.all')), 'CS_ERR_NOT_SUPPORTED')
+  ok((await client.call<bigint>('get', 'stats', 'stats.ipcs.global.active', 'uint64')) > 0n)
+  is(await codeOf(client.call('set', 'stats', 'stats.ipcs.global.active', 'uint64', 1)), 'CS_ERR_ACCESS')
+  is(await codeOf(client.call('delete', 'stats', 'stats.clear.all')), 'CS_ERR_NOT_SUPPORTED')
 })
 
 test('a user without access gets CS_ERR_ACCESS until a file in uidgid.d and a reload admit the user', async () => {
@@ -269,20 +272,20 @@ test('a user without access gets CS_ERR_ACCESS until a file in uidgid.d and a re
 })
 
 test('after cmap_finalize, every call fails', async () => {
-  await program.call('close', 'stats')
-  await program.call('close', 'stats')
+  await client.call('close', 'stats')
+  await client.call('close', 'stats')
 
-  is(await codeOf(program.call('keys', 'stats')), 'CLOSED')
+  is(await codeOf(client.call('keys', 'stats')), 'CLOSED')
 })
 
 test('if the daemon dies, there is one `down` event, and calls fail with CLOSED', async () => {
   await cluster.node(1).daemon.kill('SIGKILL')
-  await program.waitFor('the event down', (events) => events.some((event) => event.type === 'down'))
+  await client.waitFor('the event down', (events) => events.some((event) => event.type === 'down'))
 
   is(await call('property', 'open'), false)
   is(await codeOf(find('test.int8')), 'CLOSED')
   equal(
-    program.events.map(({ type }) => type),
+    client.events.map(({ type }) => type),
     ['down'],
   )
 })

@@ -1,4 +1,4 @@
-// Every function of libcpg that the class `Cpg` uses, called on a real daemon. Tests compare events as lines
+// Every function of libcpg that the `Cpg` class uses, called on a real daemon. Tests compare events as lines
 // of text, which `transcript` in cpg-client.ts describes.
 
 import type { CorosyncCluster } from '@quorate/testkit'
@@ -21,13 +21,13 @@ let cluster: CorosyncCluster
 let one: CpgProgram
 let two: CpgProgram
 
-test('two nodes run a program each', async () => {
+test('a client starts on each of two nodes', async () => {
   cluster = await sharedCluster(longTokenMs)
   one = await startCpg(cluster.node(1))
   two = await startCpg(cluster.node(2))
 })
 
-test('cpg_model_initialize: a join reports the change of the group, and then the ring', async () => {
+test('cpg_model_initialize: a join reports the membership change, and then the ring', async () => {
   await joinGroup(one, 'model')
 
   equal(transcript(one, 'model'), ['confchg 1 +1 JOIN', 'totem 1 2 3'])
@@ -57,6 +57,7 @@ test('cpg_context_set and cpg_context_get keep all 64 bits', async () => {
 
 test('cpg_mcast_joined sends messages of one, several and no buffers, and accepts each order guarantee', async () => {
   await joinGroup(two, 'model')
+
   const texts = ['FIFO', 'AGREED', 'SAFE', 'UNORDERED']
   for (const text of texts) is(await one.call('mcast', 'model', text, text), true)
   is(await one.call('mcastParts', 'model', ['so', 'me', '', ' parts']), true)
@@ -89,7 +90,6 @@ test('cpg_iteration_initialize, _next and _finalize list all groups, all members
     (list as { group: string; nodeid: number; pid: number }[])
       .map(({ group, nodeid, pid }) => `${group} ${nodeid} ${pid}`)
       .sort()
-
   const names = async (): Promise<string[]> => sorted(await two.call('groups', 'two', 'NAME_ONLY'))
 
   equal(await names(), ['model 0 0', 'other 0 0', 'plain 0 0'])
@@ -101,13 +101,13 @@ test('cpg_iteration_initialize, _next and _finalize list all groups, all members
 
 test('cpg_leave is reported to all members, including the one that leaves', async () => {
   await one.call('leave', 'model')
-  for (const program of [one, two]) await waitForLines(program, 'model', ['confchg 2 -1 LEAVE'])
+  for (const client of [one, two]) await waitForLines(client, 'model', ['confchg 2 -1 LEAVE'])
 })
 
 test('cpg_finalize: closing a handle leaves the group first and frees the descriptor', async () => {
   const fd = await one.call<number>('get', 'plain', 'fd')
-
   await joinGroup(two, 'plain')
+
   await one.call('close', 'plain')
   await waitForLines(two, 'plain', ['confchg 2 -1 LEAVE'])
   is(await one.call('get', 'plain', 'open'), false)
@@ -139,9 +139,8 @@ test('CS_DISPATCH_ONE waits for one event', async () => {
   equal(transcript(one, 'step', 2), ['a'])
 })
 
-test('CS_DISPATCH_ALL handles all events that wait, and then returns', async () => {
+test('CS_DISPATCH_ALL handles all pending events, and then returns', async () => {
   while (transcript(one, 'step', 2).length < 4) await one.call('dispatch', 'step', 'ALL')
-
   equal(transcript(one, 'step', 2), ['a', 'b', 'c', 'd'])
 
   await one.call('dispatch', 'step', 'ALL')
@@ -152,6 +151,7 @@ test('CS_DISPATCH_BLOCKING returns when a handler closes the connection, and ski
   await joinGroup(one, 'block', { autoDispatch: false })
   await one.call('closeOn', 'block', 'enough')
   for (const text of ['more', 'enough', 'too much']) await one.call('mcast', 'block', text)
+
   const outcome = await one.call('dispatch', 'block', 'BLOCKING').catch((error: Error) => error.message)
 
   equal(transcript(one, 'block', 2), ['more', 'enough'])
@@ -159,18 +159,18 @@ test('CS_DISPATCH_BLOCKING returns when a handler closes the connection, and ski
   is(await one.call('get', 'block', 'open'), false)
 })
 
-test('a dispatch from within a handler is refused, because it would repeat the same event forever', async () => {
+test('a dispatch from within a handler is rejected, because it would repeat the same event forever', async () => {
   await joinGroup(one, 'nested', { autoDispatch: false })
   await one.call('dispatchOn', 'nested', 'once')
   await one.call('mcast', 'nested', 'once')
+
   while (transcript(one, 'nested', 2).length < 2) await one.call('dispatch', 'nested', 'ALL')
 
   equal(transcript(one, 'nested', 2), ['once', 'CS_ERR_BAD_OPERATION'])
 })
 
-test('an error that the class Cpg throws reaches the test with its name and message', async () => {
+test('an error thrown by Cpg reaches the test with its name and message', async () => {
   const error = await failureOf(one.call('members', 'step', ''))
-
   is(error.name, 'QuorateError')
 
   await joinGroup(two, 'own')

@@ -18,11 +18,11 @@ import { Remote } from '../support/remote.ts'
 const test = clusterTest('libquorum and libvotequorum')
 
 let cluster: CorosyncCluster
-let program: CpgProgram
+let client: CpgProgram
 let votes: Remote<never>
 
 const info = (nodeid?: number): Promise<VoteQuorumInfo> => votes.call('info', nodeid)
-const flagsSet = ({ flags }: VoteQuorumInfo): string[] =>
+const enabledFlags = ({ flags }: VoteQuorumInfo): string[] =>
   Object.entries(flags)
     .filter(([, set]) => set)
     .map(([flag]) => flag)
@@ -34,24 +34,24 @@ test('the first of two nodes is not quorate if the cluster waits for all', async
     quorum: { twoNode: true, waitForAll: true },
   })
 
-  program = await startCpg(cluster.node(1))
+  client = await startCpg(cluster.node(1))
   votes = await Remote.start(cluster.node(1), 'votequorum')
-  await program.call('openQuorum', 'q')
+  await client.call('openQuorum', 'q')
   await votes.call('open')
 
-  is(await program.call('getQuorum', 'q', 'quorate'), false)
+  is(await client.call('getQuorum', 'q', 'quorate'), false)
 })
 
 test('quorum_model_initialize reports that a provider is configured', async () => {
-  is(await program.call('getQuorum', 'q', 'type'), 'set')
-  ok((await program.call<number>('getQuorum', 'q', 'fd')) > 2)
+  is(await client.call('getQuorum', 'q', 'type'), 'set')
+  ok((await client.call<number>('getQuorum', 'q', 'fd')) > 2)
 })
 
 test('quorum_context_set and quorum_context_get keep all 64 bits', async () => {
-  is(await program.call('getQuorum', 'q', 'context'), 0n)
+  is(await client.call('getQuorum', 'q', 'context'), 0n)
 
-  await program.call('setQuorumContext', 'q', 0xfedc_ba98_7654_3210n)
-  is(await program.call('getQuorum', 'q', 'context'), 0xfedc_ba98_7654_3210n)
+  await client.call('setQuorumContext', 'q', 0xfedc_ba98_7654_3210n)
+  is(await client.call('getQuorum', 'q', 'context'), 0xfedc_ba98_7654_3210n)
 })
 
 test('votequorum_getinfo reports one vote of two while the node waits for the other', async () => {
@@ -62,31 +62,31 @@ test('votequorum_getinfo reports one vote of two while the node waits for the ot
     [1, 'MEMBER', 1, 2, 2, 1],
   )
   is(alone.quorum, 1)
-  equal(flagsSet(alone), ['twoNode', 'waitForAll'])
+  equal(enabledFlags(alone), ['twoNode', 'waitForAll'])
   equal([alone.qdeviceName, alone.qdeviceVotes], ['', 0])
 })
 
 test('a handle reports nothing before quorum_trackstart', async () => {
-  equal(transcript(program, 'q'), [])
+  equal(transcript(client, 'q'), [])
 })
 
-test('quorum_trackstart reports the current state and its ring at once', async () => {
-  await program.call('track', 'q')
-  await waitForLines(program, 'q', ['quorum 1 no', 'nodelist'])
+test('quorum_trackstart immediately reports the current state and its ring', async () => {
+  await client.call('track', 'q')
+  await waitForLines(client, 'q', ['quorum 1 no', 'nodelist'])
 
-  equal(eventsOf(program, 'quorum', 'q')[0]?.ring.nodeid, 1)
-  equal(eventsOf(program, 'nodelist', 'q')[0]?.members, [1])
+  equal(eventsOf(client, 'quorum', 'q')[0]?.ring.nodeid, 1)
+  equal(eventsOf(client, 'nodelist', 'q')[0]?.members, [1])
 })
 
 test('both nodes together are quorate', async () => {
   await cluster.node(2).daemon.start()
-  await waitForLines(program, 'q', ['quorum 1 2 yes'])
-  is(await program.call('getQuorum', 'q', 'quorate'), true)
-  equal(eventsOf(program, 'nodelist', 'q').at(-1)?.joined, [2])
+  await waitForLines(client, 'q', ['quorum 1 2 yes'])
+  is(await client.call('getQuorum', 'q', 'quorate'), true)
+  equal(eventsOf(client, 'nodelist', 'q').at(-1)?.joined, [2])
 
   const both = await info()
   equal([both.totalVotes, both.quorum], [2, 1])
-  equal(flagsSet(both), ['twoNode', 'quorate', 'waitForAll'])
+  equal(enabledFlags(both), ['twoNode', 'quorate', 'waitForAll'])
 })
 
 test('votequorum_getinfo returns the data of another node, and fails for one that was never seen', async () => {
@@ -95,43 +95,43 @@ test('votequorum_getinfo returns the data of another node, and fails for one tha
   is((await failureOf(info(9))).code, 'CS_ERR_NOT_EXIST')
 })
 
-test('quorum_trackstop ends the reports', async () => {
-  await program.call('openQuorum', 'silent')
-  await program.call('track', 'silent', ['CURRENT', 'CHANGES'])
-  await waitForLines(program, 'silent', ['quorum 1 2 yes'])
-  await program.call('untrack', 'silent')
+test('quorum_trackstop stops the notifications', async () => {
+  await client.call('openQuorum', 'silent')
+  await client.call('track', 'silent', ['CURRENT', 'CHANGES'])
+  await waitForLines(client, 'silent', ['quorum 1 2 yes'])
+
+  await client.call('untrack', 'silent')
 })
 
 test('if the daemon of node 2 is killed, node 1 stays quorate and reports node 2 as dead', async () => {
-  const from = transcript(program, 'q').length
-  const silent = transcript(program, 'silent')
+  const from = transcript(client, 'q').length
+  const silent = transcript(client, 'silent')
 
   await cluster.node(2).daemon.kill('SIGKILL')
-  await waitForLines(program, 'q', ['quorum 1 yes'], from)
+  await waitForLines(client, 'q', ['quorum 1 yes'], from)
 
-  equal(eventsOf(program, 'nodelist', 'q').at(-1)?.left, [2])
+  equal(eventsOf(client, 'nodelist', 'q').at(-1)?.left, [2])
   is((await info(2)).state, 'DEAD')
   is((await info()).totalVotes, 1)
-  equal(transcript(program, 'silent'), silent)
+  equal(transcript(client, 'silent'), silent)
 })
 
-test('quorum_dispatch can be called by hand, for one event or for all', async () => {
-  await program.call('openQuorum', 'manual', { autoDispatch: false })
+test('quorum_dispatch can be called manually, for one event or for all', async () => {
+  await client.call('openQuorum', 'manual', { autoDispatch: false })
+  is(await client.call('dispatchQuorum', 'manual', 'ONE_NONBLOCKING'), false)
 
-  is(await program.call('dispatchQuorum', 'manual', 'ONE_NONBLOCKING'), false)
-
-  await program.call('track', 'manual', ['CURRENT'])
-  is(await program.call('dispatchQuorum', 'manual', 'ONE'), true)
-  is(transcript(program, 'manual').length, 1)
-  is(await program.call('dispatchQuorum', 'manual', 'ALL'), true)
-  equal(transcript(program, 'manual').sort(), ['nodelist', 'quorum 1 yes'])
+  await client.call('track', 'manual', ['CURRENT'])
+  is(await client.call('dispatchQuorum', 'manual', 'ONE'), true)
+  is(transcript(client, 'manual').length, 1)
+  is(await client.call('dispatchQuorum', 'manual', 'ALL'), true)
+  equal(transcript(client, 'manual').sort(), ['nodelist', 'quorum 1 yes'])
 })
 
 test('after quorum_finalize and votequorum_finalize, every call fails', async () => {
-  await program.call('closeQuorum', 'q')
-  await program.call('closeQuorum', 'q')
-  is(await program.call('getQuorum', 'q', 'open'), false)
-  is((await failureOf(program.call('getQuorum', 'q', 'quorate'))).code, 'CLOSED')
+  await client.call('closeQuorum', 'q')
+  await client.call('closeQuorum', 'q')
+  is(await client.call('getQuorum', 'q', 'open'), false)
+  is((await failureOf(client.call('getQuorum', 'q', 'quorate'))).code, 'CLOSED')
 
   await votes.call('close')
   await votes.call('close')
@@ -141,9 +141,9 @@ test('after quorum_finalize and votequorum_finalize, every call fails', async ()
 test('if the daemon dies, a quorum handle reports down and a votequorum handle fails', async () => {
   await votes.call('open')
   await cluster.node(1).daemon.kill('SIGKILL')
-  await waitForLines(program, 'silent', ['down'])
+  await waitForLines(client, 'silent', ['down'])
 
-  is(await program.call('getQuorum', 'silent', 'open'), false)
+  is(await client.call('getQuorum', 'silent', 'open'), false)
   is((await failureOf(info())).code, 'CS_ERR_LIBRARY')
 
   await votes.call('close')
@@ -152,10 +152,10 @@ test('if the daemon dies, a quorum handle reports down and a votequorum handle f
 test('without a quorum provider, every node is quorate and votequorum cannot be opened', async () => {
   cluster.node(1).configure((conf) => conf.delete('quorum.provider'))
   await cluster.node(1).daemon.start()
-  await program.call('openQuorum', 'free')
+  await client.call('openQuorum', 'free')
 
-  is(await program.call('getQuorum', 'free', 'type'), 'free')
-  is(await program.call('getQuorum', 'free', 'quorate'), true)
+  is(await client.call('getQuorum', 'free', 'type'), 'free')
+  is(await client.call('getQuorum', 'free', 'quorate'), true)
   is((await failureOf(votes.call('open'))).code, 'CS_ERR_LIBRARY')
 })
 

@@ -1,4 +1,4 @@
-// Checks the promises of the testkit's `CorosyncCluster`, with programs that run on the nodes.
+// Checks the guarantees of the testkit's `CorosyncCluster` by running processes on its nodes.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,12 +21,12 @@ function cluster(): CorosyncCluster {
   return shared
 }
 
-async function runtimeToken(node: ClusterNode): Promise<string | undefined> {
+async function readTokenTimeout(node: ClusterNode): Promise<string | undefined> {
   const { stdout } = await node.exec('corosync-cmapctl', ['-g', 'runtime.config.totem.token'])
   return /= (\d+)/.exec(stdout)?.[1]
 }
 
-function errorOf(promise: Promise<unknown>): Promise<string> {
+function rejectionMessage(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'no error',
     (error: Error) => error.message,
@@ -39,6 +39,7 @@ function sharedMemoryFiles(): string[] {
 
 test('a cluster starts with three quorate nodes in one ring', async () => {
   shared = await CorosyncCluster.start({ nodes: 3, tokenMs: 500 })
+
   for (const node of cluster().nodes) {
     const status = await node.status()
     assert.equal(status?.members, [1, 2, 3])
@@ -46,7 +47,7 @@ test('a cluster starts with three quorate nodes in one ring', async () => {
   }
 })
 
-test("a program in a node has the node's network, host name and files, and the test's working directory", async () => {
+test("a process on a node has the node's network, host name and files, and the test's working directory", async () => {
   const { stdout, code } = await cluster().node(2).exec('sh', ['-c', 'hostname; pwd; ip -o -4 address'])
 
   const [hostname, directory, ...addresses] = stdout.split('\n')
@@ -68,14 +69,15 @@ test('exec passes input and returns output and exit code', async () => {
   assert.is((await node.exec('no-such-program')).code, 127)
 })
 
-test('exec kills a program at its time limit and says so, even if another process keeps the output open', async () => {
-  const ran = await cluster()
+test('exec kills a command that times out and reports it, even if another process keeps the output open', async () => {
+  const result = await cluster()
     .node(2)
     .exec('sh', ['-c', 'echo begun; sleep 100; echo ended'], { timeoutMs: 10_000 })
-  assert.equal(ran, { stdout: 'begun\n', stderr: '', code: null, signal: 'SIGKILL', timedOut: true })
+
+  assert.equal(result, { stdout: 'begun\n', stderr: '', code: null, signal: 'SIGKILL', timedOut: true })
 })
 
-test('the child process that spawn returns has the pid of the program, and signals reach the program', async () => {
+test("spawn returns a child process that has the command's pid and receives signals", async () => {
   const child = cluster()
     .node(1)
     .spawn('sh', ['-c', 'trap "echo caught; exit 5" TERM; echo $$; while :; do sleep 0.05; done'])
@@ -93,21 +95,22 @@ test('the command to enter a node works', async () => {
   const shell = spawn('sh', ['-c', cluster().node(3).enterCommand])
 
   shell.stdin.end('hostname\n')
-  const [said] = (await once(shell.stdout, 'data')) as [Buffer]
+  const [output] = (await once(shell.stdout, 'data')) as [Buffer]
 
-  assert.is(said.toString(), 'node3\n')
+  assert.is(output.toString(), 'node3\n')
 })
 
 test('each side of a partition forms a ring, and the rings merge when the network is restored', async () => {
   await cluster().partition([[1], [2, 3]])
   await Promise.all([cluster().waitForRing([1]), cluster().waitForRing([2, 3])])
   await Promise.all([cluster().waitForInquorate([1]), cluster().waitForQuorate([2, 3])])
+
   await cluster().heal()
   await cluster().waitForRing([1, 2, 3])
   await cluster().waitForQuorate()
 })
 
-test('a blocked direction loses all packets, and the other direction none', async () => {
+test('blocking one direction drops all of its packets, and leaves the other direction intact', async () => {
   const one = await UdpLines.start(cluster().node(1))
   const two = await UdpLines.start(cluster().node(2))
 
@@ -122,10 +125,10 @@ test('a blocked direction loses all packets, and the other direction none', asyn
 })
 
 test('delay and loss apply as requested, in the requested direction only', async () => {
-  // `udp-lines` from the previous test still runs on node 2, and answers.
+  // `udp-lines` from the previous test still runs on node 2, and responds.
   const measure = () => measureRoundTrips(cluster().node(1), cluster().node(2), 400)
 
-  // Only the fastest packet shows the delay: the others may have waited for a processor.
+  // Only the fastest packet shows the delay: the others may have waited for the CPU.
   const plain = await measure()
   assert.ok(plain.minMs < 19, `without impairment: ${plain.minMs} ms`)
 
@@ -167,16 +170,16 @@ test('a killed daemon leaves the ring and returns after its restart', async () =
 
   await daemon.kill()
   assert.equal([daemon.running, daemon.pid], [false, undefined])
-  assert.match(await errorOf(daemon.kill()), /daemon of node3 is not running/)
+  assert.match(await rejectionMessage(daemon.kill()), /daemon of node3 is not running/)
 
   await cluster().waitForRing([1, 2])
   await daemon.start()
-  assert.match(await errorOf(daemon.start()), /running already/)
+  assert.match(await rejectionMessage(daemon.start()), /running already/)
 
   await cluster().waitForRing([1, 2, 3])
 })
 
-test('a paused daemon is expelled, answers nobody, and joins again when it continues', async () => {
+test('a paused daemon is expelled, does not respond, and rejoins when it resumes', async () => {
   const { daemon } = cluster().node(2)
 
   await daemon.kill('SIGSTOP')
@@ -205,24 +208,27 @@ test('restart shuts a daemon down normally, and starts a new process', async () 
 })
 
 test('a reload on one node applies the changed configuration on all nodes', async () => {
-  assert.is(await runtimeToken(cluster().node(3)), '500')
+  assert.is(await readTokenTimeout(cluster().node(3)), '500')
 
   // A long timeout, because the following tests need a stable ring.
   cluster().configure((conf) => conf.set('totem.token', 10_000))
-  assert.is(await runtimeToken(cluster().node(3)), '500')
+  assert.is(await readTokenTimeout(cluster().node(3)), '500')
 
   await cluster().node(1).reload()
   for (const node of cluster().nodes) {
-    await waitUntil(async () => (await runtimeToken(node)) === '10000')
+    await waitUntil(async () => (await readTokenTimeout(node)) === '10000')
   }
 })
 
-test('a refused reload says why', async () => {
+test('a rejected reload reports the reason', async () => {
   cluster()
     .node(1)
     .configure((conf) => conf.set('totem.token', 'soon'))
 
-  assert.match(await errorOf(cluster().node(1).reload()), /Reload through node1 failed: [\s\S]*totem\.token/)
+  assert.match(
+    await rejectionMessage(cluster().node(1).reload()),
+    /Reload through node1 failed: [\s\S]*totem\.token/,
+  )
 
   cluster()
     .node(1)
@@ -230,13 +236,14 @@ test('a refused reload says why', async () => {
 })
 
 test('a wait that times out reports its condition, and the state and last log lines of the nodes', async () => {
-  const error = await errorOf(cluster().waitForRing([1, 2], { timeoutMs: 200 }))
+  const error = await rejectionMessage(cluster().waitForRing([1, 2], { timeoutMs: 200 }))
 
   assert.match(error, /Waited 200 ms for a ring with exactly these members: 1, 2\./)
   assert.match(error, /node2: ring \S+ of 1, 2, 3, quorate/)
   assert.match(error, /The last lines of its log:\n\w+ +\d+ [\d:.]+ \w+ +\[/)
+
   assert.match(
-    await errorOf(
+    await rejectionMessage(
       cluster()
         .node(1)
         .waitForLog(/no such thing/, { timeoutMs: 50 }),
@@ -250,7 +257,7 @@ test('if a daemon cannot start, starting the cluster fails and leaves nothing be
 
   const start = CorosyncCluster.start({ nodes: 2, configure: (conf) => conf.set('totem.token', 'soon') })
   assert.match(
-    await errorOf(start),
+    await rejectionMessage(start),
     /daemon of node\d exited while starting \(exit code \d+\):[\s\S]*totem\.token/,
   )
 
@@ -294,7 +301,7 @@ test('nothing is left of a cluster whose owner was killed', async () => {
   assert.equal(sharedMemoryFiles(), files)
 })
 
-test('close ends everything, including what programs left behind, and can be called again', async () => {
+test('close kills everything, including leftover background processes, and is idempotent', async () => {
   await cluster().node(1).exec('sh', ['-c', 'sleep 1000 >/dev/null 2>&1 &'])
 
   const networks = networksBelow(process.pid)
@@ -303,7 +310,7 @@ test('close ends everything, including what programs left behind, and can be cal
   await Promise.all([cluster().close(), cluster().close()])
   await cluster().close()
 
-  // Killed processes take a moment to end.
+  // Killed processes take a moment to exit.
   await waitUntil(
     () => processesIn(networks).length === 0,
     () => JSON.stringify(processesIn(networks)),

@@ -21,22 +21,22 @@ import {
 } from '../support/programs/config-map-client.ts'
 
 const test = clusterTest('libcmap, tracking')
-const all = ['ADD', 'DELETE', 'MODIFY']
+const allEvents = ['ADD', 'DELETE', 'MODIFY']
 
 let cluster: CorosyncCluster
-let program: CmapProgram
+let client: CmapProgram
 
-/** Runs the contract of configuration maps on the class `Cmap`. */
+/** Runs the configuration map contract against `Cmap`. */
 let contract: ConfigMapProgram
 
-const call = <T>(operation: string, ...args: unknown[]): Promise<T> =>
-  program.call<T>(operation, 'c', ...args)
+const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 
 test('cmap_track_add reports the old and new value of each change, but nothing if the value stays the same', async () => {
   cluster = await sharedCluster(shortTokenMs)
-  program = await startCmap(cluster.node(1))
+  client = await startCmap(cluster.node(1))
   await call('open')
-  await call('track', 'life', 'life.key', all)
+  await call('track', 'life', 'life.key', allEvents)
+
   await call('set', 'life.key', 'uint8', 1)
   await call('set', 'life.key', 'uint8', 1)
   await call('set', 'life.key', 'uint8', 2)
@@ -45,7 +45,7 @@ test('cmap_track_add reports the old and new value of each change, but nothing i
   await call('set', 'life.key.below', 'uint8', 1)
   await call('delete', 'life.key')
 
-  equal(await waitForChanges(program, 'life', 5), [
+  equal(await waitForChanges(client, 'life', 5), [
     'ADD life.key: - → uint8 1 (1)',
     'MODIFY life.key: uint8 1 (1) → uint8 2 (1)',
     'MODIFY life.key: uint8 2 (1) → uint8 3 (1)',
@@ -54,93 +54,97 @@ test('cmap_track_add reports the old and new value of each change, but nothing i
   ])
 })
 
-test('the flags select the events, and PREFIX includes all keys that begin with the name', async () => {
-  for (const flag of all) await call('track', flag, 'flag.key', [flag])
-  await call('track', 'prefix', 'flag.', [...all, 'PREFIX'])
+test('the flags select the events, and PREFIX includes all keys that start with the name', async () => {
+  for (const flag of allEvents) await call('track', flag, 'flag.key', [flag])
+  await call('track', 'prefix', 'flag.', [...allEvents, 'PREFIX'])
   await call('track', 'short', 'f', ['ADD', 'PREFIX'])
+
   await call('set', 'flag.key', 'uint8', 1)
   await call('set', 'flag.key', 'uint8', 2)
   await call('delete', 'flag.key')
   await call('set', 'flag.other', 'uint8', 3)
-  await waitForChanges(program, 'prefix', 4)
+  await waitForChanges(client, 'prefix', 4)
 
   equal(
-    [...all, 'prefix', 'short'].map((tracking) =>
-      changesOf(program, tracking)
+    [...allEvents, 'prefix', 'short'].map((tracking) =>
+      changesOf(client, tracking)
         .map(({ event }) => event)
         .join(),
     ),
     ['ADD', 'DELETE', 'MODIFY', 'ADD,MODIFY,DELETE,ADD', 'ADD,ADD'],
   )
 
-  await program.call('untrack', 'short')
+  await client.call('untrack', 'short')
 })
 
-test('a key that is tracked twice is reported twice, until one tracking ends', async () => {
-  await call('track', 'one', 'twice.key', all)
-  await call('track', 'two', 'twice.key', all)
+test('a key that is tracked twice is reported twice, until one tracking is stopped', async () => {
+  await call('track', 'one', 'twice.key', allEvents)
+  await call('track', 'two', 'twice.key', allEvents)
   await call('set', 'twice.key', 'uint8', 1)
-  await Promise.all([waitForChanges(program, 'one', 1), waitForChanges(program, 'two', 1)])
-  await program.call('untrack', 'one')
-  await program.call('untrack', 'one')
-  await call('set', 'twice.key', 'uint8', 2)
-  await waitForChanges(program, 'two', 2)
+  await Promise.all([waitForChanges(client, 'one', 1), waitForChanges(client, 'two', 1)])
 
-  is(changesOf(program, 'one').length, 1)
+  await client.call('untrack', 'one')
+  await client.call('untrack', 'one')
+  await call('set', 'twice.key', 'uint8', 2)
+  await waitForChanges(client, 'two', 2)
+
+  is(changesOf(client, 'one').length, 1)
 })
 
-test('a handler can end its own tracking. Only the other trackings then receive the waiting changes', async () => {
-  await call('track', 'ends', 'own.key', all, 'delete')
-  await call('track', 'stays', 'own.key', all)
+test('a handler can stop its own tracking, and only the other trackings receive the pending changes', async () => {
+  await call('track', 'ends', 'own.key', allEvents, 'delete')
+  await call('track', 'stays', 'own.key', allEvents)
   await call('count', 'own.key', 3)
 
-  equal(await waitForChanges(program, 'stays', 3), [
+  equal(await waitForChanges(client, 'stays', 3), [
     'ADD own.key: - → uint32 1 (4)',
     'MODIFY own.key: uint32 1 (4) → uint32 2 (4)',
     'MODIFY own.key: uint32 2 (4) → uint32 3 (4)',
   ])
-  is(changesOf(program, 'ends').length, 1)
+  is(changesOf(client, 'ends').length, 1)
   is(await call('property', 'open'), true)
 })
 
 test('an error in a handler is an uncaught exception, and other handlers still receive all changes', async () => {
   await call('reportUncaught')
-  await call('track', 'throws', 'thrown.key', all, 'throw')
-  await call('track', 'hears', 'thrown.key', all)
+  await call('track', 'throws', 'thrown.key', allEvents, 'throw')
+  await call('track', 'hears', 'thrown.key', allEvents)
+
   await call('count', 'thrown.key', 2)
-  await Promise.all([waitForChanges(program, 'throws', 2), waitForChanges(program, 'hears', 2)])
-  const uncaught = () => program.events.filter(({ type }) => type === 'uncaught')
-  await program.waitFor('the exception', () => uncaught().length > 0)
+  await Promise.all([waitForChanges(client, 'throws', 2), waitForChanges(client, 'hears', 2)])
+  const uncaught = () => client.events.filter(({ type }) => type === 'uncaught')
+  await client.waitFor('the exception', () => uncaught().length > 0)
 
   equal(uncaught(), [{ type: 'uncaught', message: 'thrown by throws' }])
 })
 
 test('a handler can close the connection, after which nothing is reported', async () => {
-  await program.call('open', 'closing')
-  await program.call('track', 'closing', 'closes', 'closing.key', all, 'close')
-  await call('count', 'closing.key', 3)
-  await waitForChanges(program, 'closes', 1)
-  is(await program.call('property', 'closing', 'open'), false)
-  is(await codeOf(program.call('find', 'closing', 'closing.key')), 'CLOSED')
+  await client.call('open', 'closing')
+  await client.call('track', 'closing', 'closes', 'closing.key', allEvents, 'close')
 
-  await program.call('untrack', 'closes')
-  is(changesOf(program, 'closes').length, 1)
+  await call('count', 'closing.key', 3)
+  await waitForChanges(client, 'closes', 1)
+  is(await client.call('property', 'closing', 'open'), false)
+  is(await codeOf(client.call('find', 'closing', 'closing.key')), 'CLOSED')
+
+  await client.call('untrack', 'closes')
+  is(changesOf(client, 'closes').length, 1)
 })
 
 test('the longest values are reported whole, and each event has its own copy', async () => {
   const values = [1, 2, 3].map((byte) => new Uint8Array(16_384).fill(byte))
 
-  await call('track', 'long', 'long.key', all)
+  await call('track', 'long', 'long.key', allEvents)
   await call('setAll', 'long.key', 'binary', values)
-  await waitForChanges(program, 'long', 3)
+  await waitForChanges(client, 'long', 3)
 
   /** Returns the byte that fills the value, and its length. */
-  const filled = (value: CmapValue | undefined): unknown => {
+  const summarize = (value: CmapValue | undefined): unknown => {
     const bytes = [...((value?.value as Uint8Array | undefined) ?? [])]
     return [...new Set(bytes), bytes.length]
   }
   equal(
-    changesOf(program, 'long').map(({ oldValue, value }) => [filled(oldValue), filled(value)]),
+    changesOf(client, 'long').map(({ oldValue, value }) => [summarize(oldValue), summarize(value)]),
     [
       [[0], [1, 16_384]],
       [
@@ -155,74 +159,72 @@ test('the longest values are reported whole, and each event has its own copy', a
   )
 })
 
-test('invalid flags, handlers and trackings fail with the errors of the man pages', async () => {
+test('invalid flags, handlers and trackings fail with the errors that the man pages document', async () => {
   const modify = 2
+  const unknownFlag = 64
 
-  const noFlag = 64
-
-  is(await codeOf(program.call('trackAdd', 'error.key', modify | noFlag, 1n)), 'CS_ERR_INVALID_PARAM')
-  is(await codeOf(program.call('trackAdd', 'error.key', modify, null)), 'CS_ERR_INVALID_PARAM')
-  is(await codeOf(program.call('trackDelete', 12_345n)), 'CS_ERR_BAD_HANDLE')
+  is(await codeOf(client.call('trackAdd', 'error.key', modify | unknownFlag, 1n)), 'CS_ERR_INVALID_PARAM')
+  is(await codeOf(client.call('trackAdd', 'error.key', modify, null)), 'CS_ERR_INVALID_PARAM')
+  is(await codeOf(client.call('trackDelete', 12_345n)), 'CS_ERR_BAD_HANDLE')
 })
 
 test('10,000 changes are reported in order, and none is lost', async () => {
-  await call('track', 'many', 'many.key', all)
+  await call('track', 'many', 'many.key', allEvents)
   await call('count', 'many.key', 10_000)
-  await waitForChanges(program, 'many', 10_000)
+  await waitForChanges(client, 'many', 10_000)
 
-  const wrong = changesOf(program, 'many').findIndex(({ value }, i) => value?.value !== i + 1)
-  equal([wrong, changesOf(program, 'many').length], [-1, 10_000])
+  const firstMismatch = changesOf(client, 'many').findIndex(({ value }, i) => value?.value !== i + 1)
+  equal([firstMismatch, changesOf(client, 'many').length], [-1, 10_000])
 })
 
-test('1,000 trackings that start and end leave no callback behind', async () => {
+test('starting and stopping 1,000 trackings leaks no callback', async () => {
   const callbacks = await call('trackMany', 'cycle.key', 1)
-
   is(await call('trackMany', 'cycle.key', 1000), callbacks)
 
   await call('count', 'cycle.key', 2)
   is(await call('property', 'open'), true)
 })
 
-test('cmap_dispatch can be called by hand, for one change or for all', async () => {
-  await program.call('open', 'manual', { autoDispatch: false })
-  await program.call('track', 'manual', 'hand', 'hand.key', all)
-  is(await program.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
+test('cmap_dispatch can be called manually, for one change or for all', async () => {
+  await client.call('open', 'manual', { autoDispatch: false })
+  await client.call('track', 'manual', 'hand', 'hand.key', allEvents)
+  is(await client.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
 
   await call('count', 'hand.key', 3)
-  is(await program.call('dispatch', 'manual', 'ONE'), true)
-  is(transcript(program, 'hand').length, 1)
-  is(await program.call('dispatch', 'manual', 'ALL'), true)
-  is(transcript(program, 'hand').length, 3)
+  is(await client.call('dispatch', 'manual', 'ONE'), true)
+  is(transcript(client, 'hand').length, 1)
+  is(await client.call('dispatch', 'manual', 'ALL'), true)
+  is(transcript(client, 'hand').length, 3)
 })
 
-test('a dispatch by hand skips the changes of a tracking that has ended', async () => {
+test('a manual dispatch skips the changes of a stopped tracking', async () => {
   await call('count', 'hand.key', 1)
-  await program.call('untrack', 'hand')
+  await client.call('untrack', 'hand')
 
-  is(await program.call('dispatch', 'manual', 'ONE_NONBLOCKING'), true)
-  is(await program.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
-  is(transcript(program, 'hand').length, 3)
+  is(await client.call('dispatch', 'manual', 'ONE_NONBLOCKING'), true)
+  is(await client.call('dispatch', 'manual', 'ONE_NONBLOCKING'), false)
+  is(transcript(client, 'hand').length, 3)
 })
 
 test('a BLOCKING cmap_dispatch returns when a handler closes the connection, and skips later changes', async () => {
-  await program.call('open', 'blocking', { autoDispatch: false })
-  await program.call('track', 'blocking', 'block', 'block.key', all, 'close')
+  await client.call('open', 'blocking', { autoDispatch: false })
+  await client.call('track', 'blocking', 'block', 'block.key', allEvents, 'close')
   await call('count', 'block.key', 3)
 
-  is(await program.call('dispatch', 'blocking', 'BLOCKING'), true)
-  is(changesOf(program, 'block').length, 1)
-  is(await program.call('property', 'blocking', 'open'), false)
+  is(await client.call('dispatch', 'blocking', 'BLOCKING'), true)
+  is(changesOf(client, 'block').length, 1)
+  is(await client.call('property', 'blocking', 'open'), false)
 })
 
 test('a reload reports each key separately, between two changes of config.reload_in_progress', async () => {
-  await call('track', 'reload', 'config.reload_in_progress', all)
-  await call('track', 'reload', 'service.', [...all, 'PREFIX'])
+  await call('track', 'reload', 'config.reload_in_progress', allEvents)
+  await call('track', 'reload', 'service.', [...allEvents, 'PREFIX'])
   for (const node of cluster.nodes) {
     node.configure((conf) => conf.set('service.one', 'a').set('service.two', 'b'))
   }
 
   await cluster.node(1).reload()
-  const lines = (await waitForChanges(program, 'reload', 4)).map((line) => line.replace(/: .* →/, ''))
+  const lines = (await waitForChanges(client, 'reload', 4)).map((line) => line.replace(/: .* →/, ''))
 
   equal(
     [lines[0], lines.slice(1, -1).sort(), lines.at(-1)],
@@ -237,12 +239,12 @@ test('a reload reports each key separately, between two changes of config.reload
 test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', async () => {
   const key = 'quorum.cancel_wait_for_all'
   const map = await startConfigMap(cluster.node(1))
-
   await map.call('open', 'm')
+
   const accepted: string[] = []
   for (let length = 0; length <= key.length; length++) {
     const prefix = key.slice(0, length)
-    await call('track', 'covers', prefix, [...all, 'PREFIX']).then(
+    await call('track', 'covers', prefix, [...allEvents, 'PREFIX']).then(
       () => accepted.push(`CmapConnection: ${prefix}`),
       (error) => is(error.code, 'CS_ERR_INVALID_PARAM'),
     )
@@ -254,7 +256,7 @@ test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', a
 
   await map.call('track', 'm', 'exact', { key })
 
-  // The daemon reads freed memory, which does not crash it each time.
+  // The daemon reads freed memory, which does not always crash it.
   for (let round = 0; round < 20; round++) await call('set', key, 'uint8', 1)
 
   is(await call('get', key, 'uint8'), 0)
@@ -262,36 +264,33 @@ test('no prefix that a map tracks lets `pcs quorum unblock` crash the daemon', a
 
   await call('set', 'quorum.device.note', 'string', 'hello')
   await map.waitFor('the key', () => setsOf(map, 'covers').some((set) => /hello/.test(`${linesOf(set)}`)))
-  for (const each of [key, 'quorum.device.note']) await call('delete', each)
+
+  for (const name of [key, 'quorum.device.note']) await call('delete', name)
   await map.kill()
 })
 
-test('in the stats map, PREFIX needs ADD and DELETE, and then reports programs that come and go', async () => {
-  await program.call('open', 'stats', { map: 'stats' })
+test('in the stats map, PREFIX needs ADD and DELETE, and then reports clients that connect and disconnect', async () => {
+  await client.call('open', 'stats', { map: 'stats' })
 
-  const alone = program.call('track', 'stats', 'alone', 'stats.ipcs.', ['ADD', 'PREFIX'])
-  is(await codeOf(alone), 'CS_ERR_NOT_SUPPORTED')
+  const addOnly = client.call('track', 'stats', 'alone', 'stats.ipcs.', ['ADD', 'PREFIX'])
+  is(await codeOf(addOnly), 'CS_ERR_NOT_SUPPORTED')
 
-  await program.call('track', 'stats', 'programs', 'stats.ipcs.', ['ADD', 'DELETE', 'PREFIX'])
+  await client.call('track', 'stats', 'programs', 'stats.ipcs.', ['ADD', 'DELETE', 'PREFIX'])
   const guest = await startCmap(cluster.node(1))
   await guest.call('open', 'c')
-
-  await program.waitFor('the guest to connect', () =>
-    changesOf(program, 'programs').some(
-      ({ event, key }) => event === 'ADD' && key.includes(`.${guest.pid}.`),
-    ),
+  await client.waitFor('the guest to connect', () =>
+    changesOf(client, 'programs').some(({ event, key }) => event === 'ADD' && key.includes(`.${guest.pid}.`)),
   )
 
   await guest.kill()
-
-  await program.waitFor('the guest to disappear', () =>
-    changesOf(program, 'programs').some(
+  await client.waitFor('the guest to disappear', () =>
+    changesOf(client, 'programs').some(
       ({ event, key }) => event === 'DELETE' && key.includes(`.${guest.pid}.`),
     ),
   )
 })
 
-test('the program for the contract starts', async () => {
+test('the process that runs the contract starts', async () => {
   contract = await startConfigMap(cluster.node(1))
 })
 
@@ -300,23 +299,23 @@ for (const [index, { name }] of cases.entries()) {
   test(`Cmap, contract: ${name}`, () => contract.call('runContract', index))
 }
 
-test('if the daemon dies, each handle emits `down` once. Calls then fail, but trackings can still be ended', async () => {
+test('if the daemon dies, each handle emits `down` once and calls fail, but trackings can still be stopped', async () => {
   await cluster.node(1).daemon.kill('SIGKILL')
-  await program.waitFor('the event down', (events) =>
+  await client.waitFor('the event down', (events) =>
     events.some((event) => event.type === 'down' && event.name === 'c'),
   )
   is(await call('property', 'open'), false)
   is(await codeOf(call('find', 'own.key')), 'CLOSED')
 
-  await program.call('untrack', 'stays')
-  is(await codeOf(program.call('dispatch', 'manual', 'ONE_NONBLOCKING')), 'CS_ERR_LIBRARY')
+  await client.call('untrack', 'stays')
+  is(await codeOf(client.call('dispatch', 'manual', 'ONE_NONBLOCKING')), 'CS_ERR_LIBRARY')
 
-  const downs = program.events.flatMap((event) => (event.type === 'down' ? [event.name] : []))
+  const downs = client.events.flatMap((event) => (event.type === 'down' ? [event.name] : []))
   equal(downs.sort(), ['c', 'manual', 'stats'])
 })
 
 test.after(async () => {
-  await Promise.all([program?.kill(), contract?.kill()])
+  await Promise.all([client?.kill(), contract?.kill()])
 })
 
 test.run()

@@ -13,38 +13,38 @@ import { failureOf } from '../support/programs/cpg-client.ts'
 const test = clusterTest('Cmap')
 
 let cluster: CorosyncCluster
-let program: ConfigMapProgram
+let client: ConfigMapProgram
 
-const call = <T>(operation: string, ...args: unknown[]): Promise<T> =>
-  program.call<T>(operation, 'c', ...args)
+const call = <T>(operation: string, ...args: unknown[]): Promise<T> => client.call<T>(operation, 'c', ...args)
 
-interface Held {
+interface ResourceUse {
   readonly descriptors: number
   readonly heapBytes: number
 }
 
 test('without a daemon, opening fails with CS_ERR_LIBRARY and leaves nothing behind', async () => {
   cluster = await CorosyncCluster.start({ nodes: 1, daemons: [], tokenMs: 500 })
-  program = await startConfigMap(cluster.node(1))
+  client = await startConfigMap(cluster.node(1))
   is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
 
-  const before = await program.call<Held>('held')
+  const before = await client.call<ResourceUse>('held')
   for (let i = 0; i < 20; i++) is(await codeOf(call('open')), 'CS_ERR_LIBRARY')
-  ok((await program.call<Held>('held')).descriptors < before.descriptors + 20)
+  ok((await client.call<ResourceUse>('held')).descriptors < before.descriptors + 20)
 
   await cluster.node(1).daemon.start()
   await sleep(300)
-  equal(program.events, [])
+  equal(client.events, [])
 })
 
 const cases = configMapContract({ open: () => Promise.reject(new Error('This process runs no cases.')) })
 for (const [index, { name }] of cases.entries()) {
-  test(`contract: ${name}`, () => program.call('runContract', index))
+  test(`contract: ${name}`, () => client.call('runContract', index))
 }
 
 test('every type is read as it was set, and corosync-cmapctl shows the same value', async () => {
   await call('open')
-  for (const [type, value, shown] of [
+
+  for (const [type, value, cmapctlOutput] of [
     ['int8', -128, '(i8) = -128'],
     ['uint64', 2n ** 64n - 1n, '(u64) = 18446744073709551615'],
     ['double', -0.125, '(dbl) = -0.125000'],
@@ -53,7 +53,7 @@ test('every type is read as it was set, and corosync-cmapctl shows the same valu
   ] as const) {
     await call('set', 'test.key', type, value)
     equal(await call('get', 'test.key', type), value)
-    match((await cluster.node(1).exec('corosync-cmapctl', ['-g', 'test.key'])).stdout, shown)
+    match((await cluster.node(1).exec('corosync-cmapctl', ['-g', 'test.key'])).stdout, cmapctlOutput)
   }
 })
 
@@ -64,7 +64,7 @@ test('a deleted key no longer exists', async () => {
   is(await codeOf(call('find', 'test.number')), 'CS_ERR_NOT_EXIST')
 })
 
-test('errors have the code of corosync, and name the key', async () => {
+test("errors carry Corosync's error code, and name the key", async () => {
   await call('set', 'test.text', 'string', '5')
 
   for (const [operation, args, code] of [
@@ -86,15 +86,15 @@ test('a prefix can have a single character, although a key needs three', async (
   await call('track', 'short', { prefix: 'z' })
   await call('set', 'zzz', 'uint8', 1)
 
-  equal(await waitForSets(program, 'short', 1), [['set', 'zzz: - → uint8 1']])
+  equal(await waitForSets(client, 'short', 1), [['set', 'zzz: - → uint8 1']])
 
-  await program.call('stop', 'short')
+  await client.call('stop', 'short')
 })
 
-test('changes are reported even while calls follow each other without a pause', async () => {
+test('changes are reported even during back-to-back calls', async () => {
   const isReported = call<boolean>('readUntilChanged', 'test.reported')
 
-  await program.waitFor('the first read', (events) => events.some(({ type }) => type === 'reading'))
+  await client.waitFor('the first read', (events) => events.some(({ type }) => type === 'reading'))
   await cluster.node(1).exec('corosync-cmapctl', ['-s', 'test.reported', 'u8', '1'])
 
   is(await isReported, true)
@@ -108,24 +108,24 @@ test('calls wait for a hung daemon without blocking the event loop', async () =>
     call('set', 'test.key', 'uint8', 1),
   ]
 
-  const late = Promise.race([...waiting, sleep(500).then(() => 'waits')])
-  await program.call('ready')
-  is(await late, 'waits')
+  const outcome = Promise.race([...waiting, sleep(500).then(() => 'waits')])
+  await client.call('ready')
+  is(await outcome, 'waits')
 
   await cluster.node(1).daemon.kill('SIGCONT')
   await Promise.all(waiting)
   is(await call('get', 'test.key', 'uint8'), 1)
 })
 
-test('close ends calls to a hung daemon with CLOSED', async () => {
-  await program.call('open', 'hung')
+test('close aborts calls to a hung daemon with CLOSED', async () => {
+  await client.call('open', 'hung')
   await cluster.node(1).daemon.kill('SIGSTOP')
 
   try {
-    const waiting = ['totem.version', 'totem.token'].map((key) => codeOf(program.call('find', 'hung', key)))
+    const waiting = ['totem.version', 'totem.token'].map((key) => codeOf(client.call('find', 'hung', key)))
 
-    await program.call('ready')
-    await program.call('close', 'hung')
+    await client.call('ready')
+    await client.call('close', 'hung')
 
     equal(await Promise.all(waiting), ['CLOSED', 'CLOSED'])
   } finally {
@@ -134,46 +134,50 @@ test('close ends calls to a hung daemon with CLOSED', async () => {
 })
 
 test('the statistics can be read, and tracked by prefix and by key, but not written', async () => {
-  await program.call('open', 'stats', { map: 'stats' })
+  await client.call('open', 'stats', { map: 'stats' })
 
-  ok((await program.call<bigint>('get', 'stats', 'stats.ipcs.global.active', 'uint64')) > 0n)
-  is(await codeOf(program.call('set', 'stats', 'stats.ipcs.global.active', 'uint64', 1)), 'CS_ERR_ACCESS')
+  ok((await client.call<bigint>('get', 'stats', 'stats.ipcs.global.active', 'uint64')) > 0n)
+  is(await codeOf(client.call('set', 'stats', 'stats.ipcs.global.active', 'uint64', 1)), 'CS_ERR_ACCESS')
 
-  await program.call('track', 'stats', 'programs', { prefix: 'stats.ipcs.service' })
-  await program.call('track', 'stats', 'active', { key: 'stats.ipcs.global.active' })
-  await program.call('open', 'other')
-  const [first] = await waitForSets(program, 'programs', 1)
+  await client.call('track', 'stats', 'programs', { prefix: 'stats.ipcs.service' })
+  await client.call('track', 'stats', 'active', { key: 'stats.ipcs.global.active' })
+  await client.call('open', 'other')
+  const [first] = await waitForSets(client, 'programs', 1)
   match(first?.join() ?? '', /^set,stats\.ipcs\.service\S+: - → /)
 
-  const [active] = await waitForSets(program, 'active', 1)
+  const [active] = await waitForSets(client, 'active', 1)
   match(active?.join() ?? '', /^set,stats\.ipcs\.global\.active: uint64 \d+ → uint64 \d+$/)
 
-  const before = (await waitForSets(program, 'programs', 1)).length
-  await program.call('close', 'other')
-  const gone = (await waitForSets(program, 'programs', before + 1)).at(-1)
+  const before = (await waitForSets(client, 'programs', 1)).length
+  await client.call('close', 'other')
+  const gone = (await waitForSets(client, 'programs', before + 1)).at(-1)
   match(gone?.join() ?? '', /^set,stats\.ipcs\.service\S+: \S+ .* → -$/)
 
-  await program.call('close', 'stats')
+  await client.call('close', 'stats')
 })
 
-/** Returns how many events the daemon has sent to the program. */
-async function eventsSent(): Promise<number> {
+/** Returns how many events the daemon has sent to the client. */
+async function countSentEvents(): Promise<number> {
   const { stdout } = await cluster.node(1).exec('corosync-cmapctl', ['-m', 'stats'])
-  const own = new RegExp(`^stats\\.ipcs\\.service\\d+\\.${program.pid}\\..*\\.dispatched .* = (\\d+)$`, 'gm')
-  return [...stdout.matchAll(own)].reduce((sum, [, count]) => sum + Number(count), 0)
+  const counterPattern = new RegExp(
+    `^stats\\.ipcs\\.service\\d+\\.${client.pid}\\..*\\.dispatched .* = (\\d+)$`,
+    'gm',
+  )
+  return [...stdout.matchAll(counterPattern)].reduce((sum, [, count]) => sum + Number(count), 0)
 }
 
 test('the daemon forgets a tracking that was stopped', async () => {
   await call('trackMany', 20)
   await call('iterateMany', 20)
   await call('track', 'only', { prefix: 'cycle.' })
-  const before = await eventsSent()
+  const before = await countSentEvents()
+
   await call('set', 'cycle.key', 'uint8', 1)
-  await waitForSets(program, 'only', 1)
+  await waitForSets(client, 'only', 1)
 
-  is(await eventsSent(), before + 1)
+  is(await countSentEvents(), before + 1)
 
-  await program.call('stop', 'only')
+  await client.call('stop', 'only')
 })
 
 test('1,000 trackings, 1,000 iterations and 50 maps leave nothing behind', async () => {
@@ -188,9 +192,9 @@ test('1,000 trackings, 1,000 iterations and 50 maps leave nothing behind', async
   }
 
   await cycle(200)
-  const before = { ...(await program.call<Held>('held')), daemonBytes: await daemonBytes() }
+  const before = { ...(await client.call<ResourceUse>('held')), daemonBytes: await daemonBytes() }
   await cycle(1000)
-  const after = { ...(await program.call<Held>('held')), daemonBytes: await daemonBytes() }
+  const after = { ...(await client.call<ResourceUse>('held')), daemonBytes: await daemonBytes() }
 
   is(after.descriptors, before.descriptors)
   ok(after.heapBytes - before.heapBytes < 2e6, `heap grew by ${after.heapBytes - before.heapBytes} bytes`)

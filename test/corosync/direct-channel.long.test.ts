@@ -26,7 +26,7 @@ async function shell(nodeid: number, script: string): Promise<string> {
   return stdout.trim()
 }
 
-const listening = async (nodeid: number): Promise<string[]> =>
+const listeningAddresses = async (nodeid: number): Promise<string[]> =>
   (await shell(nodeid, "ss -Hltn | awk '{ print $4 }' | sort")).split('\n').filter(Boolean)
 
 async function join(nodeid: number, port = 0, direct = true): Promise<Remote<Event>> {
@@ -41,7 +41,7 @@ const ofType = <Type extends Event['type']>({ events }: Remote<Event>, type: Typ
 const peersOf = (remote: Remote<Event>): readonly Member[] =>
   ofType(remote, 'connections').at(-1)?.members ?? []
 
-function untilPeers(remote: Remote<Event>, count: number): Promise<void> {
+function waitForPeers(remote: Remote<Event>, count: number): Promise<void> {
   return remote.waitFor(`${count} connections`, () => peersOf(remote).length === count)
 }
 
@@ -54,8 +54,8 @@ async function deliver(from: Remote<Event>, to: Remote<Event>, length = 100): Pr
     const peer = peersOf(from).find(({ pid }) => pid === to.pid)
     if (peer !== undefined) calls.push(from.call('sendTo', peer, bytes))
   }
-  const timer = setInterval(send, 500)
 
+  const timer = setInterval(send, 500)
   send()
   await to.waitFor('a direct message', () => arrived() !== undefined).finally(() => clearInterval(timer))
   await Promise.all(calls)
@@ -65,7 +65,7 @@ async function deliver(from: Remote<Event>, to: Remote<Event>, length = 100): Pr
 
 async function joinPair(port = 0): Promise<[Remote<Event>, Remote<Event>]> {
   const pair = await Promise.all([join(1, port), join(2, port)])
-  for (const remote of pair) await untilPeers(remote, 1)
+  for (const remote of pair) await waitForPeers(remote, 1)
   return pair
 }
 
@@ -108,14 +108,14 @@ test('members listen only on their links, and exchange messages over one connect
 
   await deliver(a, b, 3_000_000)
   await deliver(b, a)
-  assert.equal((await listening(2)).sort(), ['10.0.0.2:5405', '[fd00::2]:5405'])
+  assert.equal((await listeningAddresses(2)).sort(), ['10.0.0.2:5405', '[fd00::2]:5405'])
   assert.is(await shell(2, 'ss -Htn state established | wc -l'), '1')
   assert.equal([ofType(a, 'message'), a.stderr], [[], ''])
 
   await b.call('close')
-  assert.equal(await listening(2), [])
+  assert.equal(await listeningAddresses(2), [])
 
-  await untilPeers(a, 0)
+  await waitForPeers(a, 0)
 })
 
 test('a member without a listener opens no port, and does not see announcements', async () => {
@@ -125,14 +125,14 @@ test('a member without a listener opens no port, and does not see announcements'
   await a.call('send', [Buffer.from('after the announcements')])
   await plain.waitFor('the message', () => ofType(plain, 'message').length > 0)
 
-  assert.equal([ofType(plain, 'message').length, plain.stderr, await listening(3)], [1, '', []])
+  assert.equal([ofType(plain, 'message').length, plain.stderr, await listeningAddresses(3)], [1, '', []])
 })
 
 test('a member whose port is in use warns, joins, and dials the others', async () => {
   const [a, b] = await joinPair(directPort)
   const late = await join(2, directPort)
 
-  await untilPeers(late, 2)
+  await waitForPeers(late, 2)
   await deliver(a, late)
   await deliver(late, b)
 
@@ -145,6 +145,7 @@ test('a connection survives a ring change, and works while the ring is stalled',
 
   await cluster.node(3).daemon.stop()
   await a.waitFor('a ring of two', () => ofType(a, 'view').at(-1)?.nodeids.length === 2)
+
   for (const id of [1, 2]) await cluster.node(id).daemon.kill('SIGSTOP')
   await deliver(a, b)
   await deliver(b, a)
@@ -161,7 +162,7 @@ test('connections close with the membership, and return after a restart of the d
 
   await cluster.node(2).daemon.kill()
   await b.waitFor('down', () => ofType(b, 'down').length > 0)
-  assert.equal([peersOf(b), await listening(2)], [[], []])
+  assert.equal([peersOf(b), await listeningAddresses(2)], [[], []])
 
   await cluster.node(2).daemon.start()
   await deliver(a, b)
@@ -183,16 +184,17 @@ test('if link 0 becomes a black hole, the connection moves to link 1', async () 
 })
 
 test('the channel can be blocked, delayed and cut while the ring works', async () => {
-  // The faults of the cluster affect only link 0.
+  // Injected faults affect only link 0.
   await shell(1, 'ip -6 rule add ipproto tcp prohibit')
   await cluster.impair({ traffic: 'direct', lossRatio: 1 })
   const [a, b] = await Promise.all([join(1, directPort), join(2, directPort)])
-  const ring = async (): Promise<void> => {
+
+  const sendThroughRing = async (): Promise<void> => {
     const before = ofType(b, 'message').length
     await a.call('send', [Buffer.from('through the ring')])
     await b.waitFor('a message', () => ofType(b, 'message').length > before)
   }
-  await ring()
+  await sendThroughRing()
   assert.equal([peersOf(a), peersOf(b)], [[], []])
 
   await cluster.impair({ traffic: 'direct', delayMs: 200 })
@@ -202,12 +204,13 @@ test('the channel can be blocked, delayed and cut while the ring works', async (
   assert.ok(performance.now() - startMs > 190)
 
   await cluster.impair({ traffic: 'direct', lossRatio: 1, from: [1] })
-  for (const remote of [a, b]) await untilPeers(remote, 0)
-  await ring()
+  for (const remote of [a, b]) await waitForPeers(remote, 0)
+  await sendThroughRing()
 
   await cluster.unimpair(ids, 'direct')
   await cluster.impair({ delayMs: 2, jitterMs: 2, lossRatio: 0.01 })
   await deliver(a, b, 300_000)
+
   await cluster.unimpair()
   await shell(1, 'ip -6 rule del ipproto tcp prohibit')
 })
@@ -228,7 +231,7 @@ test('members connect again after a partition', async () => {
   await cluster.waitForRing(ids)
 })
 
-test('strangers that send garbage, nothing or a slow handshake get no data, and are disconnected', async () => {
+test('unknown peers that send garbage, nothing or a slow handshake get no data, and are disconnected', async () => {
   const [a, b] = await joinPair(directPort)
   const script = `
     const open = () => net.connect(${directPort}, '10.0.0.2').on('error', () => {}).on('data', (data) => {

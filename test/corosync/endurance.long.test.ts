@@ -41,21 +41,22 @@ const countable = ({ descriptors, maps, callbacks, resources }: ResourceUse) => 
   resources,
 })
 
-interface Endured {
+interface Fixture {
   readonly cluster: CorosyncCluster
   readonly remote: Remote<TransportEvent>
 }
 
 /**
- * Starts a process in a cluster of its own, and checks that it holds the same resources before and after
+ * Starts a process in a dedicated cluster, and checks that it holds the same resources before and after
  * `work`. The process first joins 100 times, to allocate everything that is needed only once.
  */
-async function endure(work: (endured: Endured) => Promise<void>): Promise<void> {
+async function assertNoLeaks(work: (fixture: Fixture) => Promise<void>): Promise<void> {
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: 300 })
   const remote = await Remote.start<TransportEvent>(cluster.node(1), 'endurance', ['--expose-gc'])
 
   await remote.call('cycles', 100)
   const before = await remote.call<ResourceUse>('resourceUse')
+
   await work({ cluster, remote })
   let after = before
 
@@ -69,20 +70,22 @@ async function endure(work: (endured: Endured) => Promise<void>): Promise<void> 
   assert.is(remote.stderr, '')
 }
 
-async function joinAndClose({ cluster, remote }: Endured): Promise<void> {
-  const shared = (): number => readdirSync(cluster.node(1).path('/dev/shm')).length
-  const before = shared()
+async function joinAndClose({ cluster, remote }: Fixture): Promise<void> {
+  const countSharedFiles = (): number => readdirSync(cluster.node(1).path('/dev/shm')).length
+  const before = countSharedFiles()
+
   await remote.call('cycles', 500)
-  await waitUntil(() => shared() === before, 'files in /dev/shm')
+  await waitUntil(() => countSharedFiles() === before, 'files in /dev/shm')
 }
 
-async function restartDaemon({ cluster, remote }: Endured): Promise<void> {
+async function restartDaemon({ cluster, remote }: Fixture): Promise<void> {
   const { daemon } = cluster.node(1)
   await remote.call('join')
 
   for (let restarts = 1; restarts <= 30; restarts++) {
     await daemon.kill('SIGKILL')
     await daemon.start()
+
     const hasRejoined = (events: readonly TransportEvent[]): boolean =>
       events.filter((event) => event.type === 'up').length === restarts && events.at(-1)?.type !== 'up'
     await remote.waitFor(`rejoining after restart ${restarts}`, hasRejoined)
@@ -92,7 +95,7 @@ async function restartDaemon({ cluster, remote }: Endured): Promise<void> {
 }
 
 test('500 joins and 30 restarts of the daemon leave nothing behind', async () => {
-  await Promise.all([endure(joinAndClose), endure(restartDaemon)])
+  await Promise.all([assertNoLeaks(joinAndClose), assertNoLeaks(restartDaemon)])
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// Guarantees of Corosync about delivered messages, and their limits. "A member delivers a message" means that
+// Corosync's delivery guarantees, and their limits. "A member delivers a message" means that
 // it receives the message from Corosync. Each test shows one fact.
 //
 // facts-gaps.long.test.ts covers the messages that are lost when the ring changes.
@@ -19,125 +19,139 @@ import {
 const test = clusterTest('delivery')
 
 let cluster: CorosyncCluster
-let programs: CpgProgram[]
+let clients: CpgProgram[]
 
-const program = (nodeid: number): CpgProgram => programs[nodeid - 1] as CpgProgram
-const all = [1, 2, 3]
+const client = (nodeid: number): CpgProgram => clients[nodeid - 1] as CpgProgram
+const allNodes = [1, 2, 3]
 const tokenMs = 1000
 
-const texts = (nodeid: number, group: string): string[] =>
-  eventsOf(program(nodeid), 'deliver', group).map(({ text }) => text)
+const deliveredMessages = (nodeid: number, group: string): string[] =>
+  eventsOf(client(nodeid), 'deliver', group).map(({ text }) => text)
 
 async function joinAll(group: string): Promise<void> {
-  for (const nodeid of all) await joinGroup(program(nodeid), group)
-  await waitForLines(program(1), group, ['confchg 1 2 3 +3 JOIN'])
+  for (const nodeid of allNodes) await joinGroup(client(nodeid), group)
+  await waitForLines(client(1), group, ['confchg 1 2 3 +3 JOIN'])
 }
 
-const indexOf = (nodeid: number, matches: (event: CpgEvent) => boolean, from = 0): number =>
-  program(nodeid).events.findIndex((event, i) => i >= from && matches(event))
+const findEventIndex = (nodeid: number, matches: (event: CpgEvent) => boolean, from = 0): number =>
+  client(nodeid).events.findIndex((event, i) => i >= from && matches(event))
 
-test('three nodes run a program each', async () => {
+test('a client starts on each of three nodes', async () => {
   cluster = await CorosyncCluster.start({ nodes: 3, tokenMs })
-  programs = await Promise.all(cluster.nodes.map(startCpg))
+  clients = await Promise.all(cluster.nodes.map(startCpg))
 })
 
 test('all members deliver the messages of all senders in the same order', async () => {
   await joinAll('order')
-  await Promise.all(all.map((nodeid) => program(nodeid).call('flood', 'order', 1000, 10 + nodeid)))
-  for (const nodeid of all) {
-    await program(nodeid).waitFor('all messages', () => texts(nodeid, 'order').length === 3000)
+  await Promise.all(allNodes.map((nodeid) => client(nodeid).call('flood', 'order', 1000, 10 + nodeid)))
+  for (const nodeid of allNodes) {
+    await client(nodeid).waitFor('all messages', () => deliveredMessages(nodeid, 'order').length === 3000)
   }
 
   const order = (nodeid: number): string[] =>
-    eventsOf(program(nodeid), 'deliver', 'order').map(({ from, text }) => `${from.nodeid} ${text.trim()}`)
+    eventsOf(client(nodeid), 'deliver', 'order').map(({ from, text }) => `${from.nodeid} ${text.trim()}`)
   equal(order(2), order(1))
   equal(order(3), order(1))
 })
 
 test('a message that was accepted in one view can be ordered in a later one', async () => {
   await joinAll('later')
-  const from = program(1).events.length
-  await program(1).call('stream', 'later', 'm')
+  const from = client(1).events.length
+
+  await client(1).call('stream', 'later', 'm')
   await cluster.node(3).daemon.kill('SIGKILL')
-  await waitForLines(program(1), 'later', ['totem 1 2'])
-  await program(1).call('stopStream', 'later')
-  const ring = indexOf(1, (event) => event.type === 'totem' && event.name === 'later', from)
-  const sentBefore = program(1).events.slice(from, ring)
+  await waitForLines(client(1), 'later', ['totem 1 2'])
+  await client(1).call('stopStream', 'later')
+
+  const ringIndex = findEventIndex(1, (event) => event.type === 'totem' && event.name === 'later', from)
+  const sentBefore = client(1).events.slice(from, ringIndex)
   const accepted = sentBefore.flatMap((event) => (event.type === 'sent' ? [event.text] : []))
   const last = accepted.at(-1) ?? ''
-  await Promise.all([1, 2].map((nodeid) => waitForLines(program(nodeid), 'later', [last])))
-  const delivered = indexOf(1, (event) => event.type === 'deliver' && event.text === last)
-  ok(delivered > ring, `${last} was delivered as event ${delivered}, the ring came as event ${ring}`)
+  await Promise.all([1, 2].map((nodeid) => waitForLines(client(nodeid), 'later', [last])))
 
-  const one = texts(1, 'later')
-  const two = texts(2, 'later')
+  const deliveryIndex = findEventIndex(1, (event) => event.type === 'deliver' && event.text === last)
+  ok(
+    deliveryIndex > ringIndex,
+    `${last} was delivered as event ${deliveryIndex}, the ring came as event ${ringIndex}`,
+  )
+
+  const one = deliveredMessages(1, 'later')
+  const two = deliveredMessages(2, 'later')
   equal(one.slice(0, two.length), two.slice(0, one.length))
 })
 
 test('a disconnected node still delivers its own messages, which no peer ever receives', async () => {
   await cluster.node(3).daemon.start()
-  await cluster.waitForRing(all)
-  programs[2] = await startCpg(cluster.node(3))
+  await cluster.waitForRing(allNodes)
+  clients[2] = await startCpg(cluster.node(3))
   await joinAll('split')
-  await cluster.partition([[1, 2], [3]])
-  await waitForLines(program(3), 'split', ['totem 3'])
-  await program(3).call('mcast', 'split', 'of the minority')
-  await program(1).call('mcast', 'split', 'of the majority')
-  await waitForLines(program(3), 'split', ['of the minority'])
-  await waitForLines(program(2), 'split', ['of the majority'])
-  await cluster.heal()
-  await Promise.all(all.map((nodeid) => program(nodeid).waitFor('the merge', () => merged(nodeid))))
-  await program(1).call('mcast', 'split', 'after the merge')
-  await Promise.all(all.map((nodeid) => waitForLines(program(nodeid), 'split', ['after the merge'])))
 
-  equal(texts(1, 'split'), ['of the majority', 'after the merge'])
-  equal(texts(3, 'split'), ['of the minority', 'after the merge'])
+  await cluster.partition([[1, 2], [3]])
+  await waitForLines(client(3), 'split', ['totem 3'])
+  await client(3).call('mcast', 'split', 'of the minority')
+  await client(1).call('mcast', 'split', 'of the majority')
+  await waitForLines(client(3), 'split', ['of the minority'])
+  await waitForLines(client(2), 'split', ['of the majority'])
+
+  await cluster.heal()
+  await Promise.all(allNodes.map((nodeid) => client(nodeid).waitFor('the merge', () => hasMerged(nodeid))))
+  await client(1).call('mcast', 'split', 'after the merge')
+  await Promise.all(allNodes.map((nodeid) => waitForLines(client(nodeid), 'split', ['after the merge'])))
+
+  equal(deliveredMessages(1, 'split'), ['of the majority', 'after the merge'])
+  equal(deliveredMessages(3, 'split'), ['of the minority', 'after the merge'])
 })
 
 /** Returns whether the last ring that the node reported contains all three nodes. */
-function merged(nodeid: number): boolean {
-  return eventsOf(program(nodeid), 'totem', 'split').at(-1)?.nodeids.length === 3
+function hasMerged(nodeid: number): boolean {
+  return eventsOf(client(nodeid), 'totem', 'split').at(-1)?.nodeids.length === 3
 }
 
 /** Number of messages sent to a daemon while it is paused. Its socket has room for about seventy. */
 const messagesWhilePaused = 60
 
-/** Sets how long the corosync of node 3 waits for the token before it leaves its ring. */
+/** Sets how long node 3's daemon waits for the token before it leaves its ring. */
 async function setTokenMs(tokenMs: number): Promise<void> {
   await cluster.node(3).exec('corosync-cmapctl', ['-s', 'totem.token', 'u32', `${tokenMs}`])
 }
 
 /**
- * Pauses and continues the corosync of node 3 while messages of `group` are in flight. Returns the messages
+ * Pauses and resumes node 3's daemon while messages of `group` are in flight. Returns the messages
  * that node 3 delivered before it reported a new ring, and those that its peers received.
  */
 async function pauseAndContinue(group: string): Promise<{ early: string[]; atPeers: string[] }> {
   await joinAll(group)
-  await program(3).call('openQuorum', group)
-  await program(3).call('track', group)
-  await waitForLines(program(3), group, ['quorum 1 2 3 yes'])
-  const from = transcript(program(3), group).length
+  await client(3).call('openQuorum', group)
+  await client(3).call('track', group)
+  await waitForLines(client(3), group, ['quorum 1 2 3 yes'])
+  const from = transcript(client(3), group).length
+
   await cluster.node(3).daemon.kill('SIGSTOP')
-  await program(3).call('flood', group, messagesWhilePaused, 10)
-  await waitForLines(program(1), group, ['totem 1 2'])
+  await client(3).call('flood', group, messagesWhilePaused, 10)
+  await waitForLines(client(1), group, ['totem 1 2'])
+
   await cluster.node(3).daemon.kill('SIGCONT')
-  await program(3).waitFor('its own messages', () => texts(3, group).length === messagesWhilePaused)
-  const lines = await waitForLines(program(3), group, ['totem 1 2 3'], from)
-  await program(3).call('mcast', group, 'end')
-  await Promise.all([1, 2].map((nodeid) => waitForLines(program(nodeid), group, ['end'])))
+  await client(3).waitFor(
+    'its own messages',
+    () => deliveredMessages(3, group).length === messagesWhilePaused,
+  )
+  const lines = await waitForLines(client(3), group, ['totem 1 2 3'], from)
+  await client(3).call('mcast', group, 'end')
+  await Promise.all([1, 2].map((nodeid) => waitForLines(client(nodeid), group, ['end'])))
+
   const early = lines.slice(
     0,
     lines.findIndex((line) => /^(confchg|quorum|nodelist|totem)/.test(line)),
   )
-  return { early, atPeers: [...texts(1, group), ...texts(2, group)] }
+  return { early, atPeers: [...deliveredMessages(1, group), ...deliveredMessages(2, group)] }
 }
 
 test('after a pause, a daemon can deliver messages that its peers lack, and only then report a new ring', async () => {
-  // With the usual timeout of 1 s, the token would mostly be overdue when the daemon continues. The daemon
-  // would then leave its ring at once.
+  // With the usual timeout of 1 s, the token would normally be overdue when the daemon resumes, and the
+  // daemon would leave its ring immediately.
   await setTokenMs(20_000)
 
-  // Chance decides whether the daemon first handles its programs' messages or those of the other nodes. The
+  // Chance decides whether the daemon first handles its clients' messages or those of the other nodes. The
   // first or second attempt usually succeeds, but a busy host may need more.
   const attemptsMax = 30
 
@@ -157,9 +171,9 @@ test('CPG_TYPE_SAFE guarantees no more than AGREED: a disconnected node delivers
   await joinAll('safe')
   await cluster.partition([[1, 2], [3]])
 
-  is(await program(3).call('mcast', 'safe', 'not safe', 'SAFE'), true)
+  is(await client(3).call('mcast', 'safe', 'not safe', 'SAFE'), true)
 
-  await waitForLines(program(3), 'safe', ['not safe'])
+  await waitForLines(client(3), 'safe', ['not safe'])
 })
 
 test.after(() => cluster?.close())

@@ -1,4 +1,4 @@
-// Events that a program receives from corosync while handlers throw, and processes hang or die. Each test
+// Events that a client receives from corosync while handlers throw, and processes hang or die. Each test
 // shows one fact.
 
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -25,10 +25,10 @@ let cluster: CorosyncCluster
 let one: CpgProgram
 let two: CpgProgram
 
-const texts = (program: CpgProgram, name: string): string[] =>
-  eventsOf(program, 'deliver', name).map(({ text }) => text)
+const deliveredMessages = (client: CpgProgram, name: string): string[] =>
+  eventsOf(client, 'deliver', name).map(({ text }) => text)
 
-/** Pauses the daemon of node 2 during `work`, and continues it even if `work` fails. */
+/** Pauses the daemon of node 2 during `work`, and resumes it even if `work` fails. */
 async function whilePaused(work: () => Promise<void>): Promise<void> {
   await cluster.waitForRing([1, 2])
   await cluster.node(2).daemon.kill('SIGSTOP')
@@ -40,7 +40,7 @@ async function whilePaused(work: () => Promise<void>): Promise<void> {
   }
 }
 
-test('two nodes run a program each', async () => {
+test('a client starts on each of two nodes', async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs })
   ;[one, two] = (await Promise.all(cluster.nodes.map(startCpg))) as [CpgProgram, CpgProgram]
 })
@@ -50,8 +50,10 @@ for (const waitOn of ['loop', 'thread'] as const) {
     const group = `on the ${waitOn}`
     await joinGroup(one, group, { waitOn })
     await joinGroup(two, group, { waitOn })
+
     await one.call('flood', group, 500, 10)
-    await two.waitFor('all messages', () => texts(two, group).length === 500)
+    await two.waitFor('all messages', () => deliveredMessages(two, group).length === 500)
+
     await two.call('close', group)
     await waitForLines(one, group, ['confchg 1 -2 LEAVE'])
     await one.call('close', group)
@@ -71,9 +73,10 @@ test('an error in a handler is an uncaught exception, and no message is lost or 
   await one.call('reportUncaught')
   await joinGroup(one, 'throw')
   for (const text of ['b', 'd']) await one.call('throwOn', 'throw', text)
+
   for (const text of ['a', 'b', 'c', 'd', 'e']) await one.call('mcast', 'throw', text)
   await waitForLines(one, 'throw', ['e'])
-  equal(texts(one, 'throw'), ['a', 'b', 'c', 'd', 'e'])
+  equal(deliveredMessages(one, 'throw'), ['a', 'b', 'c', 'd', 'e'])
 
   const uncaught = (): string[] =>
     one.events.flatMap((event) => (event.type === 'uncaught' ? [event.message] : []))
@@ -84,10 +87,11 @@ test('an error in a handler is an uncaught exception, and no message is lost or 
 test('an error in a handler does not affect the later callbacks of the same native call', async () => {
   await joinGroup(one, 'all', { autoDispatch: false })
   await one.call('throwOn', 'all', 'a')
-  for (const text of ['a', 'b', 'c']) await one.call('mcast', 'all', text)
-  while (texts(one, 'all').length < 3) await one.call('dispatch', 'all', 'ALL')
 
-  equal(texts(one, 'all'), ['a', 'b', 'c'])
+  for (const text of ['a', 'b', 'c']) await one.call('mcast', 'all', text)
+  while (deliveredMessages(one, 'all').length < 3) await one.call('dispatch', 'all', 'ALL')
+
+  equal(deliveredMessages(one, 'all'), ['a', 'b', 'c'])
 })
 
 test('a handler can close its connection, after which nothing arrives', async () => {
@@ -102,28 +106,29 @@ test('a handler can close its connection, after which nothing arrives', async ()
   await one.kill('SIGCONT')
   await waitUntil(async () => !(await one.call('get', 'close', 'open')))
 
-  equal(texts(one, 'close'), ['enough'])
+  equal(deliveredMessages(one, 'close'), ['enough'])
 })
 
 test('a delivered message is a copy that later messages do not change', async () => {
   await joinGroup(one, 'kept')
   await one.call('keep', 'kept')
+
   await one.call('flood', 'kept', 2000, 1000)
-  await one.waitFor('all messages', () => texts(one, 'kept').length === 2000)
+  await one.waitFor('all messages', () => deliveredMessages(one, 'kept').length === 2000)
 
   is(await one.call('keptIntact', 'kept'), 2000)
 })
 
-test('a process that hangs receives everything later, and does not delay the other programs of its node', async () => {
+test('a hung process receives everything later, and does not delay the other clients on its node', async () => {
   const busy = await startCpg(cluster.node(1))
-
   await joinGroup(busy, 'busy')
   await joinGroup(one, 'busy')
+
   await busy.kill('SIGSTOP')
   await one.call('mcast', 'busy', 'meanwhile')
   await waitForLines(one, 'busy', ['meanwhile'])
 
-  equal(texts(busy, 'busy'), [])
+  equal(deliveredMessages(busy, 'busy'), [])
 
   await busy.kill('SIGCONT')
   await waitForLines(busy, 'busy', ['meanwhile'])
@@ -132,25 +137,28 @@ test('a process that hangs receives everything later, and does not delay the oth
 
 test('a process that does not dispatch makes the queue of its daemon grow, but delays nobody', async () => {
   const lazy = await startCpg(cluster.node(2))
-
   await joinGroup(lazy, 'lazy', { autoDispatch: false })
   await joinGroup(one, 'lazy')
-  await one.call('flood', 'lazy', 300, 100_000)
-  await one.waitFor('its own messages', () => texts(one, 'lazy').length === 300)
-  const { stdout } = await cluster.node(2).exec('corosync-cmapctl', ['-m', 'stats'])
 
+  await one.call('flood', 'lazy', 300, 100_000)
+  await one.waitFor('its own messages', () => deliveredMessages(one, 'lazy').length === 300)
+
+  const { stdout } = await cluster.node(2).exec('corosync-cmapctl', ['-m', 'stats'])
   const queued = [...stdout.matchAll(/^stats\.ipcs\.service2\.(\d+)\.\S+\.queued \(u32\) = (\d+)$/gm)]
-  const ofLazy = queued.filter(([, pid]) => Number(pid) === lazy.pid).map(([, , count]) => Number(count))
-  ok((ofLazy[0] ?? 0) > 50, `queued: ${ofLazy}`)
+  const lazyQueueSizes = queued
+    .filter(([, pid]) => Number(pid) === lazy.pid)
+    .map(([, , count]) => Number(count))
+  ok((lazyQueueSizes[0] ?? 0) > 50, `queued: ${lazyQueueSizes}`)
 
   while (await lazy.call('dispatch', 'lazy', 'ONE_NONBLOCKING'));
   await lazy.kill()
 })
 
-test('calls to a paused daemon hang, and are answered when it continues', async () => {
+test('calls to a paused daemon hang, and return when it resumes', async () => {
   await joinGroup(two, 'hang')
   let members: Promise<unknown[]> = Promise.resolve([])
   let responded = false
+
   await whilePaused(async () => {
     members = two.call<unknown[]>('members', 'hang', 'hang').finally(() => {
       responded = true
@@ -169,10 +177,9 @@ test('a multicast to a paused daemon is still accepted', async () => {
   await waitForLines(two, 'hang', ['accepted'])
 })
 
-test('mcast returns false if a paused daemon has no room for a request. libqb alone would loop forever', async () => {
+test('mcast returns false if a paused daemon has no room for a request, where libqb would loop forever', async () => {
   await whilePaused(async () => {
     const response = two.call<number>('mcastAtOnce', 'hang', 2000, 10)
-
     const accepted = await Promise.race([response, sleep(hangLimitMs, undefined, { ref: false })])
 
     ok(accepted !== undefined, 'the sender hangs')
@@ -185,10 +192,9 @@ test('closing a handle of a paused daemon takes a while but succeeds, and the pr
   await joinGroup(leaver, 'leaver')
 
   await whilePaused(async () => {
-    const beginMs = performance.now()
-
+    const startMs = performance.now()
     await leaver.call('close', 'leaver')
-    const tookMs = performance.now() - beginMs
+    const tookMs = performance.now() - startMs
     ok(tookMs > 500, `close took ${tookMs} ms`)
     is(await leaver.call('get', 'leaver', 'open'), false)
 
@@ -201,6 +207,7 @@ test('closing a handle of a paused daemon takes a while but succeeds, and the pr
 test('a process that was busy when its daemon died is notified afterwards', async () => {
   await cluster.waitForRing([1, 2])
   const from = transcript(one, 'throw').length
+
   const occupied = one.call('occupy', 1500)
   await cluster.node(1).daemon.kill('SIGKILL')
   await occupied

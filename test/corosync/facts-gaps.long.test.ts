@@ -28,6 +28,7 @@ async function startMembers(cluster: CorosyncCluster): Promise<[CpgProgram, CpgP
     await waitForLines(member, group, ['confchg 1 2 3 +3 JOIN'])
     member.events.length = 0
   }
+
   return members
 }
 
@@ -138,6 +139,7 @@ test('after a merge, a member can miss the first messages of a sender, but no la
 
     for (const member of members) member.events.length = 0
   }
+
   throw new Error(`Node 3 missed no message in ${attemptsMax} merges.`)
 })
 

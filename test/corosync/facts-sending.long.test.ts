@@ -1,4 +1,4 @@
-// Rules of corosync for handles and messages, and the cases in which the class `Cpg` behaves differently.
+// Corosync's rules for handles and messages, and the cases in which the `Cpg` class behaves differently.
 // Each test shows one fact.
 
 import { CorosyncCluster } from '@quorate/testkit'
@@ -23,7 +23,7 @@ let cluster: CorosyncCluster
 let one: CpgProgram
 let two: CpgProgram
 
-test('two nodes run a program each', async () => {
+test('a client starts on each of two nodes', async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs })
   ;[one, two] = (await Promise.all(cluster.nodes.map(startCpg))) as [CpgProgram, CpgProgram]
 })
@@ -41,7 +41,7 @@ test('group names have 1 to 127 bytes without NUL, and the longest ones work lik
   is(eventsOf(one, 'confchg', 'names')[0]?.group, longest)
 })
 
-test('a handle that has left cannot join again: libcpg would loop forever, so the call is refused', async () => {
+test('a handle that has left cannot join again, because libcpg would loop forever', async () => {
   await joinGroup(one, 'burnt')
   await one.call('leave', 'burnt')
   const error = await failureOf(one.call('join', 'burnt', 'burnt'))
@@ -50,7 +50,7 @@ test('a handle that has left cannot join again: libcpg would loop forever, so th
   match(error.message, 'open another')
 })
 
-test('a second join on the same handle is refused, even while the first is in flight', async () => {
+test('a second join on the same handle is rejected, even while the first is in flight', async () => {
   await one.call('open', 'twice')
   const [first, second] = await Promise.allSettled([
     one.call('join', 'twice', 'twice'),
@@ -68,7 +68,7 @@ test('a second handle of a process cannot join the same group: CS_ERR_EXIST', as
   is(error.code, 'CS_ERR_EXIST')
 })
 
-test('a handle whose join was refused can join another group', async () => {
+test('a handle whose join was rejected can join another group', async () => {
   await one.call('join', 'twin', 'twin')
   await waitForLines(one, 'twin', ['confchg 1 +1 JOIN'])
 })
@@ -84,7 +84,7 @@ test('a join is retried while the daemon still handles an earlier leave of the s
   }
 })
 
-test('calls on a handle are refused while its join is in flight: a handle allows one thread at a time', async () => {
+test('calls on a handle are rejected while its join is in flight, because it allows one thread at a time', async () => {
   await one.call('open', 'threads')
   const error = await failureOf(one.call('callDuringJoin', 'threads', 'threads', 'members'))
 
@@ -96,7 +96,6 @@ test('calls on a handle are refused while its join is in flight: a handle allows
 
 test('a child process does not inherit the connection', async () => {
   const fd = await one.call<number>('get', 'threads', 'fd')
-
   ok(((await one.call<number>('descriptorFlags', fd)) & 0o2000000) !== 0, 'close on exec')
 
   const { own, inherited } = await one.call<{ own: string[]; inherited: string[] }>('sockets')
@@ -104,7 +103,7 @@ test('a child process does not inherit the connection', async () => {
   equal(inherited, [])
 })
 
-test('a multicast without a membership is refused, although corosync would drop it and return OK', async () => {
+test('a multicast without a membership is rejected, although corosync would drop it and return OK', async () => {
   await one.call('open', 'outside')
   const before = await failureOf(one.call('mcast', 'outside', 'lost'))
   is(before.code, 'CS_ERR_NOT_EXIST')
@@ -118,9 +117,10 @@ test('a multicast without a membership is refused, although corosync would drop 
   match(after.message, 'has left its group')
 })
 
-test('the largest message in one piece has 1,047,552 bytes, and a larger one is refused', async () => {
+test('the largest unfragmented message has 1,047,552 bytes, and a larger one is rejected', async () => {
   await joinGroup(one, 'large')
   await joinGroup(two, 'large')
+
   await one.call('mcastLength', 'large', 1_047_552)
   await two.waitFor('the message', () => eventsOf(two, 'deliver', 'large').length > 0)
   is(eventsOf(two, 'deliver', 'large')[0]?.length, 1_047_552)
@@ -135,17 +135,17 @@ test('the size of a message is the sum of its buffers', async () => {
   is((await failureOf(one.call('mcastParts', 'large', [half, half]))).name, 'RangeError')
 })
 
-test('a message can have 63 buffers, and more are refused, because they overflow the stack of libcpg', async () => {
+test("a message can have at most 63 buffers, because more would overflow libcpg's stack", async () => {
   const parts = Array.from({ length: 63 }, (_, i) => String(i % 10))
 
   is(await one.call('mcastParts', 'large', parts), true)
-
   await waitForLines(two, 'large', [parts.join('')])
+
   const error = await failureOf(one.call('mcastParts', 'large', [...parts, '!']))
   is(error.name, 'RangeError')
 })
 
-test('flow control refuses multicasts, but `flowControlState` still says DISABLED', async () => {
+test('flow control rejects multicasts, but `flowControlState` still reports DISABLED', async () => {
   await joinGroup(one, 'flow')
   const accepted = await one.call<number>('mcastAtOnce', 'flow', 3000, 100_000)
 
@@ -155,7 +155,7 @@ test('flow control refuses multicasts, but `flowControlState` still says DISABLE
   await one.waitFor('all accepted messages', () => eventsOf(one, 'deliver', 'flow').length === accepted)
 })
 
-test('messages that were not accepted can be sent again without loss, duplicates or disorder', async () => {
+test('rejected messages can be resent without loss, duplication or reordering', async () => {
   await joinGroup(one, 'flood')
   await joinGroup(two, 'flood')
   const count = 100
@@ -168,10 +168,10 @@ test('messages that were not accepted can be sent again without loss, duplicates
   await cluster.node(1).daemon.kill('SIGCONT')
   await flooded
 
-  for (const program of [one, two]) {
-    await program.waitFor('all messages', () => eventsOf(program, 'deliver', 'flood').length >= count)
+  for (const client of [one, two]) {
+    await client.waitFor('all messages', () => eventsOf(client, 'deliver', 'flood').length >= count)
     equal(
-      eventsOf(program, 'deliver', 'flood').map(({ text }) => Number(text)),
+      eventsOf(client, 'deliver', 'flood').map(({ text }) => Number(text)),
       expected,
     )
   }

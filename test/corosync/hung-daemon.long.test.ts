@@ -1,4 +1,4 @@
-// A daemon that hangs (SIGSTOP) never answers, and calls of its client libraries wait forever. The calling
+// A daemon that hangs (SIGSTOP) never responds, and calls into its client libraries wait forever. The calling
 // process must keep working: its event loop runs, openReplica can be aborted, and the process can exit.
 
 import { once } from 'node:events'
@@ -12,29 +12,29 @@ import { hangLimitMs } from '../support/wait-until.ts'
 const test = clusterTest('a daemon that hangs')
 
 let cluster: CorosyncCluster
-let program: Remote<never>
+let client: Remote<never>
 
-const inTime = <T>(work: Promise<T>): Promise<T | 'waits'> =>
+const withTimeout = <T>(work: Promise<T>): Promise<T | 'waits'> =>
   Promise.race([work, sleep(hangLimitMs, 'waits' as const, { ref: false })])
 
 test('a daemon that hangs during a join does not block the event loop', async () => {
   cluster = await CorosyncCluster.start({ nodes: 1 })
-  program = await Remote.start(cluster.node(1), 'hung-daemon')
+  client = await Remote.start(cluster.node(1), 'hung-daemon')
 
-  equal(await inTime(program.call('join', cluster.node(1).daemon.pid)), [1, [1]])
+  equal(await withTimeout(client.call('join', cluster.node(1).daemon.pid)), [1, [1]])
 })
 
 test('openReplica can be aborted while the daemon hangs', async () => {
   await cluster.node(1).daemon.kill('SIGSTOP')
-  is(await inTime(program.call('open', 500)), 'Aborted')
+  is(await withTimeout(client.call('open', 500)), 'Aborted')
 })
 
 test('a process can exit while its daemon hangs', async () => {
-  const exit = once(program.child, 'exit')
+  const exit = once(client.child, 'exit')
 
-  program.call('exit').catch(() => {})
+  client.call('exit').catch(() => {})
 
-  equal(await inTime(exit), [0, null])
+  equal(await withTimeout(exit), [0, null])
 })
 
 test.after(() => cluster?.close())

@@ -18,7 +18,7 @@ const entryPoints = readdirSync(packages).flatMap((folder) => {
     .map((path) => `${name}${path.slice(1)}`)
 })
 
-const program = `
+const script = `
   import { readFileSync } from 'node:fs'
   for (const entryPoint of ${JSON.stringify(entryPoints)}) await import(entryPoint)
   const nativeLibraries = () =>
@@ -44,7 +44,7 @@ interface Outcome {
   /** Native libraries that were loaded after all attempts. */
   readonly loadedAfter: readonly string[]
 
-  /** Value from the map in memory. */
+  /** Value from the in-memory map. */
   readonly tokenMs: number
 
   /** The error of each attempt; `null` if it succeeded. */
@@ -52,15 +52,14 @@ interface Outcome {
 }
 
 /**
- * Runs the program. `wrapper` is a command that runs the command line after it, such as
+ * Runs the script. `wrapper` is a command that runs the command line after it, such as
  * `['unshare', '--mount']`.
  */
 function run(wrapper: readonly string[] = []): Outcome {
-  const words = [...wrapper, process.execPath, ...process.execArgv, '--input-type=module', '-e', program]
-  const [file = '', ...args] = words
+  const commandLine = [...wrapper, process.execPath, ...process.execArgv, '--input-type=module', '-e', script]
+  const [file = '', ...args] = commandLine
 
   const { status, stdout, stderr } = spawnSync(file, args, { encoding: 'utf8' })
-
   is(status, 0, stderr)
 
   return JSON.parse(stdout)
@@ -73,7 +72,7 @@ function installedLibraries(): string[] {
   return lines.map((line) => line.split(' => ')[1] ?? '')
 }
 
-test('importing every package and reading a map in memory load no native library', () => {
+test('neither importing the packages nor reading an in-memory map loads a native library', () => {
   ok(entryPoints.includes('@quorate/core/contracts'))
 
   const { loadedBefore, loadedAfter, tokenMs } = run()
@@ -87,14 +86,14 @@ const hidingTest = canHide ? test : test.skip
 if (!canHide) console.log('The test with a missing client library is skipped. It needs root and unshare.')
 
 hidingTest('if a client library is missing, connecting fails and names the package to install', () => {
-  const hide = installedLibraries().map((file) => `mount --bind /dev/null ${file}`)
+  const hideCommands = installedLibraries().map((file) => `mount --bind /dev/null ${file}`)
 
   const { errors, tokenMs } = run([
     'unshare',
     '--mount',
     'sh',
     '-c',
-    [...hide, 'exec "$@"'].join(' && '),
+    [...hideCommands, 'exec "$@"'].join(' && '),
     'sh',
   ])
 

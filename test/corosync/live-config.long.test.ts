@@ -24,12 +24,12 @@ let cluster: CorosyncCluster
 let first: LiveConfigProgram
 let second: LiveConfigProgram
 
-const tool = async (nodeid: number, ...args: string[]): Promise<void> => {
+const cmapctl = async (nodeid: number, ...args: string[]): Promise<void> => {
   const { code, stderr } = await cluster.node(nodeid).exec('corosync-cmapctl', args)
   is(code, 0, stderr)
 }
 
-test('text in corosync.conf is converted as the schema demands', async () => {
+test("strings in corosync.conf are converted to the schema's types", async () => {
   cluster = await CorosyncCluster.start({
     nodes: 3,
     daemons: [1, 2],
@@ -46,9 +46,9 @@ test('text in corosync.conf is converted as the schema demands', async () => {
     LiveConfigProgram,
   ]
 
-  for (const program of [first, second]) {
-    await program.call('open')
-    equal(await program.call('follow', 'service'), {
+  for (const client of [first, second]) {
+    await client.call('open')
+    equal(await client.call('follow', 'service'), {
       batchMax: 50,
       ratio: 0.5,
       bytesTotal: 2n ** 64n - 1n,
@@ -74,14 +74,15 @@ test('a reload that changes several keys is one change on each node, and resolve
     conf.set(key('batchMax'), '60').set(key('bytesTotal'), '0').set(key('verbose'), 'off')
     conf.set(key('label'), 'yes').set(key('hosts.1'), 'c').set(key('hosts.2'), 'd')
   })
-  const nexts = [first, second].map((program) => program.call<never>('next', 'service'))
-  const [, ...changes] = await Promise.all([cluster.node(2).reload(), ...nexts])
+
+  const nextChanges = [first, second].map((client) => client.call<never>('next', 'service'))
+  const [, ...changes] = await Promise.all([cluster.node(2).reload(), ...nextChanges])
 
   for (const change of changes) equal(linesOf(change).sort(), [...reloaded].sort())
 
-  for (const program of [first, second]) {
-    await waitForChanges(program, 'service', 1)
-    equal(changesOf(program, 'service')[0]?.value, {
+  for (const client of [first, second]) {
+    await waitForChanges(client, 'service', 1)
+    equal(changesOf(client, 'service')[0]?.value, {
       batchMax: 60,
       ratio: 0.5,
       bytesTotal: 0n,
@@ -96,20 +97,20 @@ test('an invalid value is reported and its key keeps the last valid value, while
   cluster.configure((conf) => conf.set(key('batchMax'), '5000').set(key('ratio'), '0.25'))
   await cluster.node(1).reload()
 
-  for (const program of [first, second]) {
-    equal((await waitForChanges(program, 'service', 2))[1], ['reload', `${key('ratio')}: 0.5 → 0.25`])
+  for (const client of [first, second]) {
+    equal((await waitForChanges(client, 'service', 2))[1], ['reload', `${key('ratio')}: 0.5 → 0.25`])
 
-    const [problem] = refusalsOf(program)
+    const [problem] = refusalsOf(client)
     is(problem?.key, key('batchMax'))
     match(problem?.reason ?? '', /<=1000/)
-    equal(await program.call('problems', 'service'), refusalsOf(program))
-    is(lastValue<Service>(program, 'service')?.batchMax, 60)
+    equal(await client.call('problems', 'service'), refusalsOf(client))
+    is(lastValue<Service>(client, 'service')?.batchMax, 60)
   }
 })
 
 test('changes by corosync-cmapctl apply to one node only', async () => {
-  await tool(2, '-s', key('batchMax'), 'u32', '70')
-  await tool(2, '-d', key('ratio'))
+  await cmapctl(2, '-s', key('batchMax'), 'u32', '70')
+  await cmapctl(2, '-d', key('ratio'))
 
   equal((await waitForChanges(second, 'service', 4)).slice(2), [
     ['set', `${key('batchMax')}: 60 → 70`],
@@ -139,7 +140,7 @@ test('a restart with another corosync.conf causes one change, and later changes 
   equal(linesOf(change).sort(), [...expected, 'reconnect'])
   match(refusalsOf(second).at(-1)?.reason ?? '', /^expected a/)
 
-  await tool(2, '-s', key('batchMax'), 'u32', '80')
+  await cmapctl(2, '-s', key('batchMax'), 'u32', '80')
   equal((await waitForChanges(second, 'service', 6))[5], ['set', `${key('batchMax')}: 70 → 80`])
   is(changesOf(first, 'service').length, 2)
 })
@@ -151,61 +152,63 @@ test('on each node, totem, nodeList and quorum contain the settings of corosync.
     votes: id === 1 ? 3 : 1,
     addresses: { 0: address },
   }))
-  for (const [position, program] of [first, second].entries()) {
-    equal(await program.call('follow', 'nodeList'), { nodes, local: nodes[position] })
 
-    const { tokenMs, consensusMs, links } = await program.call<Totem>('follow', 'totem')
+  for (const [position, client] of [first, second].entries()) {
+    equal(await client.call('follow', 'nodeList'), { nodes, local: nodes[position] })
+
+    const { tokenMs, consensusMs, links } = await client.call<Totem>('follow', 'totem')
     equal([tokenMs, consensusMs, links], [500, 600, [{ link: 0, pingIntervalMs: 125, pingTimeoutMs: 250 }]])
 
-    const configured = await program.call<ConfiguredTotem>('follow', 'configuredTotem')
+    const configured = await client.call<ConfiguredTotem>('follow', 'configuredTotem')
     equal([configured.clusterName, configured.tokenMs, configured.consensusMs], ['testkit', 500, undefined])
 
-    const { provider, twoNode } = await program.call<QuorumSettings>('follow', 'quorum')
+    const { provider, twoNode } = await client.call<QuorumSettings>('follow', 'quorum')
     equal([provider, twoNode], ['corosync_votequorum', undefined])
   }
 })
 
-test('a reload of the token timeout is one change of configuredTotem and one of totem', async () => {
+test('reloading the token timeout changes configuredTotem and totem once each', async () => {
   cluster.configure((conf) => conf.set('totem.token', 1000).set('quorum.wait_for_all', 1))
 
   // An earlier test restarted node 2. A reload reaches it only after it has rejoined the ring.
   await cluster.waitForRing([1, 2])
   await cluster.node(1).reload()
 
-  for (const program of [first, second]) {
-    const [configured] = await waitForChanges(program, 'configuredTotem', 1)
-
+  for (const client of [first, second]) {
+    const [configured] = await waitForChanges(client, 'configuredTotem', 1)
     match(`${configured}`, /^reload,.*totem\.token: 500 → 1000/)
 
-    const [inForce] = await waitForChanges(program, 'totem', 1)
-    match(`${inForce}`, /^reload,.*consensus: 600 → 1200,.*token: 500 → 1000/)
-    equal(await waitForChanges(program, 'quorum', 1), [['reload', 'quorum.wait_for_all: - → true']])
+    const [effective] = await waitForChanges(client, 'totem', 1)
+    match(`${effective}`, /^reload,.*consensus: 600 → 1200,.*token: 500 → 1000/)
+    equal(await waitForChanges(client, 'quorum', 1), [['reload', 'quorum.wait_for_all: - → true']])
   }
 })
 
 /** Waits until both nodes report that node 3 has this status, and has joined `joins` times. */
-async function thirdIs(status: string, joins: number): Promise<void> {
-  for (const program of [first, second]) {
-    await program.waitFor(`the status '${status}' of node 3`, () => {
-      const third = lastValue<RuntimeMember[]>(program, 'runtimeMembers')?.[2]
+async function waitForThirdNode(status: string, joins: number): Promise<void> {
+  for (const client of [first, second]) {
+    await client.waitFor(`the status '${status}' of node 3`, () => {
+      const third = lastValue<RuntimeMember[]>(client, 'runtimeMembers')?.[2]
       return third?.status === status && third.joins === joins
     })
   }
 }
 
 test('runtimeMembers follows a node that joins, dies and joins again', async () => {
-  for (const program of [first, second]) {
-    is((await program.call<RuntimeMember[]>('follow', 'runtimeMembers')).length, 2)
+  for (const client of [first, second]) {
+    is((await client.call<RuntimeMember[]>('follow', 'runtimeMembers')).length, 2)
   }
 
-  const refused = [first, second].map(refusalsOf)
+  const rejectedBefore = [first, second].map(refusalsOf)
   const { daemon, address } = cluster.node(3)
+
   await daemon.start()
-  await thirdIs('joined', 1)
+  await waitForThirdNode('joined', 1)
   await daemon.kill('SIGKILL')
-  await thirdIs('left', 1)
+  await waitForThirdNode('left', 1)
   await daemon.start()
-  await thirdIs('joined', 2)
+  await waitForThirdNode('joined', 2)
+
   const third = { nodeid: 3, status: 'joined', addresses: { 0: address }, configVersion: 0 }
   const changes = changesOf(first, 'runtimeMembers').map(({ value }) => (value as RuntimeMember[])[2])
   equal(
@@ -215,7 +218,7 @@ test('runtimeMembers follows a node that joins, dies and joins again', async () 
       { ...third, joins: 2 },
     ],
   )
-  equal([first, second].map(refusalsOf), refused)
+  equal([first, second].map(refusalsOf), rejectedBefore)
 })
 
 test.after(() => cluster?.close())

@@ -10,7 +10,7 @@ import { Remote } from '../support/remote.ts'
 const test = clusterTest('simultaneous joins')
 const processesPerNode = 2
 const channelsPerProcess = 12
-const handlesAtOnce = 20
+const concurrentHandles = 20
 const rounds = 80
 
 let cluster: CorosyncCluster
@@ -26,17 +26,17 @@ test('every channel receives exactly one view', async () => {
     ),
   )
 
-  const eventsOfProcesses = await Promise.all(
+  const eventsByProcess = await Promise.all(
     remotes.map((remote, i) => remote.call<string[]>('joinAll', `process${i}`, channelsPerProcess)),
   )
-  const expected = Array.from({ length: channelsPerProcess }, () => 'view membership')
 
-  for (const events of eventsOfProcesses) equal(events, expected)
+  const expected = Array.from({ length: channelsPerProcess }, () => 'view membership')
+  for (const events of eventsByProcess) equal(events, expected)
 })
 
-test('handles that are opened at the same moment all work', async () => {
+test('handles that are opened concurrently all work', async () => {
   const remote = await Remote.start(cluster.node(1), 'channels')
-  await remote.call('openAll', handlesAtOnce, rounds)
+  await remote.call('openAll', concurrentHandles, rounds)
 })
 
 test.after(() => cluster?.close())

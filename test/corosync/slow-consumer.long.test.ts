@@ -15,11 +15,11 @@ const test = clusterTest('a slow consumer')
 
 const group = 'consumers'
 
-/** In this time, a replica looks for slow consumers several times. */
+/** Long enough for a replica to check for slow consumers several times. */
 const quietMs = 6000
 
 /**
- * Highest number of messages to send before the warning. The first ones cause no warning, because they fit
+ * Maximum number of messages to send before the warning. The first ones cause no warning, because they fit
  * into the buffer between the daemon and the process.
  */
 const fillMax = 20_000
@@ -27,23 +27,24 @@ const fillMax = 20_000
 let cluster: CorosyncCluster
 let replica: ReplicaProcess
 let consumer: CpgProgram
-let distant: CpgProgram
+let sender: CpgProgram
 
 const warnings = () => replica.reports.filter(({ event }) => event === 'warning')
-const slowNow = async (): Promise<readonly number[] | undefined> =>
+const listSlowConsumers = async (): Promise<readonly number[] | undefined> =>
   (await replica.order('status', null))?.slowConsumers
 
-/** Sends messages to the group of the consumer until the replica warns. */
-async function trafficUntilWarned(): Promise<void> {
+/** Sends messages to the consumer's group until the replica warns. */
+async function sendUntilWarned(): Promise<void> {
   for (let sent = 0; warnings().length === 0 && sent < fillMax; sent += 500) {
-    await distant.call('flood', group, 500, 1000)
+    await sender.call('flood', group, 500, 1000)
     await sleep(500)
   }
+
   await waitUntil(() => warnings().length > 0)
   is(warnings().length, 1)
 }
 
-/** Pauses the consumer during `work`, and continues it even if `work` fails. */
+/** Pauses the consumer during `work`, and resumes it even if `work` fails. */
 async function whilePaused(work: () => Promise<void>): Promise<void> {
   consumer.child.kill('SIGSTOP')
   try {
@@ -57,9 +58,10 @@ test('a replica and a process of another group run on one node', async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: 500 })
   replica = startReplica(cluster, 1, { voters: [1] })
   consumer = await startCpg(cluster.node(1))
-  distant = await startCpg(cluster.node(2))
+  sender = await startCpg(cluster.node(2))
+
   await joinGroup(consumer, group)
-  await joinGroup(distant, group)
+  await joinGroup(sender, group)
   await replica.waitForStatus('primary', ({ primary }) => primary)
 })
 
@@ -67,34 +69,34 @@ test('a process that reads its messages is never reported, under any load', asyn
   const endMs = performance.now() + quietMs
 
   for (let sent = 500; performance.now() < endMs; sent += 500) {
-    await distant.call('flood', group, 500, 1000)
+    await sender.call('flood', group, 500, 1000)
     // Wait for the process, which could fall behind on a busy host.
     await consumer.waitFor('all messages', () => eventsOf(consumer, 'deliver', group).length >= sent)
   }
 
   equal(warnings(), [])
-  equal(await slowNow(), [])
+  equal(await listSlowConsumers(), [])
 })
 
 test('a process that hangs is reported with its pid and the size of its queue, and the replica continues', async () => {
   await whilePaused(async () => {
-    await trafficUntilWarned()
+    await sendUntilWarned()
 
     const { notice, pid, name, queued, text } = JSON.parse(warnings()[0]?.text ?? '')
     equal([notice, pid, name], ['slow-consumer', consumer.pid, 'node'])
     ok(queued > 1000, `queued: ${queued}`)
     ok(text.startsWith(`Process ${consumer.pid} (node) on this node has ${queued} unread messages`), text)
-    equal(await slowNow(), [consumer.pid])
+    equal(await listSlowConsumers(), [consumer.pid])
     is((await replica.perform({ type: 'write', key: 'a/x', id: 1 }, hangLimitMs)).became, 'ok')
   })
 })
 
-test('a process that continues is no longer reported after it has read its messages', async () => {
+test('a resumed process is no longer reported once it has read its messages', async () => {
   await replica.waitForStatus('without slow consumers', ({ slowConsumers }) => slowConsumers.length === 0)
   is(warnings().length, 1)
 })
 
-test('if the daemon hangs during a check for slow consumers, the replica still answers, and its process can end', async () => {
+test('if the daemon hangs during a check for slow consumers, the replica still responds and can exit', async () => {
   const { daemon } = cluster.node(1)
   await daemon.kill('SIGSTOP')
 
@@ -114,7 +116,7 @@ test('if the daemon hangs during a check for slow consumers, the replica still a
   }
 })
 
-test('the cluster ends', async () => {
+test('the replica printed no errors, and the cluster shuts down', async () => {
   is(replica.stderr, '')
   await cluster.close()
 })

@@ -1,4 +1,4 @@
-// The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
+// The lock service and the configuration store behind a real nginx. It buffers and compresses responses, and
 // replaces the Host header.
 
 import { StoreClient } from '@quorate/client'
@@ -12,13 +12,12 @@ import { changes } from '../support/store-visitor.ts'
 
 const test = hasNginx ? uvu.test : uvu.test.skip
 
-test('events of the lock service pass the proxy at once', async () => {
+test('lock service events pass through the proxy immediately', async () => {
   const group = await DevGroup.open(lockService)
 
   {
     await using nginx = await Nginx.open(group.url(1))
     const { body } = await fetch(`${nginx.url}/watches/locks/changes`, { method: 'POST' })
-
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
 
     match((await reader?.read())?.value ?? '', /^event: item/)
@@ -29,7 +28,7 @@ test('events of the lock service pass the proxy at once', async () => {
   await group.close()
 })
 
-test('changes of the configuration store pass the proxy at once, and entity tags still work', async () => {
+test('store changes pass through the proxy immediately, and ETags still work', async () => {
   const limits = { deadlineMs: 60_000 }
   const group = await DevGroup.open(storeService, { limits })
 
@@ -67,8 +66,8 @@ for (const [title, directives] of Object.entries({
     const token = await group.createToken('ann', { role: 'client' })
     await using client = new StoreClient({ urls: [nginx.url], token, responseTimeoutMs: 60_000 })
     const watch = client.watch('')
-
     await watch.next()
+
     let requests = 0
     group.node(1).app.server.on('request', () => requests++)
     await Promise.all(['a', 'b'].map((key) => client.put(key, 'x')))

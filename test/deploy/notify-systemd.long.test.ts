@@ -29,7 +29,7 @@ const failing = defineMachine({
 })
 
 const folder = temporaryFolder('systemd')
-let sockets = 0
+let socketCount = 0
 
 interface Context {
   network: MemoryNetwork
@@ -43,7 +43,8 @@ const test = suite<Context>('notifySystemd')
 test.before.each((context) => {
   const network = new MemoryNetwork({ nodes: [1, 2] })
   context.network = network
-  const path = join(folder, `notify-${++sockets}`)
+
+  const path = join(folder, `notify-${++socketCount}`)
   context.socket = new NotifySocket(path)
   context.environment = { NOTIFY_SOCKET: path }
 
@@ -71,7 +72,7 @@ function notify(replica: Replica, environment: NodeJS.ProcessEnv): SystemdNotifi
 }
 
 /** Waits for an assignment, such as `READY=1`, that matches `done`. Returns all assignments until then. */
-async function untilNotified({ socket }: Context, done: RegExp): Promise<string[]> {
+async function waitForNotification({ socket }: Context, done: RegExp): Promise<string[]> {
   const lines: string[] = []
   await waitUntil(
     () => {
@@ -84,30 +85,30 @@ async function untilNotified({ socket }: Context, done: RegExp): Promise<string[
   return lines
 }
 
-test('READY is sent when the replica is ready. Until then, the status says why it is not', async (context) => {
+test('READY is sent when the replica is ready, and until then STATUS gives the reason', async (context) => {
   await using first = await context.open(1)
 
   notify(first, context.environment)
-  const before = await untilNotified(context, /^STATUS=not primary \(.*, missing nodes: 2\)/)
+  const before = await waitForNotification(context, /^STATUS=not primary \(.*, missing nodes: 2\)/)
 
   not.ok(before.includes('READY=1'))
 
   await using second = await context.open(2)
   await second.ready()
-  await untilNotified(context, /^READY=1$/)
+  await waitForNotification(context, /^READY=1$/)
 })
 
 test('the loss of the majority and its return are each reported once', async (context) => {
   await using first = await context.open(1)
   await using second = await context.open(2)
-
   await second.ready()
   notify(first, context.environment)
-  await untilNotified(context, /^READY=1$/)
+  await waitForNotification(context, /^READY=1$/)
+
   context.network.partition([[1], [2]])
-  const lines = await untilNotified(context, /^STATUS=not primary/)
+  const lines = await waitForNotification(context, /^STATUS=not primary/)
   context.network.heal()
-  lines.push(...(await untilNotified(context, /^STATUS=primary, members: 2/)))
+  lines.push(...(await waitForNotification(context, /^STATUS=primary, members: 2/)))
 
   equal(lines, [...new Set(lines)])
 })
@@ -116,8 +117,8 @@ test('STOPPING is sent once, and nothing after it', async (context) => {
   const first = await context.open(1)
   const second = await context.open(2)
   const systemd = notify(first, context.environment)
+  await waitForNotification(context, /^READY=1$/)
 
-  await untilNotified(context, /^READY=1$/)
   systemd.stopping()
   systemd.stopping()
   await Promise.all([first.close(), second.close()])
@@ -131,23 +132,24 @@ test('NOTIFY_SOCKET can name a socket in the abstract namespace, with an @', asy
   const name = `quorate-systemd-${process.pid}`
   const socket = new NotifySocket(`\0${name}`)
   await using first = await context.open(1)
+
   notify(first, { NOTIFY_SOCKET: `@${name}` })
-  await untilNotified({ ...context, socket }, /^STATUS=/)
+  await waitForNotification({ ...context, socket }, /^STATUS=/)
   socket.close()
 })
 
-test('while the event loop runs, WATCHDOG is sent twice per interval. Until READY, each WATCHDOG extends the start timeout', async (context) => {
+test('WATCHDOG is sent twice per interval while the event loop runs, and extends the start timeout until READY', async (context) => {
   const environment = { ...context.environment, WATCHDOG_USEC: '200000', WATCHDOG_PID: `${process.pid}` }
   await using first = await context.open(1)
   const beats: string[][] = []
-  const beganMs = performance.now()
+  const startMs = performance.now()
 
   notify(first, environment)
   await waitUntil(() => {
     beats.push(...context.socket.received().filter((lines) => lines.includes('WATCHDOG=1')))
     return beats.length >= 4
   })
-  const tookMs = performance.now() - beganMs
+  const tookMs = performance.now() - startMs
   ok(tookMs >= 290, `${beats.length} beats in ${tookMs} ms`)
   equal(beats[0], ['WATCHDOG=1', 'EXTEND_TIMEOUT_USEC=200000'])
 
@@ -158,8 +160,8 @@ test('while the event loop runs, WATCHDOG is sent twice per interval. Until READ
 
   await using second = await context.open(2)
   await second.ready()
-  await untilNotified(context, /^READY=1$/)
-  equal([...new Set(await untilNotified(context, /^WATCHDOG/))], ['WATCHDOG=1'])
+  await waitForNotification(context, /^READY=1$/)
+  equal([...new Set(await waitForNotification(context, /^WATCHDOG/))], ['WATCHDOG=1'])
 })
 
 test('the watchdog is raised before a migration blocks the event loop, and lowered afterwards', async (context) => {
@@ -185,13 +187,13 @@ test('the watchdog is raised before a migration blocks the event loop, and lower
 
   await using first = await open(1)
   const old = await context.open(2)
-
   notify(first, { ...context.environment, WATCHDOG_USEC: '10000000' })
-  await untilNotified(context, /^READY=1$/)
+  await waitForNotification(context, /^READY=1$/)
+
   await old.close()
   await using second = await open(2)
   await second.ready()
-  lines.push(...(await untilNotified(context, /^WATCHDOG_USEC=10000000$/)))
+  lines.push(...(await waitForNotification(context, /^WATCHDOG_USEC=10000000$/)))
 
   const before = lines.slice(0, lines.indexOf('migrate'))
   equal(before.slice(-2), ['STATUS=migrating the state', 'WATCHDOG_USEC=600000000'])
@@ -209,14 +211,14 @@ test('if WATCHDOG_PID names another process, no WATCHDOG is sent and a warning i
   not.ok(context.socket.received().flat().includes('WATCHDOG=1'))
 })
 
-test('a replica that has stopped by itself sends no WATCHDOG', async (context) => {
+test('a replica that stopped after a fatal error sends no WATCHDOG', async (context) => {
   const transport = context.network.node(1)
   await using replica = await openReplica({ machine: failing, group: 'failing', transport, voters: [1] })
-
   notify(replica, { ...context.environment, WATCHDOG_USEC: '20000' })
-  await untilNotified(context, /^READY=1$/)
+  await waitForNotification(context, /^READY=1$/)
+
   await replica.submit.fail().catch(() => {})
-  const lines = await untilNotified(context, /^STATUS=ended: /)
+  const lines = await waitForNotification(context, /^STATUS=ended: /)
   match(lines.find((line) => line.startsWith('STATUS=ended')) ?? '', /Too deep, in a bug/)
 
   await sleep(100)
@@ -225,14 +227,14 @@ test('a replica that has stopped by itself sends no WATCHDOG', async (context) =
   equal(context.socket.received(), [])
 })
 
-test('if the replica has already stopped, notifySystemd reports its end, with at most one WATCHDOG', async (context) => {
+test('notifySystemd reports a replica that has already stopped, with at most one WATCHDOG', async (context) => {
   const transport = context.network.node(1)
   await using replica = await openReplica({ machine: failing, group: 'failing', transport, voters: [1] })
-
   await replica.submit.fail().catch(() => {})
   await waitUntil(() => replica.status.ended !== null)
+
   notify(replica, { ...context.environment, WATCHDOG_USEC: '20000' })
-  const lines = await untilNotified(context, /^STATUS=ended: /)
+  const lines = await waitForNotification(context, /^STATUS=ended: /)
   await sleep(100)
   lines.push(...context.socket.received().flat())
 
@@ -247,17 +249,17 @@ test('nothing happens without NOTIFY_SOCKET', async (context) => {
   equal(context.socket.received(), [])
 })
 
-test('a missing service manager causes one warning, and an invalid watchdog interval is refused', async (context) => {
+test('a missing service manager causes one warning, and an invalid watchdog interval is rejected', async (context) => {
   const warnings: string[] = []
-  const listen = ({ message }: Error): unknown => warnings.push(message)
-
-  process.on('warning', listen)
+  const onWarning = ({ message }: Error): unknown => warnings.push(message)
+  process.on('warning', onWarning)
   await using first = await context.open(1)
   const NOTIFY_SOCKET = join(folder, 'nobody')
+
   notify(first, { NOTIFY_SOCKET, WATCHDOG_USEC: '20000' })
   await waitUntil(() => warnings.length > 0)
   await sleep(100)
-  process.off('warning', listen)
+  process.off('warning', onWarning)
 
   is(warnings.length, 1)
   match(warnings[0] ?? '', /ENOENT.*Type=notify/)

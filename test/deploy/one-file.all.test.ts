@@ -1,5 +1,5 @@
-// docs/server/deploy.md: its command bundles a service with the packages as
-// they would be published. The bundle then runs far from any node_modules.
+// Runs the command in docs/server/deploy.md, which bundles a service with the packages as they would be
+// published. The bundle then runs without access to any node_modules.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -47,36 +47,36 @@ await serve(defineService({ machine, commands: { add: 'client' } }))
 /** Returns the path of the bundle, which is alone in its folder. */
 async function bundle(): Promise<string> {
   const page = readFileSync(join(root, 'docs/server/deploy.md'), 'utf8')
-
   const [command] = /^npx quorate-build [^`]*/m.exec(page) ?? []
-
   ok(command, 'the page has the command')
 
   const { workspace, tarballs } = await packCopy()
   const project = temporaryFolder('project')
   await install(tarballs, project, workspace)
   symlinkSync(realpathSync(join(root, 'node_modules/zod')), join(project, 'node_modules/zod'))
+
   writeFileSync(join(project, 'main.ts'), service)
   await run('sh', ['-ec', command], project)
+
   const path = join(temporaryFolder('host'), 'service.mjs')
   copyFileSync(join(project, 'votes.mjs'), path)
   return path
 }
 
-const program = await bundle()
+const bundlePath = await bundle()
 
-/** Without the variables of the test run, such as NODE_PATH. */
+/** Omits the test run's variables, such as NODE_PATH. */
 const env = { PATH: process.env['PATH'] }
 
-/** Waits until the program has printed `expected`, or has ended. Returns the first group of the match. */
+/** Waits until the process prints `expected` or exits. Returns the first capture group. */
 async function waitForOutput(child: ChildProcess, expected: RegExp): Promise<string | undefined> {
   let output = ''
-  let hasEnded = false
+  let hasExited = false
 
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (output += text))
-  child.on('close', () => (hasEnded = true))
+  child.on('close', () => (hasExited = true))
   await waitUntil(
-    () => hasEnded || expected.test(output),
+    () => hasExited || expected.test(output),
     () => output,
   )
 
@@ -89,8 +89,8 @@ async function stop(child: ChildProcess): Promise<void> {
   if (child.exitCode === null && child.kill()) await once(child, 'exit')
 }
 
-test('with --dev, the bundle answers commands, and serves the page with its assets', async () => {
-  const child = spawn(process.execPath, [program, '--dev', '--port', '0'], { env, cwd: '/' })
+test('with --dev, the bundle responds to commands, and serves the page with its assets', async () => {
+  const child = spawn(process.execPath, [bundlePath, '--dev', '--port', '0'], { env, cwd: '/' })
 
   try {
     const url = await waitForOutput(child, /Node 1 listens on (http:\S+)/)
@@ -99,12 +99,11 @@ test('with --dev, the bundle answers commands, and serves the page with its asse
     is((await fetch(`${url}/openapi.json`)).status, 200)
 
     const page = await (await fetch(`${url}/`)).text()
-
-    for (const [ending, type] of [
+    for (const [extension, type] of [
       ['js', 'text/javascript'],
       ['css', 'text/css'],
     ]) {
-      const response = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
+      const response = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${extension}`).exec(page)}`)
       is(response.headers.get('content-type'), `${type}; charset=utf-8`)
       ok((await response.text()).length > 1000)
     }
@@ -116,35 +115,35 @@ test('with --dev, the bundle answers commands, and serves the page with its asse
 })
 
 test('if the native code cannot be loaded, the error says what to do', async () => {
-  const child = spawn(process.execPath, [program], { env: { ...env, TMPDIR: '/nowhere' }, cwd: '/' })
+  const child = spawn(process.execPath, [bundlePath], { env: { ...env, TMPDIR: '/nowhere' }, cwd: '/' })
   await waitForOutput(child, /cannot be loaded from \/nowhere .* Set TMPDIR/)
   await stop(child)
 })
 
-test('no package that the bundle looks for can be planted above it', async () => {
+test('the bundle loads no package that is planted in a nearby node_modules', async () => {
   const calls = /(?:require\d*|import\.meta\.url\)|__importMeta\.url\))\("([^"]+)"\)/g
-  const wanted = [...readFileSync(program, 'utf8').matchAll(calls)].map(([, name = '']) => name)
+  const required = [...readFileSync(bundlePath, 'utf8').matchAll(calls)].map(([, name = '']) => name)
 
-  const planted = new Set(wanted.filter((name) => !isBuiltin(name) && !name.startsWith('.')))
+  const planted = new Set(required.filter((name) => !isBuiltin(name) && !name.startsWith('.')))
   ok(planted.has('bufferutil') && planted.has('msgpackr-extract'), `${[...planted]}`)
 
   for (const name of planted) {
-    mkdirSync(join(program, '../node_modules', name), { recursive: true })
-    writeFileSync(join(program, '../node_modules', name, 'index.js'), 'process.exit(99)')
+    mkdirSync(join(bundlePath, '../node_modules', name), { recursive: true })
+    writeFileSync(join(bundlePath, '../node_modules', name, 'index.js'), 'process.exit(99)')
   }
 
   // The later tests also run beside these files.
-  match(await run(process.execPath, [program, '--help']), 'Usage:')
+  match(await run(process.execPath, [bundlePath, '--help']), 'Usage:')
 })
 
 test('an old Node.js gets advice instead of a SyntaxError', async () => {
   const name = `node-linux-${process.arch}`
   for (const version of ['12.22.12', '18.20.4']) {
     const folder = temporaryFolder('node')
-
     await run('npm', ['install', '--no-audit', '--no-fund', '--prefix', folder, `${name}@${version}`])
     const node = join(folder, 'node_modules', name, 'bin/node')
-    const { status, stderr } = spawnSync(node, [program, '--help'], { env, encoding: 'utf8' })
+
+    const { status, stderr } = spawnSync(node, [bundlePath, '--help'], { env, encoding: 'utf8' })
     is(status, 1)
 
     const { engines } = JSON.parse(readFileSync(join(root, 'packages/server/package.json'), 'utf8'))
@@ -164,11 +163,14 @@ onCorosync(
     const storage = temporaryFolder('storage')
     const TMPDIR = temporaryFolder('native')
     let token: string | undefined
-    for (const count of [1, 2]) {
-      const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
 
+    for (const count of [1, 2]) {
+      const child = node.spawn(process.execPath, [bundlePath, '--storage', storage], {
+        env: { ...env, TMPDIR },
+      })
       await waitForOutput(child, /^(?=.*listens on)(?=.*part of a majority)/s)
-      const create = [program, 'token', 'create', 'ann', '--role', 'client']
+
+      const create = [bundlePath, 'token', 'create', 'ann', '--role', 'client']
       token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
       const { stdout } = await node.exec('curl', [
         '--silent',

@@ -52,17 +52,17 @@ const configuration = `<configuration>
 
 class Host {
   readonly node: ClusterNode
-  #programs: ChildProcess[] = []
+  #processes: ChildProcess[] = []
 
   constructor(node: ClusterNode) {
     this.node = node
   }
 
   async install(): Promise<void> {
-    for (const [place, path] of ownFolders.entries()) {
-      const upper = file(`${this.node.id}/upper${place}`)
-      const work = file(`${this.node.id}/work${place}`)
-      for (const each of [upper, work]) mkdirSync(each, { recursive: true })
+    for (const [index, path] of ownFolders.entries()) {
+      const upper = file(`${this.node.id}/upper${index}`)
+      const work = file(`${this.node.id}/work${index}`)
+      for (const directory of [upper, work]) mkdirSync(directory, { recursive: true })
       execFileSync('chown', ['--reference', path, upper])
 
       await this.run(
@@ -91,19 +91,20 @@ class Host {
       '--storage',
       file(`${this.node.id}/storage`),
     ]
-    this.#programs = [
+    this.#processes = [
       this.node.spawn(process.execPath, [...quorate, ...serve], { stdio: 'ignore' }),
       this.node.spawn(pacemakerd, [], { stdio: 'ignore' }),
     ]
   }
 
-  /** Kills all programs on the host. */
+  /** Kills all processes on the host. */
   async switchOff(): Promise<void> {
-    const pacemaker = this.#programs[1]?.pid as number
+    const pacemaker = this.#processes[1]?.pid as number
     const daemons = readFileSync(`/proc/${pacemaker}/task/${pacemaker}/children`, 'utf8')
       .split(' ')
       .filter(Boolean)
-    for (const program of this.#programs) program.kill('SIGKILL')
+
+    for (const child of this.#processes) child.kill('SIGKILL')
     for (const pid of daemons) process.kill(Number(pid), 'SIGKILL')
     await this.node.daemon.kill('SIGKILL')
   }
@@ -123,7 +124,7 @@ class Host {
   }
 
   /** Sends a request as root. Returns its status and body. */
-  async ask(method: string, path: string, body?: string): Promise<string> {
+  async request(method: string, path: string, body?: string): Promise<string> {
     const data = body === undefined ? [] : ['--data', body]
     const curl = ['--silent', '--unix-socket', '/run/quorate/operator', '--write-out', ' %{http_code}']
     return (await this.node.exec('curl', [...curl, '-X', method, ...data, `http://localhost${path}`])).stdout
@@ -144,10 +145,10 @@ let b: Host
 let firstAlert: string[]
 
 const put = async (host: Host, value: string): Promise<boolean> =>
-  (await host.ask('PUT', '/keys/k', value)).endsWith(' 200')
+  (await host.request('PUT', '/keys/k', value)).endsWith(' 200')
 
-/** Runs the job, and returns the host on which it has run. */
-async function whereItRuns(): Promise<string> {
+/** Runs the job, and returns the host on which it ran. */
+async function findJobHost(): Promise<string> {
   return (await a.quorate('job', 'run', 'where', '--wait')).trim()
 }
 
@@ -155,23 +156,24 @@ async function whereItRuns(): Promise<string> {
  * Stands in for quorate-fenced.socket on the first host. Returns the arguments of `quorate` for the next
  * report.
  */
-async function takeAlert(): Promise<string[]> {
+async function receiveAlert(): Promise<string[]> {
   const path = a.node.path('/run/quorate-fenced')
   await using server = createServer().listen({ path, writableAll: true })
+
   const [connection] = await once(server, 'connection')
   const [nodeid = '', time = ''] = `${await once(connection, 'data')}`.trim().split(' ')
   connection.end('0\n')
   return ['fenced', nodeid, '--at', time]
 }
 
-async function untilBothOnline(): Promise<void> {
+async function waitForBothOnline(): Promise<void> {
   await waitUntil(async () => {
     const { stdout } = await a.node.exec('crm_resource', ['--locate', '--resource', 'primary.tag'])
     return stdout.includes('node2')
   }, 'Pacemaker runs the tag on the second host')
 }
 
-test('two hosts begin a group with the policy votequorum', async () => {
+test('two hosts start a group with the votequorum policy', async () => {
   chmodSync(folder, 0o1777)
 
   cluster = await CorosyncCluster.start({
@@ -181,6 +183,7 @@ test('two hosts begin a group with the policy votequorum', async () => {
     realtime: false,
   })
   ;[a, b] = cluster.nodes.map((node) => new Host(node)) as [Host, Host]
+
   for (const host of [a, b]) {
     await host.install()
     host.start()
@@ -191,53 +194,52 @@ test('two hosts begin a group with the policy votequorum', async () => {
     const args = ['--replace', '--scope', 'configuration', '--xml-text', configuration]
     return (await a.node.exec('cibadmin', args)).code === 0
   }, 'Pacemaker takes its configuration')
-  await untilBothOnline()
+  await waitForBothOnline()
 })
 
 test('a job runs where Pacemaker has started its tag', async () => {
   await a.quorate('job', 'add', 'where', '--tag', 'primary', '--', 'hostname')
-
-  match(await whereItRuns(), 'node2')
+  match(await findJobHost(), 'node2')
 
   await a.run('crm_resource', '--ban', '--resource', 'primary.tag', '--node', 'node2')
   await a.run('crm_resource', '--wait')
-  match(await whereItRuns(), 'node1')
+  match(await findJobHost(), 'node1')
 
   await a.run('crm_resource', '--clear', '--resource', 'primary.tag')
-  await untilBothOnline()
+  await waitForBothOnline()
 })
 
 test('the survivor continues after the fencing, and not before', async () => {
   await cluster.partition([[1], [2]])
   await waitUntil(async () => existsSync(file('fencing.node1')), 'the first host fences')
 
-  // Corosync calls both sides quorate, and both would have had time to continue.
+  // Corosync considers both sides quorate, and both would have had time to continue.
   await sleep(3000)
   for (const host of [a, b]) not.ok(await put(host, 'too early'))
-  match(await a.ask('GET', '/healthz'), 'quorate fenced')
+  match(await a.request('GET', '/healthz'), 'quorate fenced')
 
   await b.switchOff()
   writeFileSync(file('off'), '')
-  firstAlert = await takeAlert()
+  firstAlert = await receiveAlert()
   rmSync(file('off'))
   match(await a.quorate(...firstAlert), 'Node 2 counts as fenced')
 
   await waitUntil(() => put(a, 'alone'), 'the survivor confirms a change')
-  match(await whereItRuns(), 'node1')
+  match(await findJobHost(), 'node1')
 })
 
 test('the other host returns with all data', async () => {
   await cluster.heal()
   await b.node.daemon.start()
   b.start()
-  await waitUntil(async () => (await b.ask('GET', '/readyz')).endsWith(' 200'), 'the host is ready')
+  await waitUntil(async () => (await b.request('GET', '/readyz')).endsWith(' 200'), 'the host is ready')
 
-  match(await b.ask('GET', '/keys/k?stale=true'), 'alone')
+  match(await b.request('GET', '/keys/k?stale=true'), 'alone')
 
   await waitUntil(() => put(b, 'both again'), 'the group confirms a change')
 })
 
-test('the same alert does not apply to the new process, in the next partition', async () => {
+test('in the next partition, the old alert does not apply to the restarted node', async () => {
   await cluster.partition([[1], [2]])
   await cluster.waitForRing([1])
   const { code, stderr } = await a.tryQuorate(...firstAlert)

@@ -1,5 +1,5 @@
-// The Debian package ships a newer Node.js than the tests may run on. It has more methods that must work on
-// drafts.
+// The Debian package may ship a newer Node.js than the tests run on, with more built-in methods that must
+// work on drafts.
 
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -8,11 +8,11 @@ import { installNode } from '../../scripts/build-deb.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { run } from '../support/tools.ts'
 
-test("the sweep of all methods of Map, Set and Array passes on the package's Node.js", async () => {
+test("every Map, Set and Array method works on drafts in the package's Node.js", async () => {
   const folder = temporaryFolder('node')
-
   await installNode(folder)
   const node = join(folder, `debian/node/node_modules/node-linux-${process.arch}/bin/node`)
+
   const sweep = 'packages/core/src/machine/run/drafts.test.ts'
   const output = await run(node, ['--import', 'tsx', '--conditions=@quorate/source', sweep])
 

@@ -1,4 +1,4 @@
-// The requests of jobs, and the clients of services, trust the certificates that `curl` trusts.
+// HTTP jobs and service clients trust the same certificates as `curl`.
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -19,10 +19,12 @@ import { waitUntil } from '../support/wait-until.ts'
 interface Context {
   folder: string
 
-  /** Path of the server's certificate, and of another one. */
+  /** Path of the server's certificate. */
   own: string
 
+  /** Path of an unrelated certificate. */
   other: string
+
   server: Server
   url: string
   replica: JobsReplica
@@ -35,14 +37,17 @@ test.before(async (context) => {
   const { cert, key } = certify(context.folder, 'own')
   context.own = cert
   context.other = certify(context.folder, 'other').cert
+
   context.server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }, (_, response) =>
     response.end(),
   )
   await once(context.server.listen(0, '127.0.0.1'), 'listening')
   context.url = `https://127.0.0.1:${(context.server.address() as AddressInfo).port}`
+
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   context.replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: [1] })
   runJobs(context.replica)
+
   const spec = { request: { url: context.url }, keepRuns: 1 }
   await context.replica.submit.put({ name: 'a', spec, condition: 'any', by: 'ann' })
 })
@@ -57,7 +62,7 @@ test.after(async ({ replica, server, folder }) => {
   rmSync(folder, { recursive: true })
 })
 
-/** Runs the job. Returns why it has failed, or `succeeded`. */
+/** Runs the job. Returns why it failed, or `succeeded`. */
 async function request({ replica }: Context): Promise<string> {
   await replica.submit.run({ name: 'a', by: 'ann' })
   await waitUntil(() => replica.state.openRuns === 0)
@@ -69,7 +74,7 @@ test('a request fails if the host does not trust the server', async (context) =>
   match(await request(context), /self.signed certificate/)
 })
 
-test('a request trusts the certificates in SSL_CERT_FILE, and follows changes of that file', async (context) => {
+test('a request trusts the certificates in SSL_CERT_FILE, and picks up changes to that file', async (context) => {
   const file = join(context.folder, 'bundle')
 
   process.env['SSL_CERT_FILE'] = file
@@ -102,8 +107,9 @@ test('a request trusts NODE_EXTRA_CA_CERTS, too', async (context) => {
   is(await request(context), 'succeeded')
 })
 
-test('a client trusts the certificates of the system, unless it has its own', async ({ url, own, other }) => {
+test("a client trusts the system's certificates, unless it is given a CA", async ({ url, own, other }) => {
   process.env['SSL_CERT_FILE'] = own
+
   for (const ca of [undefined, readFileSync(other)]) {
     const node = new Node(url, { ca })
     const response = await node.attempt({ method: 'GET', path: '/', responseTimeoutMs: 60_000 })

@@ -1,8 +1,8 @@
-// Sends the same random requests to a real etcd and to our store, and compares all answers, errors and
+// Sends the same random requests to a real etcd and to our store, and compares all responses, errors and
 // events.
 //
-// QUORATE_ETCD_REQUESTS sets their number. After a change of the requests, QUORATE_ETCD_RECORD=1 records the
-// answers for `npm test` again.
+// QUORATE_ETCD_REQUESTS sets the number of requests. After changing the requests, run with
+// QUORATE_ETCD_RECORD=1 to record new responses for `npm test`.
 
 import { readEtcdProtocol } from '@quorate/store/internal'
 import protobuf, { type ReflectionObject } from 'protobufjs'
@@ -28,15 +28,20 @@ async function playTheirs(seed: number, count: number): Promise<Exchange[]> {
   return await play(etcd.url, readEtcdDefinitions(), seed, count)
 }
 
-/** Returns the facts of a definition that reach the wire or the gateway. */
-function describe(each: ReflectionObject): unknown {
-  if (each instanceof protobuf.Enum) return { ...each.values }
-  if (each instanceof protobuf.Method) {
-    return [each.requestType, each.responseType, each.requestStream, each.responseStream]
+/** Returns the parts of a definition that affect the wire format or the gateway. */
+function describe(definition: ReflectionObject): unknown {
+  if (definition instanceof protobuf.Enum) return { ...definition.values }
+  if (definition instanceof protobuf.Method) {
+    return [
+      definition.requestType,
+      definition.responseType,
+      definition.requestStream,
+      definition.responseStream,
+    ]
   }
+  if (!(definition instanceof protobuf.Type)) return null
 
-  if (!(each instanceof protobuf.Type)) return null
-  const fields = each.fieldsArray.map(({ id, name, type, repeated, partOf }) => [
+  const fields = definition.fieldsArray.map(({ id, name, type, repeated, partOf }) => [
     id,
     name,
     type,
@@ -47,19 +52,21 @@ function describe(each: ReflectionObject): unknown {
   return fields.sort(([a], [b]) => Number(a) - Number(b))
 }
 
-function* walk(each: ReflectionObject): Iterable<ReflectionObject> {
-  yield each
-  if (each instanceof protobuf.Service) yield* each.methodsArray
-  if (each instanceof protobuf.Namespace) for (const inner of each.nestedArray) yield* walk(inner)
+function* walk(definition: ReflectionObject): Iterable<ReflectionObject> {
+  yield definition
+  if (definition instanceof protobuf.Service) yield* definition.methodsArray
+  if (definition instanceof protobuf.Namespace) for (const inner of definition.nestedArray) yield* walk(inner)
 }
 
-test("our messages and methods have the names, numbers and types of etcd's", () => {
-  const theirs = new Map([...walk(readEtcdDefinitions())].map((each) => [each.fullName, describe(each)]))
-
+test("our messages and methods have the same names, numbers and types as etcd's", () => {
+  const theirs = new Map(
+    [...walk(readEtcdDefinitions())].map((definition) => [definition.fullName, describe(definition)]),
+  )
   const ours = [...walk(readEtcdProtocol())].filter(({ fullName }) => !fullName.startsWith('.grpc'))
 
   ok(ours.length > 100)
-  for (const each of ours) equal(describe(each), theirs.get(each.fullName), each.fullName)
+  for (const definition of ours)
+    equal(describe(definition), theirs.get(definition.fullName), definition.fullName)
 })
 
 test('random requests show only the known kinds of differences', async () => {
@@ -111,7 +118,7 @@ const probes = [
   ...['data_corruption', 'serializable_read', 'linearizable_read'].map((name) => `/readyz/${name}`),
 ]
 
-/** The node's own routes have other bodies. */
+/** The node's own routes have different bodies than etcd's. */
 const hasOwnBody = (path: string): boolean => /^\/(metrics|v2|readyz($|\?))/.test(path)
 
 async function probe(url: string): Promise<unknown[]> {
@@ -136,31 +143,32 @@ async function probe(url: string): Promise<unknown[]> {
 
 test('probes get the same responses, with and without an alarm', async () => {
   await using theirs = await startEtcd()
-
   await using ours = await startOurs()
 
   equal(await probe(ours.url), await probe(theirs.url))
 })
 
-test("each path in etcd's definitions responds, also below /v3beta, or names the command to use instead", async () => {
+test("each path in etcd's definitions responds under /v3 and /v3beta, or names the command to use instead", async () => {
   await using ours = await startOurs()
-  const methods = [...walk(readEtcdDefinitions())].filter((each) => each instanceof protobuf.Method)
+  const methods = [...walk(readEtcdDefinitions())].filter(
+    (definition) => definition instanceof protobuf.Method,
+  )
 
   const paths = methods.flatMap(
     ({ parsedOptions }) => JSON.stringify(parsedOptions).match(/\/v3\/[^"]+/g) ?? [],
   )
   ok(paths.length > 40)
 
-  const missing = new Set<string>()
-  for (const path of paths.flatMap((each) => [each, each.replace('v3', 'v3beta')])) {
-    // Some valid requests would wait for ever.
+  const unimplemented = new Set<string>()
+  for (const path of paths.flatMap((v3Path) => [v3Path, v3Path.replace('v3', 'v3beta')])) {
+    // Some valid requests would wait forever.
     const response = await fetch(`${ours.url}${path}?pretty=true`, { method: 'POST', body: '{' })
-    if (response.status === 501) missing.add(path.split('/').slice(2, 4).join('/'))
+    if (response.status === 501) unimplemented.add(path.split('/').slice(2, 4).join('/'))
     else match(await response.text(), 'must be JSON', path)
   }
 
   equal(
-    [...missing].filter((each) => !each.startsWith('auth/')),
+    [...unimplemented].filter((route) => !route.startsWith('auth/')),
     ['cluster/member', 'maintenance/transfer-leadership', 'maintenance/downgrade'],
   )
 })

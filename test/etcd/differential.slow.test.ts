@@ -7,9 +7,8 @@ import { ok } from 'uvu/assert'
 import { countDifferences, playOurs } from './differences.ts'
 import { readRecording, recorded } from './recording.ts'
 
-test('the store answers random requests as etcd did', async () => {
+test('the store responds to random requests as etcd did', async () => {
   const theirs = readRecording()
-
   ok(theirs.some(({ response }) => JSON.stringify(response['events'] ?? '').includes('DELETE')))
 
   const ours = await playOurs(readEtcdProtocol(), recorded.seed, recorded.count)

@@ -1,4 +1,4 @@
-// etcd's own command line against three nodes in this process.
+// Runs etcd's own CLI against three nodes in this process.
 
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -37,16 +37,16 @@ tests.before(async () => {
 
 tests.after(() => group.close())
 
-/** Returns the output of a program, and then its errors. */
-const run = (program: string, args: readonly string[], input = '', more = {}): Promise<string> =>
+/** Runs a binary, and returns its stdout followed by its stderr. */
+const run = (binary: string, args: readonly string[], input = '', extraEnv = {}): Promise<string> =>
   new Promise((resolve) =>
-    execFile(program, args, { env: { ...env, ...more } }, (_, out, errors) =>
+    execFile(binary, args, { env: { ...env, ...extraEnv } }, (_, out, errors) =>
       resolve(`${out}${errors}`.trim()),
     ).stdin?.end(input),
   )
 
-const etcdctl = (args: string, input?: string, more?: object) =>
-  run(peers.etcdctl, args.split(' '), input, more)
+const etcdctl = (args: string, input?: string, extraEnv?: object) =>
+  run(peers.etcdctl, args.split(' '), input, extraEnv)
 
 /** Starts a command that runs until it is interrupted. */
 function start(args: string) {
@@ -78,7 +78,7 @@ function start(args: string) {
 const countKeys = (prefix: string): number =>
   [...group.node(1).replica.state.store.keys.prefix(prefix)].length
 
-test('put, get, txn, del, watch and compaction', async () => {
+test('put, get, txn, del, watch and compaction work', async () => {
   const watch = start('watch --prefix a/ --rev 1')
 
   is(await etcdctl('put a/1 one'), 'OK')
@@ -88,13 +88,14 @@ test('put, get, txn, del, watch and compaction', async () => {
 
   await watch.shows(/^PUT\na\/1\none\nPUT\na\/2\ntwo\nDELETE\na\/1\n/)
   await watch.stop()
+
   is(await etcdctl('get a/1 --rev 2'), 'a/1\none')
   is(await etcdctl('compaction 4'), 'compacted revision 4')
   match(await etcdctl('get a/1 --rev 2'), /Error: etcdserver: mvcc: required revision has been compacted/)
   match(await etcdctl('watch a/1 --rev 2'), /required revision has been compacted/)
 })
 
-test('leases', async () => {
+test('a lease can be granted, renewed, listed and revoked', async () => {
   const [, id] = /^lease (\w+) granted with TTL\(600s\)/.exec(await etcdctl('lease grant 600')) ?? []
 
   await etcdctl(`put leased x --lease ${id}`)
@@ -108,22 +109,22 @@ test('leases', async () => {
 
 test('a lock and an election pass to the next contender', async () => {
   for (const command of ['lock --ttl 600 m', 'elect e value']) {
-    const name = command.startsWith('lock') ? 'm/' : 'e/'
+    const prefix = command.startsWith('lock') ? 'm/' : 'e/'
     const first = start(command)
+    await first.shows(new RegExp(`^${prefix}`))
 
-    await first.shows(new RegExp(`^${name}`))
     const second = start(command)
-    await waitUntil(() => countKeys(name) === 2)
+    await waitUntil(() => countKeys(prefix) === 2)
 
     is(second.output(), '')
 
     await first.stop()
-    await second.shows(new RegExp(`^${name}`))
+    await second.shows(new RegExp(`^${prefix}`))
     await second.stop()
   }
 })
 
-test('members, status, health, hashes, alarms and defragmentation', async () => {
+test('the commands for members, status, health, hashes, alarms and defragmentation work', async () => {
   equal((await etcdctl('member list')).match(/http:\S+(?=,)/g), env['ETCDCTL_ENDPOINTS']?.split(','))
   is((await etcdctl('endpoint status')).match(/, 3\.5\.16, /g)?.length, 3)
   is((await etcdctl('endpoint health')).match(/is healthy/g)?.length, 3)
@@ -148,14 +149,14 @@ function readExample(page: string): string {
   return example.replaceAll('/run/quorate', folder).replace(/^quorate .*/m, '')
 }
 
-for (const program of ['etcdctl', 'oldEtcdctl'] as const) {
-  test(`root needs no token at the socket: the pages' examples work with ${program}`, async () => {
+for (const binary of ['etcdctl', 'oldEtcdctl'] as const) {
+  test(`root needs no token at the socket: the pages' examples work with ${binary}`, async () => {
     await using _ = await openOperatorSocket(group.node(1).app, join(folder, 'operator'))
     const home = temporaryFolder('home')
-    const PATH = `${dirname(peers[program])}:${process.env['PATH']}`
-    const more = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
+    const PATH = `${dirname(peers[binary])}:${process.env['PATH']}`
+    const extraEnv = { PATH, HOME: home, ETCDCTL_ENDPOINTS: undefined, ETCDCTL_USER: undefined }
+    const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', extraEnv)
 
-    const runExample = (page: string) => run('sh', ['-ec', `cd; ${readExample(page)}`], '', more)
     is(await runExample('services/store/etcd.md'), 'OK')
     match(await runExample('docs/operations/move-from-etcd.md'), /^Snapshot saved/)
 
@@ -164,15 +165,15 @@ for (const program of ['etcdctl', 'oldEtcdctl'] as const) {
   })
 }
 
-test('a wrong password, no user and a foreign prefix are refused', async () => {
+test('a wrong password, a missing user and a foreign prefix are rejected', async () => {
   await group.createToken('ann', { role: 'client', prefixes: { keys: ['ann/'] }, token: 'hers' })
+  const runAs = (user: string, args: string) => etcdctl(args, '', { ETCDCTL_USER: user })
 
-  const as = (user: string, args: string) => etcdctl(args, '', { ETCDCTL_USER: user })
-  match(await as('root:hers', 'get a'), /Error: etcdserver: authentication failed/)
-  match(await as('', 'get a'), /Error: etcdserver: user name is empty/)
-  match(await as('ann:hers', 'get --prefix a'), /Error: etcdserver: permission denied/)
-  match(await as('ann:hers', 'watch a'), /permission denied/)
-  is(await as('ann:hers', 'put ann/a x'), 'OK')
+  match(await runAs('root:hers', 'get a'), /Error: etcdserver: authentication failed/)
+  match(await runAs('', 'get a'), /Error: etcdserver: user name is empty/)
+  match(await runAs('ann:hers', 'get --prefix a'), /Error: etcdserver: permission denied/)
+  match(await runAs('ann:hers', 'watch a'), /permission denied/)
+  is(await runAs('ann:hers', 'put ann/a x'), 'OK')
 })
 
 tests.run()

@@ -14,10 +14,10 @@ let hosts: Hosts
 
 const server = 'https://127.0.0.1:6443'
 
-function start(program: string, options: Readonly<Record<string, string | number>>): void {
+function start(binary: string, options: Readonly<Record<string, string | number>>): void {
   const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
   const log = openSync(hosts.file('kubernetes.log'), 'a')
-  hosts.clientHost.spawn(program, args, { stdio: ['ignore', log, log] })
+  hosts.clientHost.spawn(binary, args, { stdio: ['ignore', log, log] })
 }
 
 const tryKubectl = (args: string, input?: object) =>
@@ -46,11 +46,11 @@ async function kubectl(args: string, input?: object): Promise<string> {
   return stdout
 }
 
-const untilCount = (what: string, count: number): Promise<void> =>
+const waitForCount = (resource: string, count: number): Promise<void> =>
   waitUntil(async () => {
-    const { code, stdout } = await tryKubectl(`get ${what} -o name`)
+    const { code, stdout } = await tryKubectl(`get ${resource} -o name`)
     return code === 0 && stdout.split('\n').length - 1 === count
-  }, `there are ${count} ${what}`)
+  }, `there are ${count} ${resource}`)
 
 const configMap = (name: string, data: object = {}, metadata: object = {}) => ({
   apiVersion: 'v1',
@@ -59,16 +59,18 @@ const configMap = (name: string, data: object = {}, metadata: object = {}) => ({
   metadata: { name, namespace: 'shop', ...metadata },
 })
 
-const maps = '/api/v1/namespaces/shop/configmaps'
+const configMapsPath = '/api/v1/namespaces/shop/configmaps'
 let firstVersion: string
 
 test('the API server and the controllers start', async () => {
   hosts = await Hosts.start()
   await hosts.quorate('tls', 'client', 'kubernetes', '--role', 'operator', '--out', hosts.file('kubernetes'))
+
   const key = hosts.file('sa.key')
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 })
   writeFileSync(key, privateKey.export({ type: 'pkcs1', format: 'pem' }))
   writeFileSync(hosts.file('tokens.csv'), 'tok,admin,1,system:masters\n')
+
   const config = {
     apiVersion: 'v1',
     kind: 'Config',
@@ -77,7 +79,6 @@ test('the API server and the controllers start', async () => {
     users: [{ name: 'x', user: { token: 'tok' } }],
     contexts: [{ name: 'x', context: { cluster: 'x', user: 'x', namespace: 'shop' } }],
   }
-
   writeFileSync(hosts.file('kubeconfig'), JSON.stringify(config))
 
   start(peers.apiserver, {
@@ -118,8 +119,9 @@ test('objects are created, changed, listed in pages, watched and deleted', async
   await kubectl('create -f -', configMap('b'))
   await kubectl('label configmap a colour=red')
   await kubectl('delete configmap b')
+
   const watched = await kubectl(
-    `get --raw ${maps}?watch=1&timeoutSeconds=2&fieldSelector=metadata.name=b&resourceVersion=${firstVersion}`,
+    `get --raw ${configMapsPath}?watch=1&timeoutSeconds=2&fieldSelector=metadata.name=b&resourceVersion=${firstVersion}`,
   )
   equal(
     watched
@@ -137,12 +139,14 @@ test('objects are created, changed, listed in pages, watched and deleted', async
 
   const initial = 'sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true'
   match(
-    await kubectl(`get --raw ${maps}?watch=1&timeoutSeconds=3&fieldSelector=metadata.name=a&${initial}`),
+    await kubectl(
+      `get --raw ${configMapsPath}?watch=1&timeoutSeconds=3&fieldSelector=metadata.name=a&${initial}`,
+    ),
     /ADDED.*\n.*BOOKMARK.*initial-events-end/,
   )
 })
 
-test('a deployment gets its pods while a host is dead, and they are collected after the host has returned', async () => {
+test('a deployment gets its pods while a host is down, and they are garbage-collected after it returns', async () => {
   await hosts.kill(2)
 
   // The client sends calls to the dead host until its pings have failed, as it does with etcd.
@@ -150,10 +154,11 @@ test('a deployment gets its pods while a host is dead, and they are collected af
     const { code, stderr } = await tryKubectl('create deployment web --image=none --replicas=20')
     return code === 0 || stderr.includes('already exists')
   }, 'the deployment exists')
-  await untilCount('pods', 20)
+  await waitForCount('pods', 20)
+
   await hosts.revive(2)
   await kubectl('delete deployment web')
-  await untilCount('pods', 0)
+  await waitForCount('pods', 0)
 })
 
 test('events expire, old versions are compacted, and the namespace can be deleted', async () => {
@@ -165,14 +170,15 @@ test('events expire, old versions are compacted, and the namespace can be delete
   }
 
   await kubectl('create -f -', event)
-  await untilCount('events', 0)
-  const old = `get --raw ${maps}?resourceVersionMatch=Exact&resourceVersion=${firstVersion}&limit=1`
+  await waitForCount('events', 0)
+
+  const getOldVersion = `get --raw ${configMapsPath}?resourceVersionMatch=Exact&resourceVersion=${firstVersion}&limit=1`
   await waitUntil(
-    async () => /Expired|too old/.test((await tryKubectl(old)).stderr),
+    async () => /Expired|too old/.test((await tryKubectl(getOldVersion)).stderr),
     'the old version is gone',
   )
 
-  // A connection from before the death of host 2 fails only when it is used again.
+  // A connection that was opened before host 2 died fails only when it is used again.
   await waitUntil(async () => {
     const { code, stderr } = await tryKubectl('delete namespace shop --wait=false')
     return code === 0 || stderr.includes('NotFound')

@@ -30,7 +30,7 @@ let databases: Databases
 let etcd: ChildProcess
 let proxy: ChildProcess
 
-/** The tokens of the store, which are also the passwords in etcd. */
+/** The store's tokens, which are also the passwords in etcd. */
 const passwords: Record<string, string> = {}
 
 /** The members that were seen outside of recovery. */
@@ -40,9 +40,9 @@ let isOver = false
 
 const etcdUrl = (): string => `http://${hosts.clientHost.address}:12379`
 
-function spawn(name: string, program: string, args: readonly string[]): ChildProcess {
+function spawn(name: string, binary: string, args: readonly string[]): ChildProcess {
   const log = openSync(hosts.file(`${name}.log`), 'a')
-  return hosts.clientHost.spawn(program, args, { stdio: ['ignore', log, log] })
+  return hosts.clientHost.spawn(binary, args, { stdio: ['ignore', log, log] })
 }
 
 async function stop(child: ChildProcess): Promise<void> {
@@ -85,11 +85,11 @@ function startProxy(target: string): void {
   proxy = spawn('proxy', process.execPath, ['-e', proxyScript, target])
 }
 
-/** Changes a route and a setting of PostgreSQL, and waits until the clients have applied both. */
+/** Changes a route and a PostgreSQL setting, and waits until the clients have applied both. */
 async function expectClientsToFollow(url: string, number: number): Promise<void> {
   const curl = async (...args: string[]) => (await hosts.clientHost.exec('curl', ['-sS', ...args])).stdout
-  await etcdctl(url, 'put', 'traefik/http/services/shop/loadbalancer/servers/0/url', `http://shop-${number}`)
 
+  await etcdctl(url, 'put', 'traefik/http/services/shop/loadbalancer/servers/0/url', `http://shop-${number}`)
   await waitUntil(
     async () => (await curl('127.0.0.1:8080/api/http/services')).includes(`shop-${number}`),
     `Traefik has route ${number}`,
@@ -101,6 +101,7 @@ async function expectClientsToFollow(url: string, number: number): Promise<void>
   const changed = { ...config, postgresql: { parameters: { work_mem: `${number}MB` } } }
   await etcdctl(url, 'put', '/patroni/shop/config', JSON.stringify(changed))
   for (const member of [1, 2]) await databases.waitForSql(member, 'show work_mem', `${number}MB`)
+
   await databases.waitForSql(1, `insert into orders values (${number})`, 'INSERT 0 1')
   await databases.waitForSql(2, 'select max(id) from orders', `${number}`)
 }
@@ -109,8 +110,8 @@ async function expectClientsToFollow(url: string, number: number): Promise<void>
 const readLeader = async (url: string): Promise<unknown> =>
   JSON.parse(await etcdctl(url, 'get', '-w', 'json', '/patroni/shop/leader')).kvs
 
-/** Waits until the leader has renewed its lease, which is then as good as new. */
-async function untilRenewed(): Promise<void> {
+/** Waits until the leader has renewed its lease, which resets its TTL. */
+async function waitForRenewal(): Promise<void> {
   const count = (): number => databases.readLog(1).split('the leader with the lock').length
   const before = count()
   await waitUntil(async () => count() > before + 1, 'db1 has renewed its lease')
@@ -125,17 +126,19 @@ test('Patroni and Traefik run on etcd', async () => {
   ] as [string, ...string[]][]) {
     passwords[name] = (await hosts.quorate('token', 'create', name, ...permissions)).trim()
   }
+
   const trusted = [hosts.file('ca.pem'), certify(hosts.folder, 'etcd').cert]
   writeFileSync(hosts.file('both.pem'), trusted.map((file) => readFileSync(file, 'utf8')).join('\n'))
   await startEtcd(hosts.file('etcd'))
   startProxy('127.0.0.1:22379')
 
-  const reach = { hosts: [proxyAddress], use_proxies: true, cacert: hosts.file('both.pem') }
-  databases = new Databases(hosts, { ...reach, password: passwords['patroni'] })
+  const connection = { hosts: [proxyAddress], use_proxies: true, cacert: hosts.file('both.pem') }
+  databases = new Databases(hosts, { ...connection, password: passwords['patroni'] })
   databases.start(1)
   await waitUntil(async () => databases.readLog(1).includes('the leader with the lock'), 'db1 leads')
   databases.start(2)
   is(await databases.sql(1, 'create table orders (id int)'), 'CREATE TABLE')
+
   const provider = { endpoints: proxyAddress, username: 'traefik', password: passwords['traefik'] }
   const flags = formatFlags({ ...provider, 'tls.ca': hosts.file('both.pem') })
   spawn('traefik', peers.traefik, [
@@ -144,6 +147,7 @@ test('Patroni and Traefik run on etcd', async () => {
     ...flags.map((flag) => flag.replace('--', '--providers.etcd.')),
   ])
   await expectClientsToFollow(etcdUrl(), 11)
+
   watchdog = (async () => {
     for (; !isOver; await sleep(500)) {
       for (const member of [1, 2]) {
@@ -153,24 +157,25 @@ test('Patroni and Traefik run on etcd', async () => {
   })()
 })
 
-test('after the import, both follow the store, and the leader has kept its key', async () => {
+test('after the import, both clients follow the store, and the leader keeps its key', async () => {
   const leader = await readLeader(etcdUrl())
-
   writeFileSync(hosts.file('password'), `${passwords['root']}`)
-  await untilRenewed()
+  await waitForRenewal()
+
   await stop(proxy)
   const source = { 'from-etcd': etcdUrl(), 'etcd-user': 'root', 'etcd-password-file': hosts.file('password') }
   await hosts.quorate('kv', 'import', ...formatFlags(source), '--lease-owner', 'patroni')
   await stop(etcd)
+
   const [url = ''] = hosts.urls
   startProxy(new URL(url).host)
   await expectClientsToFollow(url, 12)
 
-  await untilRenewed()
+  await waitForRenewal()
   equal(await readLeader(url), leader)
 })
 
-test('after the restore of a snapshot, both follow etcd again', async () => {
+test('after a snapshot is restored, both clients follow etcd again', async () => {
   const [url = ''] = hosts.urls
   const leader = await readLeader(url)
 
@@ -184,11 +189,11 @@ test('after the restore of a snapshot, both follow etcd again', async () => {
   startProxy('127.0.0.1:22379')
   await expectClientsToFollow(etcdUrl(), 13)
 
-  await untilRenewed()
+  await waitForRenewal()
   equal(await readLeader(etcdUrl()), leader)
 })
 
-test('PostgreSQL has never had two primaries', async () => {
+test('PostgreSQL never had two primaries', async () => {
   isOver = true
   await watchdog
 

@@ -1,5 +1,5 @@
 // Patroni keeps its leader in the store, through the gateway, with a token that is restricted to its prefix.
-// Its settings are those that the README of the store recommends.
+// It uses the settings that the store's README recommends.
 
 import type { ChildProcess } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -23,6 +23,7 @@ test('the first database leads, and the second follows it', async () => {
   ).trim()
   const addresses = hosts.urls.map((url) => new URL(url).host)
   databases = new Databases(hosts, { hosts: addresses, cacert: hosts.file('ca.pem'), password: token })
+
   first = databases.start(1)
   await waitUntil(async () => databases.readLog(1).includes('the leader with the lock'), 'db1 leads')
   databases.start(2)
@@ -33,14 +34,14 @@ test('the first database leads, and the second follows it', async () => {
 })
 
 // Patroni talks to any one of the hosts, so each dies in turn.
-test('the death of any one host causes no fail-over of the database', async () => {
+test('losing any one host causes no database failover', async () => {
   const startedAt = await databases.sql(1, 'select pg_postmaster_start_time()')
   const countLoops = (): number => databases.readLog(1).split('the leader with the lock').length
 
   for (const nodeid of nodeids) {
     await hosts.kill(nodeid)
 
-    // The loop that meets the dead host ends within `retry_timeout`. Then the leader renews its lease, or
+    // The loop that hits the dead host finishes within `retry_timeout`. Then the leader renews its lease, or
     // steps down.
     await sleep(1_000 * timeouts.loop_wait)
     const loops = countLoops()
@@ -63,9 +64,9 @@ test('the death of any one host causes no fail-over of the database', async () =
   )
 })
 
-test('after the death of the leader, its lease expires, and the other database takes over with all data', async () => {
+test('when the leader dies, its lease expires, and the other database takes over with all data', async () => {
   first.kill('SIGKILL')
-  const stop = [
+  const stopArgs = [
     '-u',
     'postgres',
     '--',
@@ -77,7 +78,7 @@ test('after the death of the leader, its lease expires, and the other database t
     hosts.file('db1/data'),
   ]
 
-  is((await hosts.clientHost.exec('runuser', stop)).code, 0)
+  is((await hosts.clientHost.exec('runuser', stopArgs)).code, 0)
 
   await databases.waitForSql(2, 'insert into orders values (8)', 'INSERT 0 1')
   is(await databases.sql(2, 'select sum(id) from orders'), '15')

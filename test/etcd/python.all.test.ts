@@ -13,9 +13,9 @@ import { certify } from '../support/self-signed-certificate.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
-const tests = suite("Python's clients of etcd")
+const tests = suite('Python etcd clients')
 const missing = findMissing('pythonEtcd3', 'pythonEtcd3gw')
-if (missing !== null) console.log(`"Python's clients of etcd" is skipped. ${missing}`)
+if (missing !== null) console.log(`"Python etcd clients" is skipped. ${missing}`)
 const test = missing === null ? tests : tests.skip
 
 for (const library of ['etcd3', 'etcd3gw']) {

@@ -11,19 +11,19 @@ import { follow } from '../support/terminal.ts'
 import { outcomeOf, type ProcessResult } from '../support/tools.ts'
 
 const onCorosync = clusterTest('a guest on Corosync')
-const program = 'test/support/programs/guest.ts'
+const script = 'test/support/programs/guest.ts'
 
-/** A worker does not inherit the loader of TypeScript on every version of Node.js. */
+/** A worker does not inherit the TypeScript loader on every version of Node.js. */
 const inWorker = `
-  const entry = "import('tsx/esm/api').then(({ register }) => { register(); return import('./${program}') })"
+  const entry = "import('tsx/esm/api').then(({ register }) => { register(); return import('./${script}') })"
   new (require('node:worker_threads').Worker)(entry, { eval: true, argv: process.argv.slice(1) })`
 
-/** Returns the arguments of `env`, which starts the program. */
+/** Returns the arguments of `env`, which starts the script. */
 const command = (mode: string, args: readonly string[], isWorker = false): string[] => [
   `NODE_ENV=${mode}`,
   process.execPath,
   ...process.execArgv,
-  ...(isWorker ? ['--eval', inWorker] : [program]),
+  ...(isWorker ? ['--eval', inWorker] : [script]),
   ...args,
 ]
 
@@ -33,26 +33,27 @@ function expectNoChanges({ end, output, errors }: ProcessResult): void {
 }
 
 for (const mode of ['development', 'production']) {
-  test(`in ${mode}, a replica changes nothing`, async () =>
+  test(`in ${mode}, a replica leaves the process unchanged`, async () =>
     expectNoChanges(await outcomeOf('env', command(mode, ['replica', temporaryFolder('guest')]))))
 
-  test(`in ${mode}, the nodes of dev change nothing`, async () =>
+  test(`in ${mode}, dev nodes leave the process unchanged`, async () =>
     expectNoChanges(await outcomeOf('env', command(mode, ['dev']))))
 
-  test(`in ${mode}, a client changes nothing`, async () => {
+  test(`in ${mode}, a client leaves the process unchanged`, async () => {
     await using group = await DevGroup.open(lockService, { log: null })
     expectNoChanges(await outcomeOf('env', command(mode, ['client', group.url(1)])))
   })
 }
 
-test('the nodes of dev run in a worker thread', async () => {
+test('dev nodes run in a worker thread', async () => {
   const result = await outcomeOf('env', command('development', ['dev'], true))
   expectNoChanges(result)
   match(result.output, 'in a worker thread')
 })
 
-onCorosync('a node changes nothing, in each mode, and in a worker thread', async () => {
+onCorosync('a node leaves the process unchanged in each mode, and in a worker thread', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
+
   for (const [mode, isWorker] of [
     ['development', false],
     ['production', false],
@@ -64,7 +65,7 @@ onCorosync('a node changes nothing, in each mode, and in a worker thread', async
 })
 
 onCorosync(
-  'two services that are both process 1 of their containers run, and the second reports it',
+  'two services can each run as PID 1 in a container, and the second reports a problem',
   async () => {
     await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
     const start = (group: string) => {
@@ -76,8 +77,10 @@ onCorosync(
 
     await using first = start('first')
     await first.expect(/process 1 commits/)
+
     await using second = start('second')
     await second.expect(/process 1 commits.*problems: .*voters-unprotected/s)
+
     first.child.stdin?.end()
     await second.expect(/problems: none/)
     second.child.stdin?.end()

@@ -52,16 +52,18 @@ for (const name of ['bundled.mjs', 'bundled.cjs']) {
 const entries = ['core', 'client', 'cmap-config', 'cpg-transport', 'lease/process', 'server', 'storage']
 
 test('each exported error class recognizes the errors of a second copy, and no others', async () => {
-  const code = entries.map((each, place) => `export * as entry${place} from '@quorate/${each}'`).join('\n')
+  const code = entries.map((entry, index) => `export * as entry${index} from '@quorate/${entry}'`).join('\n')
   const copies = await import(pathToFileURL(await bundle('copy.mjs', code)).href)
   let count = 0
 
-  for (const [place, entry] of entries.entries()) {
+  for (const [index, entry] of entries.entries()) {
     for (const [name, type] of Object.entries<typeof Error>(await import(`@quorate/${entry}`))) {
       if (!(type?.prototype instanceof Error)) continue
       count += 1
-      const copy = copies[`entry${place}`][name]
+
+      const copy = copies[`entry${index}`][name]
       class Subclass extends type {}
+
       assert.ok(Object.create(copy.prototype) instanceof type, name)
       assert.ok(Object.create(Subclass.prototype) instanceof copy, name)
       assert.ok(!(Object.create(type.prototype) instanceof Subclass), name)
@@ -100,7 +102,6 @@ test('a spy can replace a command of a client or of a replica', async () => {
     [replica.submit, 'add'],
   ] as [Record<string, () => unknown>, string][]) {
     const spy = mock.method(commands, name, () => 'spied')
-
     assert.equal(commands[name]?.(), 'spied')
 
     spy.mock.restore()
@@ -121,7 +122,7 @@ test('a replica works with the fake timers that the guide allows', async () => {
   }
 })
 
-test("Vue's ref leaves the clients, and the objects that they return, as they are", async () => {
+test("Vue's ref does not proxy the clients or the objects that they return", async () => {
   await using group = await DevGroup.open(lockService, { log: null })
   const options = { urls: [group.url(1)], deadlineMs: hangLimitMs }
   await using locks = new LockClient(options)
@@ -130,9 +131,9 @@ test("Vue's ref leaves the clients, and the objects that they return, as they ar
   const lock = await session.acquire('a')
   await using replica = await openCounter()
 
-  const all = [replica, locks, session, lock, client, new StoreClient(options), new JobClient(options)]
+  const objects = [replica, locks, session, lock, client, new StoreClient(options), new JobClient(options)]
 
-  for (const each of all) assert.equal(ref(each).value, toRaw(each))
+  for (const object of objects) assert.equal(ref(object).value, toRaw(object))
   assert.equal(await ref(locks).value.validate('a', ref(lock).value.token), true)
 })
 

@@ -1,5 +1,5 @@
-// The README's tests on real daemons, on a minimal Debian 13 with its own Node.js, and without Corosync or
-// `ip`. The system is mounted read-only, so the run fails if it tries to install anything.
+// Runs the README's tests on real daemons, on a minimal Debian 13 with its own Node.js, and without Corosync
+// or `ip`. The system is mounted read-only, so the run fails if it tries to install anything.
 
 import { chmodSync, copyFileSync } from 'node:fs'
 import { join } from 'node:path'

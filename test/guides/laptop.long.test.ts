@@ -15,8 +15,8 @@ import { waitUntil } from '../support/wait-until.ts'
 const node = [process.execPath, ...process.execArgv]
 const dev = [...node, 'test/support/programs/edited-service.ts', '--dev']
 
-async function start([program = '', ...args]: readonly string[], edit = 'none') {
-  const child = spawn(program, [...args, '--port', '0'], { env: { ...process.env, EDIT: edit } })
+async function start([binary = '', ...args]: readonly string[], edit = 'none') {
+  const child = spawn(binary, [...args, '--port', '0'], { env: { ...process.env, EDIT: edit } })
   const exit = once(child, 'close')
   let output = ''
 
@@ -71,6 +71,7 @@ test('a save keeps the token and the data, and says which edits need a new versi
     if (change) match(run.warnings.join(), new RegExp(`${change}.*version 2`))
 
     if (edit !== 'nextVersion') continue
+
     // Five runs have added a row, a timer and an effect, and so has this one.
     for (const [query, input] of [
       ['timers', {}],
@@ -83,7 +84,7 @@ test('a save keeps the token and the data, and says which edits need a new versi
   is(tokens.size, 1)
 })
 
-test('data that does not fit is moved aside, and the advice brings it back', async () => {
+test('incompatible data is moved aside, and the advice restores it', async () => {
   for (const [before, edit, reason] of [
     ['nextVersion', 'none', 'version is lower'],
     ['none', 'noPrevious', "'previous' lacks"],
@@ -106,7 +107,7 @@ test('data that does not fit is moved aside, and the advice brings it back', asy
   }
 })
 
-test('edited code that must repeat the log of a killed process leaves a copy of it', async () => {
+test('edited code makes a copy of the data before it replays the log of a killed process', async () => {
   const folder = temporaryFolder('dev')
 
   for (const edit of ['none', 'typo']) {
@@ -125,36 +126,37 @@ test('edited code that must repeat the log of a killed process leaves a copy of 
   is(await run.add(), 2)
 })
 
-test('a start that fails keeps the data', async () => {
+test('a failed start keeps the data', async () => {
   const command = [...dev, '--storage', temporaryFolder('dev')]
   for (const result of [1, 2]) {
     {
       await using run = await start(command)
       is(await run.add(), result)
     }
+
     match(await start(command, 'badIndex').then(String, String), 'The saved data is unchanged')
   }
 })
 
-test('the data survives the faults of the playground, and SIGKILL', async () => {
+test("the data survives the playground's faults and SIGKILL", async () => {
   const command = [...dev, '--storage', temporaryFolder('dev')]
-  for (const [place, actions] of [['2/wipe'], ['3/crash', '3/restart'], []].entries()) {
+  for (const [index, actions] of [['2/wipe'], ['3/crash', '3/restart'], []].entries()) {
     await using run = await start(command)
 
     for (const action of actions) await run.act(action)
 
-    is(await run.add(), place + 1)
+    is(await run.add(), index + 1)
 
     run.kill()
   }
 })
 
-test("the playground of quorate shows a cluster's keys, and explains the framework's own commands", async () => {
+test("quorate's playground shows a cluster's keys, and explains the framework's own commands", async () => {
   await using run = await start([...node, 'services/quorate/src/main.ts', 'serve', '--dev'])
   let text = ''
 
-  for await (const part of (await fetch(`${run.page}playground/events?token=${run.token}`)).body ?? []) {
-    text += Buffer.from(part)
+  for await (const chunk of (await fetch(`${run.page}playground/events?token=${run.token}`)).body ?? []) {
+    text += Buffer.from(chunk)
     if (text.includes('endedRunsMax')) break
   }
 
@@ -164,6 +166,7 @@ test("the playground of quorate shows a cluster's keys, and explains the framewo
 
 test('pages on localhost may use the nodes, and other pages may not', async () => {
   await using run = await start(dev)
+
   for (const [origin, isAllowed] of [
     ['http://localhost:5173', true],
     ['http://127.0.0.1:3000', true],
@@ -179,10 +182,10 @@ test.run()
 
 // Like a cluster, a mount namespace needs root on Linux.
 const withoutProc = clusterTest('without /proc')
-const hide = ['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs none /proc && exec "$@"', 'sh']
+const hideProc = ['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs none /proc && exec "$@"', 'sh']
 
-withoutProc('--dev keeps its data, also in a folder whose path is too long for a socket', async () => {
-  const command = [...hide, ...dev, '--storage', join(temporaryFolder('dev'), 'x'.repeat(120))]
+withoutProc('--dev keeps its data, even in a folder whose path is too long for a socket', async () => {
+  const command = [...hideProc, ...dev, '--storage', join(temporaryFolder('dev'), 'x'.repeat(120))]
   for (const result of [1, 2]) {
     await using run = await start(command)
     is(await run.add(), result)
@@ -191,7 +194,7 @@ withoutProc('--dev keeps its data, also in a folder whose path is too long for a
 })
 
 withoutProc('npm start serves its status and its metrics', async () => {
-  await using run = await start([...hide, ...node, 'services/quorate/start/main.ts'])
+  await using run = await start([...hideProc, ...node, 'services/quorate/start/main.ts'])
   for (const path of ['queries/admin/status', 'metrics']) is((await fetch(`${run.url}/${path}`)).status, 200)
 })
 

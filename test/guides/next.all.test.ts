@@ -26,9 +26,7 @@ function write(name: string, text: string): void {
 
 test.before(async () => {
   const guide = readFileSync(join(root, 'docs/guides/application.md'), 'utf8')
-
   const files = [...guide.matchAll(/^```js\n\/\/ (\S+)\n(.*?)^```/gms)]
-
   is(files.length, 4)
 
   for (const [, name = '', text = ''] of files) write(name, text)
@@ -68,11 +66,11 @@ test('a production build takes a lock on a real daemon', async () => {
 test('without Corosync, a hot reload keeps the node', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 1 })
   const laptop = cluster.node(1)
-
   await laptop.daemon.stop()
   await using app = start(laptop, 'dev')
   await app.expect(/in a browser/)
   const { fencingToken } = await post(laptop)
+
   const route = 'app/report/route.js'
   write(route, read(route).replace('{ fencingToken', '{ isEdited: true, fencingToken'))
   write('quorate.js', `${read('quorate.js')}// A save\n`)
@@ -87,12 +85,11 @@ test('without serverExternalPackages, Turbopack fails as the guide says, and wit
   const host = cluster.node(1)
 
   write('next.config.mjs', 'export default {}')
-
   match((await tryToBuild(host)).stderr, /koffi\.node.*not placeable/)
 
   await build(host, '--webpack')
 
-  // webpack records the path of the build, which the cluster's hosts lack.
+  // webpack records the build path, which the cluster's hosts lack.
   const deployed = join(temporaryFolder('deployed'), 'shop')
   renameSync(project, deployed)
   mkdirSync(project)

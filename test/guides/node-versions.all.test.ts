@@ -1,6 +1,5 @@
 // The README's replica runs on each supported Node.js. The test downloads the official binaries, because a
-// distribution's Node.js uses the distribution's libuv, and it is libuv whose versions treat sockets
-// differently.
+// distribution's Node.js uses the distribution's libuv, and libuv versions differ in how they treat sockets.
 
 import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -26,6 +25,7 @@ const project = temporaryFolder('readme')
 test.before(async () => {
   const packages = versions.map((version) => `node-${version}@npm:node-linux-${process.arch}@${version}`)
   await run('npm', ['install', '--prefix', binaries, '--no-bin-links', '--ignore-scripts', ...packages])
+
   const readme = readFileSync(join(root, 'README.md'), 'utf8')
   writeFileSync(join(project, 'replica.mts'), /^\/\/ replica.ts\n(.*?)^```/ms.exec(readme)?.[1] ?? '')
   cpSync(join(root, 'examples/sum/sum.ts'), join(project, 'sum.ts'))
@@ -40,7 +40,7 @@ function startReplica(node: ClusterNode, version: string) {
   // The replica keeps its data in the working directory.
   const child = node.spawn(binary, args, { cwd: mkdtempSync(join(project, 'host-')) })
   let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += part))
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk))
 
   return {
     kill: () => child.kill('SIGKILL'),
@@ -54,25 +54,27 @@ function startReplica(node: ClusterNode, version: string) {
   }
 }
 
-const sum = /^\d+$/m
+const sumPattern = /^\d+$/m
 
 test(`replicas on Node.js ${versions.join(', ')} form one group, and each commits`, async () => {
   await using cluster = await CorosyncCluster.start({ nodes: versions.length, tokenMs: longTokenMs })
-  const replicas = versions.map((version, place) => startReplica(cluster.node(place + 1), version))
-  await Promise.all(replicas.map((replica) => replica.waitForOutput(sum)))
+  const replicas = versions.map((version, index) => startReplica(cluster.node(index + 1), version))
+  await Promise.all(replicas.map((replica) => replica.waitForOutput(sumPattern)))
 })
 
-for (const [place, version] of versions.entries()) {
-  const other = versions.at(place - 1) as string
+for (const [index, version] of versions.entries()) {
+  const other = versions.at(index - 1) as string
 
   test(`a replica on Node.js ${version} waits while one on ${other} holds the node's vote`, async () => {
     await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: longTokenMs })
     const first = startReplica(cluster.node(1), other)
-    await first.waitForOutput(sum)
+    await first.waitForOutput(sumPattern)
+
     const second = startReplica(cluster.node(1), version)
     await second.waitForOutput(/QUORATE_VOTE_HELD/)
+
     first.kill()
-    await second.waitForOutput(sum)
+    await second.waitForOutput(sumPattern)
   })
 }
 

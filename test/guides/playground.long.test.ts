@@ -49,22 +49,21 @@ async function runExamples(commands: readonly string[]): Promise<void> {
   const finite = commands.filter((line) => !endless.includes(line))
   const [exports = ''] = finite
   const followers = endless.map((line) => shell([exports, `exec ${line}`]))
-  let silent = followers.length
-  for (const { stdout } of followers) stdout.once('data', () => silent--)
+  let silentCount = followers.length
+  for (const { stdout } of followers) stdout.once('data', () => silentCount--)
 
   try {
     // A follower that starts late prints the changes of a later pass.
     do {
       const child = shell(finite)
-
       const exit = once(child, 'exit')
 
       match(await text(child.stdout), /10I have the lock\n.*hello +every 1m /s)
       equal(await exit, [0, null])
       for (const { exitCode } of followers) is(exitCode, null)
-    } while (silent > 0)
+    } while (silentCount > 0)
   } finally {
-    for (const each of followers) each.kill('SIGINT')
+    for (const follower of followers) follower.kill('SIGINT')
   }
 }
 
@@ -100,17 +99,21 @@ async function takeTour(page: Page): Promise<void> {
     .getByText(/acquire printer/)
     .first()
     .waitFor()
+
   await step('1. Write a key', /delivered to all three nodes as entry \d+/)
   await step('2. Isolate node 3', /Node 3 is alone/)
   await third.getByText(/\d+ behind/).waitFor()
+
   await step('3. Crash and wipe it', /lost its process and its disk/)
   await third.getByText('Its disk is empty').waitFor()
+
   await step('4. Bring it back', /node [12] sent .* digests are equal/)
   await third.getByText('✓ equal').waitFor()
   await third
     .getByText(/Node 3 has caught up/)
     .first()
     .waitFor()
+
   await step('5. Change a CMAP key', /is now 500000 on all three nodes/)
 
   await page.getByLabel('Value').fill('600000')
@@ -123,6 +126,7 @@ async function takeTour(page: Page): Promise<void> {
   await page.reload()
   await page.getByRole('link', { name: 'Jobs' }).click()
   await page.getByText('nightly-report').first().waitFor()
+
   await page.getByRole('link', { name: 'Playground' }).click()
   await first.getByRole('button', { name: 'Restart' }).click()
   await first.getByText('✓ equal').waitFor()
@@ -130,18 +134,23 @@ async function takeTour(page: Page): Promise<void> {
 }
 
 const inMemory = suite('the playground in memory')
+
 inMemory('npm start prints commands that work, and has a tour', () => play(start, takeTour))
-inMemory('serve --dev prints commands that work, and has the faults without a tour', () =>
+
+inMemory('serve --dev prints commands that work, and offers fault injection without a tour', () =>
   play([...quorate, 'serve', '--dev'], async (page) => {
     await page.getByRole('button', { name: 'Isolate' }).first().click()
     await page.getByRole('region', { name: 'Node 1' }).getByText('isolated').waitFor()
     is(await page.getByRole('region', { name: 'Guided tour' }).count(), 0)
   }),
 )
+
 inMemory.run()
 
 const onDaemons = clusterTest('the playground on real daemons')
+
 onDaemons('npm start -- --corosync prints commands that work, and has the same tour', () =>
   play([...start, '--corosync'], takeTour),
 )
+
 onDaemons.run()

@@ -1,4 +1,4 @@
-// The queue in docs/server/operations.md works as printed, also while the memory is full.
+// The queue in docs/server/operations.md works as printed, even while the memory is full.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,9 +19,11 @@ interface Queue {
 async function openQueue() {
   const page = readFileSync(join(root, 'docs/server/operations.md'), 'utf8')
   const code = page.split(/^```(?:ts)?$/m).find((block) => block.includes("name: 'queue'")) as string
+
   const folder = temporaryFolder('queue')
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
   writeFileSync(join(folder, 'queue.mjs'), transformSync(code, { loader: 'ts' }).code)
+
   const { queue } = await import(join(folder, 'queue.mjs'))
   const stage = new MachineStage(queue.machine)
   return { stage, submit: stage.submit as unknown as Queue }
@@ -29,7 +31,7 @@ async function openQueue() {
 
 const hasCode = (code: string) => (error: Rejection) => error.code === code
 
-test('workers drain the queue while the memory is full, and get the task of a dead one', async () => {
+test("workers drain the queue while memory is full, and take over a dead worker's task", async () => {
   const { stage, submit } = await openQueue()
 
   for (const task of 'abc') submit.post(task)
@@ -52,7 +54,7 @@ test('workers drain the queue while the memory is full, and get the task of a de
   throws(() => submit.claim(), hasCode('empty'))
 })
 
-test('claims cannot add to a full memory without end', async () => {
+test('the number of claims is limited while memory is full', async () => {
   const { stage, submit } = await openQueue()
 
   for (let count = 0; count <= 1_000; count++) submit.post('a')

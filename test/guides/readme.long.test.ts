@@ -1,5 +1,5 @@
 // The README's replica on Corosync runs as printed, and so does the service to which it links. The service
-// gets the network of a cluster's node, because it has fixed ports. examples/sum/main.test.ts runs the
+// runs in a cluster node's network, because it has fixed ports. examples/sum/main.test.ts runs the
 // README's first example.
 
 import { once } from 'node:events'
@@ -14,7 +14,7 @@ import { temporaryFolder } from '../support/temporary-folder.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { root } from '../support/workspace.ts'
 
-const test = clusterTest('the example of the README')
+const test = clusterTest("the README's example")
 
 const env = { ...process.env, NODE_OPTIONS: '--conditions=@quorate/source' }
 const readme = readFileSync(join(root, 'README.md'), 'utf8')
@@ -36,23 +36,29 @@ test('machine, service and remote call have at most 35 lines, and print what the
       .node(1)
       .spawn('sh', ['-c', line], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] })
     const terminal = { text: '', exit: once(child, 'close') }
-    child.stdout?.on('data', (part) => {
-      terminal.text += part
+    child.stdout?.on('data', (chunk) => {
+      terminal.text += chunk
     })
     return terminal
   }
+
   const [serve, use, call] = blocks('sh').join('').trim().split('\n')
   const service = run(serve)
   await waitUntil(() => service.text.includes('Ctrl-C'))
+
   const client = run(use)
   await waitUntil(() => client.text.endsWith('\n'))
+
   const shell = run(call)
   equal([await shell.exit, shell.text], [[0, null], '7\n'])
   await waitUntil(() => client.text.split('\n').length === 3)
   is(client.text, '5 5\n5 7\n')
 })
 
-/** Follows the README's replica. It keeps writes in flight, and prints the state's digest with its index. */
+/**
+ * Code that is added to the README's replica. It keeps writes in flight, and prints the state's digest with
+ * its index.
+ */
 const probe = `
 replica.subscribe((state) => state, ({ settings }) =>
   console.log('state', replica.status.applied, replica.admin.inspect(0).digest, settings.step))
@@ -72,8 +78,10 @@ function startReplica(node: ClusterNode) {
   writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(cwd, 'sum.ts'), readFile('sum.ts'))
   writeFileSync(join(cwd, 'replica.ts'), readFile('replica.ts').replace(/^for /m, `${probe}$&`))
+
   const child = node.spawn(process.execPath, ['--import', 'tsx', 'replica.ts'], { cwd, env })
   child.stderr.pipe(process.stderr, { end: false })
+
   const lines: string[] = []
   const states = new Map<number | undefined, { digest: unknown; step: unknown }>()
   createInterface(child.stdout).on('line', (line) => {
@@ -89,12 +97,14 @@ test('a new group waits for all three hosts, and then continues with two', async
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const pair = [startReplica(cluster.node(1)), startReplica(cluster.node(2))]
   await waitUntil(() => pair.every(({ lines }) => lines.includes('no-quorum')))
-  // Two replicas agree on a log within milliseconds, if they may.
+
+  // If two replicas were enough, they would agree on a log within milliseconds.
   await sleep(3_000)
   for (const replica of pair) is(replica.countSums(), 0)
 
   const third = startReplica(cluster.node(3))
   await waitUntil(() => third.countSums() > 0)
+
   third.child.kill('SIGKILL')
   await once(third.child, 'exit')
   for (const replica of pair) {
@@ -114,6 +124,7 @@ async function compareStates(
   const listCommon = () =>
     [...(replicas[0]?.states ?? [])].filter(([index]) => replicas.every(({ states }) => states.has(index)))
   await waitUntil(() => listCommon().filter(([, state]) => state.step === step).length >= 10)
+
   for (const [index, state] of listCommon()) {
     for (const { states } of replicas) equal(states.get(index), state)
   }
@@ -123,12 +134,14 @@ test('the embedded replicas stay equal while corosync-cmapctl changes their sett
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const replicas = cluster.nodes.map(startReplica)
   await compareStates(replicas, 1)
+
   await cluster.node(2).exec('sh', ['-c', /`(corosync-cmapctl .*?)`/.exec(readme)?.[1] ?? 'false'])
   await compareStates(replicas, 1000)
 
   replicas.pop()?.child.kill('SIGKILL')
   await cluster.node(1).exec('corosync-cmapctl', ['-s', 'quorate.sum.step', 'str', '7'])
   await compareStates(replicas, 7)
+
   await compareStates([...replicas, startReplica(cluster.node(3))], 7)
   await waitUntil(async () => {
     const { stdout } = await cluster.node(3).exec('corosync-cmapctl', ['-g', 'quorate.sum.step'])

@@ -1,5 +1,5 @@
 // Follows docs/guides/tutorial.md word for word: saves its files, runs its commands, and compares what they
-// print. Its hosts have Debian 12, systemd and Quorate's package. They then meet the ordinary mistakes and
+// print. Its hosts have Debian 12, systemd and Quorate's package. Later tests cover the common mistakes and
 // failures of `install`.
 //
 // A block of commands runs on the reader's computer, unless `node=…` names hosts. `keeps-running` marks a
@@ -18,7 +18,7 @@ import { root } from '../support/workspace.ts'
 
 const test = hostSuite('the tutorial')
 
-const [untilUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/guides/tutorial.md'), 'utf8').split(
+const [beforeUpgrade = '', upgrade = ''] = readFileSync(join(root, 'docs/guides/tutorial.md'), 'utf8').split(
   '## 9. ',
 )
 const clone = join(temporaryFolder('tutorial'), 'quorate')
@@ -35,7 +35,7 @@ function start(commands: string) {
     child,
     output: '',
     errors: '',
-    /** Waits for the end, and returns the output. */
+    /** Waits for the commands to exit, and returns the output. */
     async finish(): Promise<string> {
       is((await exit)[0], 0, `${commands}${terminal.output}${terminal.errors}`)
       return terminal.output
@@ -46,8 +46,8 @@ function start(commands: string) {
     },
   }
 
-  child.stdout.on('data', (part) => (terminal.output += part))
-  child.stderr.on('data', (part) => (terminal.errors += part))
+  child.stdout.on('data', (chunk) => (terminal.output += chunk))
+  child.stderr.on('data', (chunk) => (terminal.errors += chunk))
   return terminal
 }
 
@@ -63,6 +63,15 @@ async function build(commands: string): Promise<void> {
   }
 
   rmSync(copies)
+}
+
+/** Runs commands on the hosts that `node=…` names, and returns the last host's output. */
+async function runOnHosts(nodes: string, commands: string): Promise<string> {
+  const ids = nodes === 'each' ? [1, 2, 3] : [Number(nodes)]
+
+  let printed = ''
+  for (const id of ids) printed = await host(id).run(commands)
+  return printed
 }
 
 async function follow(page: string): Promise<void> {
@@ -81,13 +90,13 @@ async function follow(page: string): Promise<void> {
     } else if (text.includes('npm run build')) {
       await build(text)
     } else if (nodes !== undefined) {
-      for (const id of nodes === 'each' ? [1, 2, 3] : [Number(nodes)]) printed = await host(id).run(text)
+      printed = await runOnHosts(nodes, text)
     } else if (!marks.includes('keeps-running')) {
       printed = await start(text).finish()
     } else {
       const started = start(text)
-
       server = started
+
       await waitUntil(
         () => started.output.includes('in a browser') || started.child.exitCode !== null,
         () => started.output,
@@ -108,7 +117,7 @@ test('each step works, from a clone to three hosts', async () => {
   ])
 
   await installCluster()
-  await follow(untilUpgrade)
+  await follow(beforeUpgrade)
 
   ok(existsSync(join(project, 'dist/tickets.mjs')))
 })
@@ -117,13 +126,13 @@ test('npm run dev keeps the data through each save', async () => {
   const file = join(project, 'src/v1.ts')
   const original = readFileSync(file, 'utf8')
   await using dev = start('npm run dev')
-  const untilStarts = (count: number) =>
+  const waitForStarts = (count: number) =>
     waitUntil(
       () => dev.output.split('in a browser').length > count,
       () => dev.output + dev.errors,
     )
 
-  await untilStarts(1)
+  await waitForStarts(1)
   const seats = ['A1']
 
   for (const [from, to] of [
@@ -137,7 +146,7 @@ test('npm run dev keeps the data through each save', async () => {
     await start(`for verb in hold buy; do npx tsx src/main.ts call $verb ${order} || true; done`).finish()
     seats.push(`A1${seats.length}`)
     writeFileSync(file, original.replace(from, to))
-    await untilStarts(seats.length)
+    await waitForStarts(seats.length)
 
     equal(JSON.parse(await start(`npx tsx src/main.ts call seatsOf '"ann"'`).finish()), seats, to)
   }
@@ -145,7 +154,7 @@ test('npm run dev keeps the data through each save', async () => {
   match(dev.output, /adds reducer 'clear'.*adds field 'visits'.*changes reducer 'buy'/s)
 })
 
-const untilActive = (id: number): Promise<void> =>
+const waitForActive = (id: number): Promise<void> =>
   waitUntil(async () => (await host(id).exec('systemctl is-active tickets')).code === 0, 'the node')
 
 /** Holds one seat after the other, until its input ends. A command that is applied twice fails as `taken`. */
@@ -174,29 +183,32 @@ test('a client loses nothing and sees no error during a reboot and the upgrade',
   writeFileSync(join(project, 'token'), await host(1).run('tickets token create shop --role client'))
   writeFileSync(join(project, 'ca.pem'), await host(1).run('tickets tls ca'))
   writeFileSync(join(project, 'load.js'), load)
+
   await using client = start('exec node load.js')
-  const untilProgress = async (): Promise<void> => {
+  const waitForProgress = async (): Promise<void> => {
     const { length } = client.output
     await waitUntil(() => client.output.length > length + 100 || client.child.exitCode !== null)
     ok(client.output.length > length + 100, client.errors)
   }
 
-  await untilProgress()
+  await waitForProgress()
+
   await host(1).reboot()
-  await untilActive(1)
-  await untilProgress()
+  await waitForActive(1)
+  await waitForProgress()
+
   await follow(upgrade)
-  await untilProgress()
+  await waitForProgress()
+
   client.child.stdin.end()
   await client.finish()
 })
 
 test('the node runs as its own user in a sandbox, and talks to the others on a fixed port', async () => {
   const pid = 'pid=$(systemctl show --property=MainPID --value tickets)'
+  const inspectProcess = `${pid}; stat -c %U /proc/$pid; grep -E '^(NoNewPrivs|CapBnd)' /proc/$pid/status`
 
-  const process = `${pid}; stat -c %U /proc/$pid; grep -E '^(NoNewPrivs|CapBnd)' /proc/$pid/status`
-
-  match(await host(2).run(process), /^tickets\nCapBnd:\t0+\nNoNewPrivs:\t1\n$/)
+  match(await host(2).run(inspectProcess), /^tickets\nCapBnd:\t0+\nNoNewPrivs:\t1\n$/)
   is(await host(2).run("stat -c '%U %a' /var/lib/tickets"), 'tickets 700\n')
   match(await host(2).run('cat /proc/net/tcp'), `:${(18_080).toString(16).toUpperCase()} `)
 
@@ -228,20 +240,23 @@ async function failToInstall(command: string, reason: RegExp): Promise<void> {
   match(stderr, reason)
 }
 
-test('a build that is too old for the data is rejected, or else replaced by the one before', async () => {
+test('a build that is too old for the data is rejected or rolled back', async () => {
   await buildOther("import { service } from './v1.ts'\nawait serve(service)")
   await failToInstall('./other.mjs install', /already runs version 2/)
+
   await host(2).run('systemctl stop tickets')
   await failToInstall('./other.mjs install', /does not start: .*version.*\nThe old build runs again/)
   await checkWorks()
 })
 
-test('so is a build that fails at its start, also after an interrupted attempt', async () => {
+test('a build that fails at startup is rolled back, even after an interrupted attempt', async () => {
   await buildOther(`import { machine, service } from './v2.ts'
     const setup = () => { throw new Error('No database') }
     await serve(defineService({ ...service.definition, machine, setup }), { name: process.env.NAME ?? 'tickets' })`)
+
   const written = 'cmp -s other.mjs /usr/local/lib/tickets/tickets.mjs'
   await host(2).run(`./other.mjs install & until ${written}; do sleep 0.01; done; kill -KILL $!`)
+
   await failToInstall('./other.mjs install', /does not start: .*No database.*\nThe old build runs again/)
   await checkWorks()
 })
@@ -250,11 +265,12 @@ test('if the old build cannot open the data either, the new one stays', async ()
   host(2).write('/etc/default/tickets', 'QUORATE_STORAGE=/etc\n')
   await failToInstall('./other.mjs install', /\nNeither does the old one: .*\/etc/)
   await checkInstalled('other.mjs')
+
   await host(2).run('rm /etc/default/tickets; ./tickets.mjs install')
   await checkWorks()
 })
 
-test('nothing of the host is taken over or removed because it has the name of the service', async () => {
+test("install and uninstall leave existing users, units and files with the service's name alone", async () => {
   const listFiles = () => host(2).run('ls -lR /etc/systemd/system /usr/local /etc/corosync; ls -l /var/lib')
 
   host(2).write('/usr/local/bin/mine', '')
@@ -279,28 +295,30 @@ test('nothing of the host is taken over or removed because it has the name of th
 
 test('the service stops and starts with Corosync, and is not installed without it', async () => {
   await host(2).run('systemctl stop corosync')
-
   is((await host(2).exec('systemctl is-active tickets')).stdout, 'inactive\n')
 
   await failToInstall('./tickets.mjs install', /Corosync is stopped/)
+
   await host(2).run('systemctl start corosync')
-  await untilActive(2)
+  await waitForActive(2)
   await checkWorks()
 })
 
-test('a node that the group needs is not restarted, and a node without a majority is no success', async () => {
+test('install does not restart a node that the group needs, and fails if the node has no majority', async () => {
   await host(3).run('systemctl stop tickets')
   await failToInstall('./tickets.mjs install', /voters are not ready: 3\./)
   await checkWorks()
+
   await host(1).run('systemctl stop tickets')
   await host(2).run('systemctl stop tickets')
   await failToInstall('./tickets.mjs install', /its node is not primary \(no-quorum/)
+
   for (const id of [1, 3]) await host(id).run('systemctl start tickets')
-  await untilActive(2)
+  await waitForActive(2)
   await checkWorks()
 })
 
-test('uninstall keeps the data, with which a later install continues', async () => {
+test('uninstall keeps the data, and a later install reuses it', async () => {
   // Corosync has restarted on this host, and so has read the user from uidgid.d.
   match(await host(2).run('tickets uninstall 2>&1'), 'run "corosync-cfgtool -R"')
 
@@ -313,7 +331,7 @@ test('uninstall keeps the data, with which a later install continues', async () 
   await checkWorks()
 })
 
-test('a host is not removed while it votes here, even if it does not run the service', async () => {
+test("a host cannot be removed while it votes in the service's group, even if it does not run the service", async () => {
   await host(3).run('tickets uninstall')
   const { code, stderr } = await host(3).exec('quorate cluster remove c')
 
@@ -325,7 +343,7 @@ test('a host is not removed while it votes here, even if it does not run the ser
   await checkWorks()
 })
 
-test('on two hosts, a new group needs a choice of its policy', async () => {
+test('on two hosts, a new group needs an explicit policy', async () => {
   for (const id of [1, 2]) {
     await host(id).run('systemctl stop tickets; tickets uninstall; rm -r /var/lib/tickets')
   }

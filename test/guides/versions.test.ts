@@ -9,7 +9,7 @@ import { equal } from 'uvu/assert'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { root } from '../support/workspace.ts'
 
-/** Replaces the example's new group by one that an old build has started, and whose switch is on hold. */
+/** Replaces the example's new group with one that an old build started, and whose switch is on hold. */
 const openUpgradedReplica = `
   import { MemoryDisk } from '@quorate/core'
 

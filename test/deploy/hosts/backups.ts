@@ -1,4 +1,4 @@
-// Backups, and the replacement of the CA. Continues with the hosts of jobs.ts.
+// Backups and CA replacement. Continues with the hosts of jobs.ts.
 
 import { equal, is, match } from 'uvu/assert'
 import { greeting, host, hostSuite, runCase, untilSecure } from './set-up.ts'
@@ -7,19 +7,19 @@ const test = hostSuite('backups')
 
 test('the nightly backup keeps the newest 14 files, and deletes nothing if it fails', async () => {
   const folder = '/var/backups/quorate'
+  const listBackups = async (): Promise<string[]> => (await host(3).run(`ls -A ${folder}`)).trim().split('\n')
 
-  const names = async (): Promise<string[]> => (await host(3).run(`ls -A ${folder}`)).trim().split('\n')
   match(await host(3).run('systemctl list-timers'), /quorate-backup\.timer +quorate-backup\.service/)
   match(await host(3).run(`quorate replay ${folder}/*`), /app\/greeting/)
 
   await host(3).run(`cd ${folder}; rm *; touch 200001{01..20}T020000Z.backup`)
-  const old = await names()
+  const old = await listBackups()
   await host(3).run('systemctl stop quorate')
   is((await host(3).exec('systemctl start quorate-backup')).code, 1)
-  equal(await names(), old)
+  equal(await listBackups(), old)
 
   await host(3).run('systemctl start quorate quorate-backup')
-  const kept = await names()
+  const kept = await listBackups()
   equal(kept.slice(0, -1), old.slice(-13))
   match(await host(3).run(`quorate replay ${folder}/${kept.at(-1)}`), /app\/greeting/)
 })
@@ -33,7 +33,7 @@ test('a backup can be restored', async () => {
   await untilSecure(3)
 })
 
-test('after the authority is replaced, tokens still work, and the old authority does not', async () => {
+test('after the CA is replaced, tokens still work, and the old CA does not', async () => {
   await host(1).run('cp ca.pem old.pem')
   await runCase('leak')
   for (const id of [1, 2, 3]) await untilSecure(id)

@@ -16,8 +16,8 @@ const onAll = (commands: string): Promise<string[]> => Promise.all(ids.map((id) 
 const listStarts = (unit: string): Promise<string[]> =>
   onAll(`systemctl show -p MainPID -p NRestarts ${unit}`)
 
-/** Repeats a request after 503, which says that it has waited too long and was not applied. */
-const client = `
+/** Retries after a 503 that says that the request waited too long and was not applied. */
+const clientScript = `
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { request } from 'node:http'
@@ -37,7 +37,7 @@ console.log([...new Set(await Promise.all(responses))].join(''))`
 
 /** Sends concurrent requests to a service on one host. Returns the distinct responses. */
 function post(unit: string, path: string, body: unknown, count = 1, id = 1): Promise<string> {
-  host(id).write(`${home}/client.mjs`, client)
+  host(id).write(`${home}/client.mjs`, clientScript)
   host(id).write(`${home}/body`, JSON.stringify(body))
   return host(id).run(`${node} ${home}/client.mjs ${unit} ${path} ${count}`)
 }
@@ -47,15 +47,16 @@ test.before(installCluster)
 test('transactions that copy large values restart no node', async () => {
   await untilReady()
   const before = await listStarts('quorate')
-  const keys = Array.from({ length: 100 }, (_, place) => btoa(`burst/${place}`))
+
+  const keys = Array.from({ length: 100 }, (_, index) => btoa(`burst/${index}`))
   const value = btoa('x'.repeat(1_500_000))
   for (const key of keys) {
     host(1).write(`${home}/body`, JSON.stringify({ key, value }))
     await host(1).run('curl -sf --unix-socket /run/quorate/operator --json @body http://localhost/v3/kv/put')
   }
 
-  const copy = (some: readonly string[], count: number): Promise<string> => {
-    const success = some.map((key) => ({ request_put: { key, ignore_value: true } }))
+  const copy = (keysToCopy: readonly string[], count: number): Promise<string> => {
+    const success = keysToCopy.map((key) => ({ request_put: { key, ignore_value: true } }))
     return post('quorate', '/v3/kv/txn', { success }, count)
   }
   match(await copy([...keys, btoa('missing')], 500), 'key not found')
@@ -79,7 +80,7 @@ async function startCostly(): Promise<void> {
     systemctl daemon-reload; systemctl start costly`)
 }
 
-async function untilDone(count: number): Promise<void> {
+async function waitForCommands(count: number): Promise<void> {
   const query = 'curl -s --unix-socket /run/costly/operator -X POST http://localhost/queries/done'
   for (const id of ids) {
     await waitUntil(
@@ -95,9 +96,10 @@ const probe = async (id: number): Promise<string> =>
 test("1,000 commands of 25 ms restart no node of a user's service, which responds to probes meanwhile", async () => {
   await startCostly()
   const before = await listStarts('costly')
+
   let isDone = false
   const burst = Promise.all([1, 2].map((id) => post('costly', '/commands/work', 25, 500, id)))
-    .then(() => untilDone(1000))
+    .then(() => waitForCommands(1000))
     .finally(() => {
       isDone = true
     })
@@ -111,12 +113,13 @@ test("1,000 commands of 25 ms restart no node of a user's service, which respond
   equal(await listStarts('costly'), before)
 })
 
-test('their replay may take longer than the start timeout, and probes get its progress', async () => {
+test('replaying those commands may exceed the start timeout, and probes report the progress', async () => {
   await onAll(`systemctl stop costly; sed -i '/^WatchdogSec=/a TimeoutStartSec=20s' /etc/systemd/system/costly.service
     systemctl daemon-reload`)
+
   await onAll('systemctl start --no-block costly')
   await waitUntil(async () => /replaying its log/.test(await probe(1)), 'the progress')
-  await untilDone(1000)
+  await waitForCommands(1000)
 
   for (const starts of await listStarts('costly')) match(starts, 'NRestarts=0')
 })

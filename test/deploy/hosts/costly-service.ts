@@ -1,10 +1,10 @@
-// A user's service whose command takes as long as its client says. bursts.all.test.ts bundles it.
+// A user's service whose command takes as long as the client requests. bursts.all.test.ts bundles it.
 
 import { defineMachine } from '@quorate/core'
 import { defineService, serve } from '@quorate/server'
 import { z } from 'zod'
 
-const never = new Int32Array(new SharedArrayBuffer(4))
+const neverNotified = new Int32Array(new SharedArrayBuffer(4))
 
 const machine = defineMachine({
   name: 'costly',
@@ -13,8 +13,8 @@ const machine = defineMachine({
   inputs: { work: z.number() },
   reducers: {
     work(state, costMs) {
-      // Blocks like a computation, but leaves the CPU to the other hosts of the test.
-      Atomics.wait(never, 0, 0, costMs)
+      // Blocks like a computation, but leaves the CPU to the other test hosts.
+      Atomics.wait(neverNotified, 0, 0, costMs)
       state.done += 1
     },
   },

@@ -9,7 +9,7 @@ const test = hostSuite('diagnosis')
 
 test.before(freshCluster)
 
-test('`doctor` and `status` say that the service is stopped, or why it keeps failing', async () => {
+test('`doctor` and `status` report that the service is stopped, or why it keeps failing', async () => {
   const diagnose = async (cause: RegExp): Promise<boolean> => {
     const [doctor, status] = await Promise.all([
       host(2).exec('quorate doctor'),
@@ -19,13 +19,13 @@ test('`doctor` and `status` say that the service is stopped, or why it keeps fai
   }
 
   await host(2).run('systemctl stop quorate')
-
   ok(await diagnose(/service is stopped/))
 
   await host(2).run(
     'echo QUORATE_TLS_CERT=/nowhere >>/etc/default/quorate; systemctl start --no-block quorate',
   )
   await waitUntil(() => diagnose(/keeps failing on this host: --tls-cert and --tls-key/), 'the cause')
+
   await host(2).run("sed -i '$d' /etc/default/quorate; systemctl restart quorate")
   await untilReady()
   await host(2).run('quorate doctor')
@@ -35,9 +35,9 @@ test('an isolated node shows the others as unknown, and `force` stops because th
   await host(1).run('quorate token create watcher --role reader >watcher.token; quorate tls ca >ca.pem')
 
   // Only Corosync is cut off, as by a wrong firewall rule.
-  const rule = (verb: string) =>
+  const blackholeRule = (verb: string) =>
     cluster.node(1).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
-  is((await rule('add')).stderr, '')
+  is((await blackholeRule('add')).stderr, '')
 
   await waitUntil(
     async () => (await healthOf(1)) === 'no-quorum' && (await healthOf(2)) === 'ok',
@@ -54,13 +54,14 @@ test('an isolated node shows the others as unknown, and `force` stops because th
   const force = `quorate force --missing ${nodes.slice(1).map(({ node }) => node)} --voters 1`
   match((await host(1).exec(force)).stderr, /is part of a majority/)
 
-  // After a restart, the node has no reports with the URLs of the others.
+  // After a restart, the node has no reports with its peers' URLs.
   await host(1).run('systemctl kill --signal=KILL quorate')
   await waitUntil(
     async () => /is part of a majority/.test((await host(1).exec(force)).stderr),
     'the same refusal',
   )
-  await rule('del')
+
+  await blackholeRule('del')
   await untilReady()
 })
 

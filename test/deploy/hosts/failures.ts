@@ -1,4 +1,4 @@
-// Changes of Corosync, and hosts that hang or die. Continues with the hosts of backups.ts.
+// Corosync reconfiguration, and hosts that hang or die. Continues with the hosts of backups.ts.
 
 import { is } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -41,7 +41,6 @@ test('systemd restarts a service that hangs, which then catches up', async () =>
 
 test('a service whose corosync is down keeps trying, and joins when corosync is back', async () => {
   await host(2).run('systemctl stop quorate corosync; systemctl mask --runtime corosync')
-
   is((await host(2).exec('systemctl start quorate')).code, 1)
 
   // systemd gives up after 5 starts by default.
@@ -49,6 +48,7 @@ test('a service whose corosync is down keeps trying, and joins when corosync is 
     async () => /NRestarts=([6-9]|..)/.test(await host(2).run('systemctl show --property=NRestarts quorate')),
     'more starts',
   )
+
   await host(2).run('systemctl unmask --runtime corosync; systemctl start corosync')
   await waitUntil(
     async () => (await host(2).exec('systemctl is-active quorate')).code === 0,
@@ -60,19 +60,20 @@ test('a service whose corosync is down keeps trying, and joins when corosync is 
 test('/healthz fails with `no-response` until corosync has excluded a dead host, and commands wait', async () => {
   await host(3).powerOff()
   const put = host(2).exec('quorate kv put app/meanwhile 1')
-  const seen: string[] = []
+
+  const healthCodes: string[] = []
   await waitUntil(async () => {
-    seen.push(await healthOf(1))
-    return seen.length > 1 && seen.at(-1) === 'ok'
+    healthCodes.push(await healthOf(1))
+    return healthCodes.length > 1 && healthCodes.at(-1) === 'ok'
   }, 'host 1 is healthy without host 3')
 
-  // On a busy host, corosync may have excluded host 3 before the first check, which may then meet the
-  // handshake.
-  if (seen[0] !== 'ok' && seen[0] !== 'no-quorum') is(seen[0], 'no-response')
+  // On a busy host, corosync may have excluded host 3 before the first check, which may then coincide with
+  // the handshake.
+  if (healthCodes[0] !== 'ok' && healthCodes[0] !== 'no-quorum') is(healthCodes[0], 'no-response')
   is((await put).code, 0, (await put).stderr)
 })
 
-test('a host that replaces the dead one receives the data, and answers other hosts', async () => {
+test('a host that replaces the dead one receives the data, and responds to other hosts', async () => {
   await replace(3)
   is(await greeting(3), 'hello')
   await untilSecure(3)
@@ -81,6 +82,7 @@ test('a host that replaces the dead one receives the data, and answers other hos
 test('a node that restarts without a majority offers TLS again', async () => {
   await Promise.all([host(2).powerOff(), host(3).powerOff()])
   const before = await pidOf(1)
+
   await host(1).run(`kill -KILL ${before}`)
   await waitUntil(async () => !['0', before].includes(await pidOf(1)), 'another process')
   await untilSecure(1)
@@ -103,7 +105,7 @@ test("only the service's user and root can force the group", async () => {
 
 test('hosts that replace the lost ones become voters', async () => {
   await Promise.all([2, 3].map(replace))
-  await waitUntil(async () => (await roles()) === 'voter voter voter', 'three voters')
+  await waitUntil(async () => (await readRoles()) === 'voter voter voter', 'three voters')
   await waitUntil(
     async () => (await host(3).exec('quorate kv get app/greeting')).stdout === 'hello',
     'the data',
@@ -111,7 +113,7 @@ test('hosts that replace the lost ones become voters', async () => {
 })
 
 /** Returns the roles of all nodes, in order. */
-async function roles(): Promise<string> {
+async function readRoles(): Promise<string> {
   const { stdout } = await host(1).exec('quorate members --json')
   return JSON.parse(stdout || '{"nodes":[]}')
     .nodes.map(({ role }: { role: string }) => role)

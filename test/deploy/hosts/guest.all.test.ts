@@ -11,19 +11,19 @@ const test = hostSuite('guest')
 const doctor = async (id: number): Promise<string> => (await host(id).exec('quorate doctor')).stdout
 const asNotes = 'setpriv --reuid=notes --regid=notes --clear-groups'
 
-test('the package says that it gets the file access of root', async () => {
+test("installing the package warns that the service gains root's file access", async () => {
   await bootPcsCluster()
   await host(1).run('pcs cluster start --all --wait=300')
   await copyNotes('notes.mjs', 1)
-  for (const each of hosts) {
-    each.write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
-    await each.run('chmod 600 /etc/default/notes')
+  for (const target of hosts) {
+    target.write('/etc/default/notes', `${notesSettings}QUORATE_POLICY=votequorum\n`)
+    await target.run('chmod 600 /etc/default/notes')
   }
 
   const printed: string[] = []
-  for (const each of hosts) {
+  for (const target of hosts) {
     printed.push(
-      await each.run(`apt install ./quorate_0.1.0_amd64.deb 2>&1
+      await target.run(`apt install ./quorate_0.1.0_amd64.deb 2>&1
         echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart --no-block quorate`),
     )
   }
@@ -34,17 +34,18 @@ test('the package says that it gets the file access of root', async () => {
   for (const command of sandboxCommand.split(' && ')) match(`${printed}`, command)
 })
 
-test('so does `install`, which then changes nothing without a flag', async () => {
+test('`install` gives the same warning, and changes nothing without --allow-root-access', async () => {
   await checkFails(1, './notes.mjs install', /user notes could become root.*admit.*--allow-root-access/s)
   await host(1).run('! id notes; test ! -e /usr/local/lib/notes')
-  for (const each of hosts) await each.run('./notes.mjs install --allow-root-access')
+
+  for (const target of hosts) await target.run('./notes.mjs install --allow-root-access')
   await untilNotesReady(1)
 
   // The operator has already agreed.
   await host(1).run('./notes.mjs install')
 })
 
-test('`doctor` and `uninstall` name a user whom the service has admitted, and their advice removes it', async () => {
+test('`doctor` and `uninstall` name a user that the service admitted, and their advice revokes the access', async () => {
   match(await doctor(1), /^ok +access +.*root, .*notes.*quorate/m)
 
   await host(1).run(`${asNotes} corosync-cmapctl -s uidgid.uid.$(id -u nobody) u8 1`)
@@ -62,7 +63,7 @@ test('`doctor` and `uninstall` name a user whom the service has admitted, and th
   await host(1).run('./notes.mjs install --allow-root-access')
 })
 
-test('`doctor` tries the way of a fencing to each service', async () => {
+test('`doctor` checks that a fencing report can reach each service', async () => {
   match(await doctor(1), /^warning +fencing .*no alert/m)
 
   await runCase('alert')
@@ -91,6 +92,7 @@ test("after Pacemaker's fencing, each service continues on the survivor", async 
   await cluster.partition([[1], [2]])
   await host(2).run('systemctl kill --signal=KILL corosync pacemaker; systemctl stop quorate notes pacemaker')
   for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /fenced/)
+
   await host(1).run('pcs stonith confirm b --force')
   for (const command of ['quorate kv put app/greeting hello', 'notes call add']) {
     await waitUntil(async () => (await host(1).exec(command)).code === 0, command)
@@ -134,6 +136,7 @@ test('the usual recovery commands harm neither Corosync nor the services', async
   await host(1).run('pcs cluster stop b; pcs cluster stop a --force; pcs cluster start a')
   for (const name of ['quorate', 'notes']) await untilOutput(1, `${name} status`, /as node 1 sees it/)
   await untilOutput(1, 'pcs status nodes', /Online/)
+
   const readPids = (): Promise<string> =>
     host(1).run('systemctl show --property=MainPID corosync quorate notes')
   const before = await readPids()
@@ -152,7 +155,7 @@ test('the usual recovery commands harm neither Corosync nor the services', async
   equal(await readPids(), before)
 })
 
-test('the steps of deploy.md for an existing cluster confine Corosync, and let its token rest', async () => {
+test('the steps in deploy.md for an existing cluster sandbox Corosync, and fix the latency warning', async () => {
   const before = await doctor(1)
 
   match(before, /^warning +sandbox /m)

@@ -25,7 +25,7 @@ import {
 
 const test = hostSuite('install')
 
-test('a code block without a mark, or with an unknown mark, is refused', () => {
+test('a code block with a missing or unknown marker is rejected', () => {
   throws(() => readBlocks('```sh\nls\n```\n'), /no test runs it/)
   throws(() => readBlocks('```sh nodes=1\nls\n```\n'), /no test runs it/)
 })
@@ -35,22 +35,23 @@ test('deploy.md sets up three hosts', async () => {
   is(await greeting(3), 'hello')
 })
 
-test('section 1 has, for each host, `apt install` and one more command', () => {
+test('section 1 needs only `apt install` and one more command on each host', () => {
   const blocks = deployPage.slice(
     0,
     deployPage.findIndex(({ text }) => text === 'quorate status\n'),
   )
+
   for (const id of ['1', '2', '3']) {
-    const own = blocks.filter(({ node, file }) => node === 'all' || node === id || file !== undefined)
-    match(own.map(({ text }) => text).join(''), /^apt update\napt install \S+\nquorate cluster .*\n$/)
+    const hostBlocks = blocks.filter(({ node, file }) => node === 'all' || node === id || file !== undefined)
+    match(hostBlocks.map(({ text }) => text).join(''), /^apt update\napt install \S+\nquorate cluster .*\n$/)
   }
 })
 
-test("the service can read neither Corosync's key nor a copy of it, and its log has none", async () => {
+test("the service cannot read Corosync's key or a copy of it, and the logs do not contain the key", async () => {
   const search = `key=$(base64 -w0 /etc/corosync/authkey | cut -c1-40)
     grep -rlF "$key" /var/lib/quorate /var/lib/quorate-join /var/cache/quorate /var/log || true`
 
-  for (const each of hosts) is(await each.run(search), '')
+  for (const target of hosts) is(await target.run(search), '')
 
   const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
   for (const attack of [
@@ -62,9 +63,9 @@ test("the service can read neither Corosync's key nor a copy of it, and its log 
   }
 })
 
-test('`init` and `join` can be repeated, and then restart nothing', async () => {
+test('repeating `init` and `join` restarts nothing', async () => {
   const readPids = (): Promise<string[]> =>
-    Promise.all(hosts.map((each) => each.run('systemctl show --property=MainPID corosync quorate')))
+    Promise.all(hosts.map((target) => target.run('systemctl show --property=MainPID corosync quorate')))
   const before = await readPids()
 
   const command = readJoinCommand(await host(1).run('quorate cluster init'))
@@ -76,7 +77,6 @@ test('`init` and `join` can be repeated, and then restart nothing', async () => 
 
 test('without TLS, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
   await host(1).run('quorate tls disable')
-
   is((await host(2).exec('curl http://10.0.0.1:8090/healthz')).code, 7)
 
   await attackService('http://127.0.0.1:8090')
@@ -99,11 +99,12 @@ test('deploy.md opens the hosts to the network, and upgrades them', async () => 
   match(await host(1).run('quorate members'), /^3 .* ready .* 0\.2\.0 /m)
 })
 
-test('an upgrade lets a running job finish, and the time for that can be raised', async () => {
+test('an upgrade lets a running job finish, and the drain timeout can be raised', async () => {
   await host(1).run('quorate job add slow --nodes every --when-lost fail -- sleep 15')
   await host(1).run('quorate job run slow')
   const runs = (): Promise<string[]> => listRuns('slow')
   await waitUntil(async () => `${await runs()}` === 'running,running,running', 'three runs')
+
   await Promise.all([
     host(3).run('apt install --reinstall ./quorate_0.2.0_amd64.deb'),
     runCase('drain-timeout'),

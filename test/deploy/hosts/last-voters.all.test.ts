@@ -1,5 +1,5 @@
-// A sweep of the commands that take a voter away. One of three voters is gone, so both groups need node 2. No
-// command may stop a group without a word.
+// Tries every command that removes a voter. One of three voters is gone, so both groups need node 2. No
+// command may stop a group silently.
 
 import { equal, is, match, not } from 'uvu/assert'
 import { checkFails, copyNotes, notesSettings, untilNotesReady, untilOutput } from './notes.ts'
@@ -7,20 +7,20 @@ import { host, hostSuite, hosts, installCluster, untilReady } from './set-up.ts'
 
 const test = hostSuite('last voters')
 
-const needed = /cannot work without node 2, because these voters are not ready: 3/
+const needsNode2 = /cannot work without node 2, because these voters are not ready: 3/
 
 /** The arguments of each command that must fail on host 2, and its reason. */
 const rejected: Readonly<Record<string, readonly [args: string, reason: RegExp]>> = {
   'cluster remove': ['2', /votes in the group notes/],
   force: ['--voters 1,3', /Nothing is forced/],
-  install: ['', needed],
+  install: ['', needsNode2],
   'members remove': ['2', /would lose its majority/],
   'members replace': ['2 3', /would lose its majority/],
-  rollback: ['', needed],
-  uninstall: ['', needed],
+  rollback: ['', needsNode2],
+  uninstall: ['', needsNode2],
 }
 
-/** These stop no running voter, and take no vote. A new command belongs here, or needs a case. */
+/** Commands that neither stop a voter nor remove a vote. A new command belongs here or in `rejected`. */
 const harmless = [
   'call',
   'job',
@@ -55,15 +55,17 @@ const harmless = [
   'node resume',
 ]
 
-/** Returns the commands in the help of a CLI, except the harmless ones. */
+/** Returns the commands that a CLI's help lists, except the harmless ones. */
 async function listCommands(cli: string, path = ''): Promise<string[]> {
   if (harmless.includes(path)) return []
+
   const help = await host(2).run(`${cli} ${path} --help`)
-  const sections = help.split('\n\n').filter((each) => /^(?!Usage|Arguments|Example).*:\n/.test(each))
+  const sections = help.split('\n\n').filter((section) => /^(?!Usage|Arguments|Example).*:\n/.test(section))
   const names = /^Usage:.*command[\]>]/.test(help)
     ? sections.join('\n').match(/(?<=^ {2})(?!help)[a-z][a-z-]*/gm)
     : null
   if (names === null) return [path]
+
   return (await Promise.all(names.map((name) => listCommands(cli, `${path} ${name}`.trim())))).flat()
 }
 
@@ -72,9 +74,9 @@ const readPids = (): Promise<string> => host(2).run('systemctl show --property=M
 test('while all voters work, `node drain` does not warn, and `uninstall` says what remains', async () => {
   await installCluster()
   await copyNotes('notes.mjs', 1)
-  for (const each of hosts) {
-    each.write('/etc/default/notes', notesSettings)
-    await each.run('./notes.mjs install')
+  for (const target of hosts) {
+    target.write('/etc/default/notes', notesSettings)
+    await target.run('./notes.mjs install')
   }
 
   // A rollback needs a previous build.
@@ -113,16 +115,16 @@ test('`node drain`, which prepares a stop, warns for each service', async () => 
   }
 })
 
-test('systemd and apt, which Quorate does not overrule, get a warning', async () => {
+test('Quorate does not block systemd or apt, but warns', async () => {
   match(
     await host(2).run('systemctl restart notes; journalctl --sync; journalctl -u notes -p warning'),
-    needed,
+    needsNode2,
   )
-  match(await host(2).run('apt install ./quorate_0.2.0_amd64.deb 2>&1'), needed)
-  match(await host(2).run('apt remove quorate 2>&1'), needed)
+  match(await host(2).run('apt install ./quorate_0.2.0_amd64.deb 2>&1'), needsNode2)
+  match(await host(2).run('apt remove quorate 2>&1'), needsNode2)
 })
 
-test('the advice of `uninstall` leads to one voter that works, and then to none', async () => {
+test('following the advice of `uninstall` shrinks the group to one working voter, and then removes it', async () => {
   await host(1).run('notes members remove 3')
   await checkFails(2, 'notes uninstall', /no voter to spare.*notes members/)
   await host(1).run('notes members remove 2')

@@ -1,5 +1,4 @@
-// Broken links of Corosync: `status` names them, its advice helps, and root's commands use the links that are
-// left.
+// Broken Corosync links: `status` names them, its advice helps, and root's commands use the remaining links.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
@@ -27,7 +26,7 @@ const readStatus = async (id: number): Promise<Status> =>
   JSON.parse((await host(id).exec('quorate status --json')).stdout)
 
 /** Waits until the first line of `status` has this code, and returns the line. */
-async function untilStanding(id: number, code: string): Promise<string> {
+async function waitForStanding(id: number, code: string): Promise<string> {
   let line = ''
   await waitUntil(async () => {
     const { standing } = await readStatus(id)
@@ -44,21 +43,23 @@ async function untilStanding(id: number, code: string): Promise<string> {
 async function followAdvice(tool: string): Promise<void> {
   await cluster.partition([[1, 2, 3]], [[1, 3]])
   const [first = '', second = '', third = ''] = await Promise.all(
-    [1, 2, 3].map((id) => untilStanding(id, 'ring-unstable')),
+    [1, 2, 3].map((id) => waitForStanding(id, 'ring-unstable')),
   )
   match(first, /no link to node 3\b/, first)
   match(third, /no link to node 1\b/, third)
   match(second, /keeps forming new rings.*"quorate status" on nodes 1, 3/, second)
-  // If each end advised its own stop, two operators would stop both.
+
+  // If each side advised stopping itself, two operators would stop both.
   for (const line of [first, third]) match(line, /stop Corosync on node 3\b/)
   const commands = [...third.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
   match(third, /more than a minute.*disconnect that host/)
+
   await sleep(reactionMs)
   // Pacemaker's stop hangs only in some runs.
-  const stopped = host(3).run(commands.find((each) => each.includes(' stop ')) ?? 'false')
+  const stopped = host(3).run(commands.find((command) => command.includes(' stop ')) ?? 'false')
   await within(60_000, stopped, () => cluster.partition([[1, 2], [3]]).then(() => stopped))
 
-  for (const id of [1, 2]) match(await untilStanding(id, 'silent'), /^Node 3 /)
+  for (const id of [1, 2]) match(await waitForStanding(id, 'silent'), /^Node 3 /)
   const { ring, leaseMs } = await readStatus(2)
   for (const endMs = performance.now() + leaseMs; performance.now() < endMs; ) {
     for (const id of [1, 2]) await host(id).run(`quorate kv put app/writer ${id}`)
@@ -66,7 +67,9 @@ async function followAdvice(tool: string): Promise<void> {
   equal((await readStatus(2)).ring, ring)
 
   await cluster.heal()
-  await host(3).run(commands.find((each) => each.startsWith(tool) && each.includes(' start')) ?? 'false')
+  await host(3).run(
+    commands.find((command) => command.startsWith(tool) && command.includes(' start')) ?? 'false',
+  )
   await untilReady()
   is(await host(3).run('quorate kv get app/writer'), '2')
 }
@@ -76,7 +79,8 @@ test('three hosts form a cluster', async () => {
   await untilReady()
 })
 
-test('`status` names a broken pair of hosts, and its advice ends the stall', () => followAdvice('systemctl'))
+test('`status` names two hosts that cannot reach each other, and its advice resolves the stall', () =>
+  followAdvice('systemctl'))
 
 test('`lock run` keeps its lock through a second link, if the first is dead and the local service stops', async () => {
   for (const id of [1, 2, 3]) {
@@ -91,6 +95,7 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
     async () => /^ok +links .*\(4\)/m.test((await host(1).exec('quorate doctor')).stdout),
     'the second link',
   )
+
   const locked = host(1).exec(
     "quorate lock run db -- sh -c 'touch started; until [ -e done ]; do sleep 0.2; done'",
   )
@@ -107,7 +112,7 @@ test('`lock run` keeps its lock through a second link, if the first is dead and 
   match(held, /db: held/)
 })
 
-test('a dead link is a problem in `status`, the metrics and `doctor`, until it works again', async () => {
+test('`status`, the metrics and `doctor` report a dead link until it works again', async () => {
   const listDown = async (): Promise<string[]> =>
     (await readStatus(1)).problems.filter(({ code }) => code === 'link-down').map(({ message }) => message)
 
@@ -126,11 +131,12 @@ test('a dead link is a problem in `status`, the metrics and `doctor`, until it w
   ok(/^ok +peers /m.test(await host(1).run('quorate doctor')))
 })
 
-test('pcs makes a cluster of three hosts', async () => {
+test('pcs sets up a three-host cluster', async () => {
   await bootFresh([1, 2, 3])
   await installPcs([1, 2, 3])
   await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2 c addr=10.0.0.3')
-  await Promise.all(hosts.map((each) => each.run('apt install ./quorate_0.1.0_amd64.deb')))
+  await Promise.all(hosts.map((target) => target.run('apt install ./quorate_0.1.0_amd64.deb')))
+
   await host(1).run('pcs cluster start --all --wait; pcs property set stonith-enabled=false')
   await untilReady()
 })
@@ -139,7 +145,7 @@ test('the advice for a broken pair also works under pcs', () => followAdvice('pc
 
 test('`status` and `doctor` give the same advice for a hung Corosync, and it works under Pacemaker', async () => {
   await host(3).run('systemctl kill --signal=STOP corosync')
-  const line = await untilStanding(3, 'ring-unstable')
+  const line = await waitForStanding(3, 'ring-unstable')
   const [, command = 'false'] = /"(systemctl .*?)"/.exec((await host(3).exec('quorate doctor')).stdout) ?? []
 
   match(line, `"${command}"`)

@@ -1,4 +1,4 @@
-// Routine maintenance kills no work.
+// Routine maintenance does not interrupt running work.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
@@ -29,13 +29,14 @@ const exists = async (id: number, path: string): Promise<boolean> =>
 /** A command that runs until the file `done` exists. */
 const untilDone = "sh -c 'env >started; until [ -e done ]; do sleep 0.2; done'"
 
-test("root's long-running commands continue while the service of their host is stopped", async () => {
+test("root's long-running commands continue while the local service is stopped", async () => {
   await host(1).run('quorate kv put conf/size 1')
   const locked = host(1).exec(`quorate lock run big -- ${untilDone}`)
   const watchers = host(1).exec(`
     quorate kv follow conf/ --to conf & quorate kv watch conf/ >keys & quorate lock watch small >locks &
     quorate lock elect boss a >leader & quorate events --follow >events &
     ${untilDone.replace('env >started; ', '')}; kill $(jobs -p)`)
+
   await waitUntil(
     async () => (await host(2).run('quorate token ls')).match(/^operator\./gm)?.length === 6,
     'six delegations',
@@ -47,10 +48,11 @@ test("root's long-running commands continue while the service of their host is s
   await host(1).run('systemctl stop quorate')
   const { leaseMs }: Status = JSON.parse((await host(2).exec('quorate status --json')).stdout)
   await sleep(leaseMs + 2_000)
+
   await host(2).run('quorate kv put conf/size 2; quorate lock run small -- sleep 2')
-  const seen =
+  const grepChanges =
     'grep -qx 2 conf/size && grep -q "size.*2" keys && grep -q small locks && grep -qi "node 1" events'
-  await waitUntil(async () => (await host(1).exec(seen)).code === 0, 'the changes')
+  await waitUntil(async () => (await host(1).exec(grepChanges)).code === 0, 'the changes')
   match(await host(2).run('quorate lock ls'), /big: held.*boss: held/s)
 
   await host(1).run('touch done')
@@ -66,13 +68,14 @@ test("root's long-running commands continue while the service of their host is s
 test('commands read their token file again when the old token is revoked', async () => {
   const create =
     'quorate token create rotated --role client --json | sed \'s/.*"token":"\\([^"]*\\).*/\\1/\' >rotated.token'
-
   await host(1).run(`${create}; quorate tls ca >ca.pem`)
   const [, id] = /"id":"(\w+)"/.exec(await host(1).run('quorate token ls --json')) ?? []
+
   const connection = '--url https://10.0.0.2:8090 --ca ca.pem --token-file rotated.token'
   const locked = host(1).exec(`quorate kv follow conf/ --to copy ${connection} &
     quorate lock run big ${connection} -- ${untilDone}; kill $!`)
   await waitUntil(async () => (await exists(1, 'started')) && exists(1, 'copy/size'), 'the commands')
+
   await host(1).run(`${create}; quorate token revoke rotated --id ${id}; quorate kv put conf/size 3`)
   await sleep(JSON.parse(await host(1).run('quorate status --json')).leaseMs + 2_000)
 
@@ -86,6 +89,7 @@ test('a job can drain its own node and reinstall the package, which restarts the
   await host(2).run('echo root >>/etc/quorate/job-users')
   await waitUntil(async () => (await runJob('true', { user: 'root' }))[0] === 0, 'the user root')
   const before = await pidOf(2)
+
   const command = `quorate node drain && apt-get install --reinstall ${home}/quorate_0.1.0_amd64.deb && quorate node resume`
   const [code, output] = await runJob(command, { user: 'root', whenLost: 'fail' })
 
@@ -100,6 +104,7 @@ test('`cluster remove` waits for a job beyond the drain timeout, and kills it on
   await host(3).run('echo QUORATE_DRAIN_TIMEOUT=1 >>/etc/default/quorate; systemctl restart quorate')
   await untilReady()
   await startJob('long', 'c', 'sleep 15')
+
   const { code, stderr } = await host(1).exec('quorate cluster remove c')
   is(code, 0, stderr)
   match(stderr, /node 3 to finish run \d+ of long/)
@@ -109,6 +114,7 @@ test('`cluster remove` waits for a job beyond the drain timeout, and kills it on
   await host(3).run(await invite(1))
   await untilReady()
   await startJob('endless', 'c', 'sleep 7003')
+
   await host(1).run('quorate cluster remove c --kill-jobs')
   is(await countProcesses('sleep', '7003'), 0)
 

@@ -18,23 +18,24 @@ import {
 const test = hostSuite('membership')
 
 /** Returns the voters, and the node list of each node that runs: `1,2: 1,2,3 1,2,3`. */
-async function readLists(at: number = 1): Promise<string> {
-  const { stdout } = await host(at).exec('quorate members --json')
+async function readLists(hostId: number = 1): Promise<string> {
+  const { stdout } = await host(hostId).exec('quorate members --json')
   if (stdout === '') return ''
+
   const { voters, nodes }: Status = JSON.parse(stdout)
   const lists = nodes.filter(({ state }) => state === 'ready').map(({ nodeList }) => `${nodeList}`)
   return `${voters.nodeids}: ${lists.join(' ')}`
 }
 
 /** Waits until these nodes vote, and `count` nodes run with this node list. */
-async function untilLists(
+async function waitForLists(
   voters: string,
   count: number,
   listed: string = voters,
-  at: number = 1,
+  hostId: number = 1,
 ): Promise<void> {
   const expected = `${voters}: ${Array(count).fill(listed).join(' ')}`
-  await waitUntil(async () => (await readLists(at)) === expected, expected)
+  await waitUntil(async () => (await readLists(hostId)) === expected, expected)
 }
 
 test('an additional host finds its address in both networks, and becomes a voter', async () => {
@@ -42,35 +43,40 @@ test('an additional host finds its address in both networks, and becomes a voter
   await runCase('add')
   is(await greeting(4), 'hello')
 
-  await untilLists('1,2,3,4', 4)
+  await waitForLists('1,2,3,4', 4)
   match(await host(2).run('cat /etc/corosync/corosync.conf'), /aes128.*ring1_addr: 10\.0\.1\.4/s)
 })
 
-test('a removed host stops, and keeps nothing but an archive. A node that was removed by command stays a standby', async () => {
+test('a removed host stops and keeps only an archive, while a node that only lost its vote stays a standby', async () => {
   await runCase('standby')
   await runCase('remove')
-  await untilLists('1,2', 3, '1,2,3')
+
+  await waitForLists('1,2', 3, '1,2,3')
   await untilLeft(4)
+
   await host(1).run('quorate members add c')
 })
 
 test('a voter that was off during two changes fetches the node list before its Corosync starts', async () => {
   await host(3).run('systemctl stop quorate corosync')
   await host(4).run(await invite(2))
-  await untilLists('1,2,3,5', 3)
+  await waitForLists('1,2,3,5', 3)
+
   await host(1).run('quorate cluster remove b')
-  await untilLists('1,3,5', 2)
+  await waitForLists('1,3,5', 2)
+
   await host(3).run('systemctl start corosync')
 
   is(await host(3).run("corosync-cmapctl nodelist.node | sed -n 's/.*nodeid.* //p' | xargs"), '1 3 5\n')
 
   await host(3).run('systemctl start quorate')
-  await untilLists('1,3,5', 3)
+  await waitForLists('1,3,5', 3)
 })
 
 test('a host that was removed while it was off leaves at its next start', async () => {
   await host(4).run('systemctl stop quorate corosync')
   await host(1).run('quorate cluster remove d')
+
   await host(4).run('systemctl start --no-block corosync quorate')
   await untilLeft(4)
 })
@@ -78,12 +84,12 @@ test('a host that was removed while it was off leaves at its next start', async 
 test('two hosts join at the same time, through different hosts', async () => {
   await untilLeft(2)
   const commands = await Promise.all([invite(1), invite(3)])
-  await Promise.all([2, 4].map((id, place) => host(id).run(`${commands[place]}`)))
-  await untilLists('1,3,6,7', 4)
+  await Promise.all([2, 4].map((id, index) => host(id).run(`${commands[index]}`)))
+  await waitForLists('1,3,6,7', 4)
 })
 
 /**
- * Lets host 4 remove itself and join again with this node id, while host 3 lacks the first network, or both.
+ * Makes host 4 remove itself and join again with this node id, while host 3 lacks the first network, or both.
  */
 async function rejoinAs(nodeid: number, lost: 'one link' | 'both links'): Promise<void> {
   await cluster.partition([[1, 2, 4], [3]])
@@ -113,7 +119,7 @@ test('a host that was cut off during a change fetches the node list', async () =
   await host(1).run('quorate cluster remove d')
 })
 
-test('a host that was removed while it was off can join again at once', async () => {
+test('a host that was removed while it was off can rejoin immediately', async () => {
   await untilLeft(4)
   await host(4).run(await invite(1))
   await host(4).run('systemctl stop quorate corosync')
@@ -124,7 +130,7 @@ test('a host that was removed while it was off can join again at once', async ()
   await host(1).run('quorate cluster remove d')
 })
 
-test('`init` and `join` refuse a host with another configuration, other data, or another cluster', async () => {
+test('`init` and `join` reject a host with another configuration, other data, or another cluster', async () => {
   await untilLeft(4)
   const command = await invite(1)
 
@@ -134,7 +140,8 @@ test('`init` and `join` refuse a host with another configuration, other data, or
     ['/var/lib/quorate/storage', /data of another group/],
   ] as const) {
     host(4).write(path, 'mine')
-    for (const each of [command, 'quorate cluster init']) match((await host(4).exec(each)).stderr, rejection)
+    for (const attempt of [command, 'quorate cluster init'])
+      match((await host(4).exec(attempt)).stderr, rejection)
     is(await host(4).run(`cat ${path}; rm ${path}`), 'mine')
   }
 

@@ -1,11 +1,12 @@
-// A user's service with the ordinary habits of an application. notes.ts builds it in several variants.
+// A user's service that behaves like a typical application. notes.ts builds it in several variants.
 
 import { defineMachine } from '@quorate/core'
 import { defineService, serve } from '@quorate/server'
 import { z } from 'zod'
 
 if (process.env['JWT_SECRET'] !== 'top #secret') throw new Error('JWT_SECRET is not set')
-// Stands for a database client.
+
+// Keeps the event loop alive, as a database client would.
 setInterval(() => {}, 1_000)
 
 const first = defineMachine({

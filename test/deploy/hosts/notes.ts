@@ -15,7 +15,7 @@ const folder = temporaryFolder('notes')
 export const notesSettings = 'JWT_SECRET="top #secret"\n'
 
 /**
- * Writes a build to all hosts, as `file` in the home directory of root.
+ * Writes a build to all hosts, as `file` in root's home directory.
  *
  * @param code runs before the service starts
  */
@@ -24,9 +24,10 @@ export async function copyNotes(file: string, version: 1 | 2, code: string = '')
   const service = JSON.stringify(join(root, 'test/deploy/hosts/notes-service.ts'))
   writeFileSync(entry, `import { serveNotes } from ${service}\n${code}\nawait serveNotes(${version})`)
   const build = await buildFromSources(entry, 'notes')
-  for (const each of hosts) {
-    each.write(join(home, file), build)
-    await each.run(`chmod +x ${file}`)
+
+  for (const target of hosts) {
+    target.write(join(home, file), build)
+    await target.run(`chmod +x ${file}`)
   }
 }
 

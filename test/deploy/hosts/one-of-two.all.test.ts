@@ -1,5 +1,5 @@
-// One of two hosts with pcs and the policy `votequorum` is alone. Each test follows the advice that Quorate
-// prints, or that of docs/operations/pacemaker.md, until both hosts vote again.
+// Two hosts run under pcs with the `votequorum` policy, and one is left alone. Each test follows the advice
+// from Quorate or from docs/operations/pacemaker.md until both hosts vote again.
 
 import { is, match, not } from 'uvu/assert'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -18,17 +18,16 @@ async function expectHealth(value: string): Promise<void> {
   for (const id of [1, 2]) {
     await untilReady()
     await host(id).run('systemctl stop quorate')
-
     is(await host(3 - id).run('quorate kv get last'), value)
-
     await host(id).run('systemctl start quorate')
   }
+
   await untilReady()
 }
 
 const moveDataAway = 'mv /var/lib/quorate/storage "$(mktemp -d /var/lib/quorate.old-XXXX)"'
 
-/** Resolves the problem `archived`, as docs/operations/incidents.md describes. */
+/** Resolves the `archived` problem, as docs/operations/incidents.md describes. */
 async function discardArchive(id: number): Promise<void> {
   await untilOutput(id, 'quorate status', /^All nodes are ready.*has archived its data/s)
   await host(id).run(`systemctl stop quorate; ${moveDataAway}; systemctl start quorate`)
@@ -45,14 +44,13 @@ async function returnAlone(value: string): Promise<string> {
 /** Runs a command that must fail, and then the one that its error suggests. Returns the error. */
 async function runSuggested(id: number, command: string): Promise<string> {
   const { code, stderr } = await host(id).exec(command)
-
   is(code, 1)
 
   await host(id).run(/^ {2}(quorate force .*)$/m.exec(stderr)?.[1] ?? 'false')
   return stderr
 }
 
-test('two hosts start a group with the policy votequorum', startPcsPair)
+test('two hosts start a group with the votequorum policy', startPcsPair)
 
 test('the host with all data returns alone, and advises `pcs quorum unblock`, which helps', async () => {
   const status = await returnAlone('unblocked')
@@ -62,10 +60,11 @@ test('the host with all data returns alone, and advises `pcs quorum unblock`, wh
   match((await host(1).exec('quorate doctor')).stdout, 'pcs quorum unblock')
 
   await waitUntil(async () => (await journal(1)).includes('pcs quorum unblock'), 'the advice in the log')
+
   const { code, stderr } = await host(1).exec('quorate fenced b')
   is(code, 1)
   match(stderr, /does not let the group continue.*pcs quorum unblock/)
-  // An alert is no mistake of an operator.
+  // The same report from an alert succeeds, because it is not an operator error.
   match(await host(1).run('quorate fenced 2 --at $(date +%s) 2>&1'), 'pcs quorum unblock')
 
   await waitUntil(
@@ -91,10 +90,11 @@ test('both hosts log each hand-over', async () => {
   }
 })
 
-test('the host that has handed over says that the other one has newer data', async () => {
+test('the host that handed over reports that the other one has newer data', async () => {
   await host(2).run('pcs cluster stop')
   await write(1, 'newer')
   await host(1).run('pcs cluster stop --force')
+
   await host(2).run('pcs cluster start')
   not.match(await untilOutput(2, 'quorate status', /node 1 is missing.*newer data there/), 'unblock')
 
@@ -102,8 +102,9 @@ test('the host that has handed over says that the other one has newer data', asy
   await expectHealth('newer')
 })
 
-test('without pcs, the command of pacemaker.md ends the wait', async () => {
+test('without pcs, the command in pacemaker.md cancels the wait', async () => {
   await returnAlone('cancelled')
+
   await runCase('cancel-wait')
   await untilOutput(1, 'quorate status', /^1 +ready/m)
   await host(2).run('pcs cluster start')
@@ -111,9 +112,10 @@ test('without pcs, the command of pacemaker.md ends the wait', async () => {
   await expectHealth('cancelled')
 })
 
-test('a host that cannot know says so, and `force --missing` keeps both voters', async () => {
+test('a host that cannot know whether its peer continued says so, and `force --missing` keeps both voters', async () => {
   await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync; systemctl stop quorate')
   await untilOutput(1, 'quorate status', /This node has all data.*`quorate fenced 2`/)
+
   await host(1).losePower()
   await untilOutput(1, 'quorate status', /cannot know whether node 2 continued.*quorate force/)
   match(
@@ -124,6 +126,7 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
   await runCase('force-one-of-two')
   await untilOutput(1, 'quorate kv get last', /^cancelled/)
   await write(1, 'forced')
+
   await host(2).run('pcs cluster start')
   await discardArchive(2)
   await expectHealth('forced')
@@ -132,9 +135,9 @@ test('a host that cannot know says so, and `force --missing` keeps both voters',
 test('a healthy group gives up a voter only after a confirmation, and the status says how to undo that', async () => {
   match(await runSuggested(1, 'quorate force --voters 2'), 'node 1 would lose the vote for good')
 
-  const [, cure = ''] =
+  const [, undoCommand = ''] =
     /"(quorate force .*?)"/.exec(await untilOutput(1, 'quorate status', /node 1 cannot vote/)) ?? []
-  await runSuggested(1, cure)
+  await runSuggested(1, undoCommand)
   await expectHealth('forced')
 })
 
@@ -146,7 +149,7 @@ test('a failed disk is replaced without `force` while the other host keeps runni
   await expectHealth('replaced')
 })
 
-test('if the host that stopped last loses its disk, both hosts wait, and name the command of pacemaker.md', async () => {
+test('if the host that stopped last loses its disk, both hosts wait and suggest the command in pacemaker.md', async () => {
   await host(1).run('systemctl stop quorate')
   await write(2, 'only-on-b')
   await host(2).run(`systemctl stop quorate; ${moveDataAway}`)
@@ -162,18 +165,21 @@ test('if the host that stopped last loses its disk, both hosts wait, and name th
 
 test('without two_node, pacemaker.md gives one host a quorum, and the status says how to avoid that', async () => {
   const setTwoNode = async (value: number): Promise<void> => {
-    for (const each of hosts) {
-      await each.run(`sed -i 's/two_node: ./two_node: ${value}/' /etc/corosync/corosync.conf`)
+    for (const target of hosts) {
+      await target.run(`sed -i 's/two_node: ./two_node: ${value}/' /etc/corosync/corosync.conf`)
     }
     await host(1).run('corosync-cfgtool -R')
   }
 
   await setTwoNode(0)
   await untilOutput(1, 'quorate status', /Set "two_node: 1".*corosync-cfgtool -R/)
+
   await host(2).run('pcs cluster stop --force')
   await untilOutput(1, 'quorate status', /has all data, but Corosync has no quorum/)
+
   await runCase('expected-votes')
   await write(1, 'expected')
+
   await host(2).run('pcs cluster start')
   await untilOutput(1, 'quorate status', /^2 +ready/m)
   await setTwoNode(1)

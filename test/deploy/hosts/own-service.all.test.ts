@@ -1,4 +1,4 @@
-// The second week of a user's service on three hosts: a bad build, a new host, and the removal of the
+// Day-two operations for a user's service on three hosts: a bad build, a new host, and the removal of the
 // package.
 
 import { is, match, not } from 'uvu/assert'
@@ -10,13 +10,14 @@ const test = hostSuite('own service')
 const checkInstalled = (id: number, file: string) =>
   host(id).run(`cmp ${file} /usr/local/lib/notes/notes.mjs`)
 
-test('a build takes its variables from /etc/default, and says so if it lacks one', async () => {
+test('a build reads its variables from /etc/default, and reports a missing one', async () => {
   await installCluster()
   await copyNotes('notes-1.mjs', 1)
   await checkFails(1, './notes-1.mjs install', /\/etc\/default\/notes\b.*JWT_SECRET is not set/s)
-  for (const each of hosts) {
-    each.write('/etc/default/notes', notesSettings)
-    match(await each.run('./notes-1.mjs install 2>&1'), /all groups.*Node\.js .*\/usr\/lib\/quorate/s)
+
+  for (const target of hosts) {
+    target.write('/etc/default/notes', notesSettings)
+    match(await target.run('./notes-1.mjs install 2>&1'), /all groups.*Node\.js .*\/usr\/lib\/quorate/s)
   }
 
   await untilNotesReady(1)
@@ -24,14 +25,15 @@ test('a build takes its variables from /etc/default, and says so if it lacks one
   await checkFails(1, 'notes rollback', /no previous build/)
 })
 
-test('no other user can read the settings, and `doctor` finds each secret that is opened later', async () => {
+test('no other user can read the settings, and `doctor` finds each secret that is exposed later', async () => {
   const settings = ['/etc/default/notes', '/etc/default/quorate']
-
   for (const path of settings) await checkFails(1, `runuser -u quorate-job cat ${path}`, /Permission denied/)
   await checkFails(1, 'runuser -u quorate-job /usr/local/bin/notes status', /as root/)
+
   await host(1).run(`umask 077; touch /etc/quorate/api.key /etc/default/notes.bak
     echo API_KEY_FILE=/etc/quorate/api.key >>/etc/default/notes; chmod o+x /var/lib/notes`)
   await untilOutput(1, 'quorate doctor', /^ok +secrets /m)
+
   const added = ['/etc/quorate/api.key', '/etc/default/notes.bak']
   const paths = [...settings, ...added, '/etc/corosync/authkey', '/var/lib/notes/storage']
   await host(1).run(`chmod o+r ${paths.join(' ')}`)
@@ -49,15 +51,14 @@ test('an open handle delays neither a command nor a stop', async () => {
   await host(1).run('systemctl start notes')
 })
 
-test('`install` shows what a build throws at its start', async () => {
+test('`install` shows the error that a build throws at startup', async () => {
   await copyNotes('throws.mjs', 1, "if (process.env.NOTIFY_SOCKET) throw new Error('No database')")
   await checkFails(1, './throws.mjs install', /does not start: .*No database.*\nThe old build runs again/)
   await checkInstalled(1, 'notes-1.mjs')
 })
 
-test('`status` reports a build that keeps crashing, and its advice leads back to the old one', async () => {
+test('`status` reports a build that keeps crashing, and its advice restores the old build', async () => {
   const crash = "setTimeout(() => { throw new Error('Connection lost') }, 20_000)"
-
   await copyNotes('crashes.mjs', 1, crash)
   await host(1).run('./crashes.mjs install')
   const versions = (await untilOutput(2, 'notes status', /VERSION/)).match(/1 \(\w+\)$/gm)
@@ -74,23 +75,25 @@ test('`status` reports a build that keeps crashing, and its advice leads back to
   not.match(await untilNotesReady(2), 'VERSION')
 })
 
-test('`rollback` also leads back from a build that never gets ready', async () => {
+test('`rollback` also recovers from a build that never becomes ready', async () => {
   await copyNotes('hangs.mjs', 1, 'if (process.env.NOTIFY_SOCKET) await new Promise(() => {})')
   const isStarting = '[ "$(systemctl show --value --property=SubState notes)" = start ]'
   await host(1).run(`./hangs.mjs install & until ${isStarting}; do sleep 0.1; done; kill -KILL $!`)
+
   await host(1).run('notes rollback')
   await checkInstalled(1, 'notes-1.mjs')
   await untilNotesReady(1)
 })
 
-test('a rollback that the data no longer allows stops nothing', async () => {
+test('a rollback that the data no longer allows leaves the service running', async () => {
   await copyNotes('notes-2.mjs', 2)
-  for (const each of hosts) await each.run('./notes-2.mjs install')
+  for (const target of hosts) await target.run('./notes-2.mjs install')
 
   // Installing the same build again keeps the previous one.
   await host(1).run('./notes-2.mjs install')
   const readPid = (): Promise<string> => host(1).run('systemctl show --property=MainPID notes')
   const before = await readPid()
+
   await checkFails(1, 'notes rollback', /group already runs version 2.*has only version 1/)
 
   is(await readPid(), before)
@@ -101,6 +104,7 @@ test('`join` keeps an edited list of job users, and names the service that the n
   await host(3).powerOff()
   await boot(3)
   await host(3).run('apt install ./quorate_0.1.0_amd64.deb; echo backup >>/etc/quorate/job-users')
+
   const printed = await host(3).run(`${await invite(1)} 2>&1`)
   is(await host(3).run("grep -v '^#' /etc/quorate/job-users"), 'quorate-job\nbackup\n')
   match(printed, /job-users.*\broot\b/)
@@ -127,7 +131,7 @@ test('`join` names the job users that it adds to an unedited list', async () => 
   await host(4).run('grep -x root /etc/quorate/job-users')
 })
 
-test('the service restarts and uninstalls after the removal of the package, which warns', async () => {
+test('removing the package warns, and the service can still restart and uninstall', async () => {
   match(await host(3).run('apt remove quorate 2>&1'), /notes .*Node\.js/)
   not.match(
     await host(3).run('corosync-cmapctl uidgid.uid.'),

@@ -8,12 +8,11 @@ const test = hostSuite('package')
 
 test('removing the package keeps the data, and purging it leaves nothing', async () => {
   await host(3).run('apt remove quorate')
-
   match(await host(3).run('ls /var/lib/quorate'), /^storage$/m)
 
   await host(3).run('apt purge quorate')
-  const left = 'find / -xdev -name "*quorate*" -not -path "$HOME/*"'
-  is(await host(3).run(left), '')
+  const findLeftovers = 'find / -xdev -name "*quorate*" -not -path "$HOME/*"'
+  is(await host(3).run(findLeftovers), '')
 })
 
 test('a host with a running cluster needs nothing but the package', async () => {
@@ -23,10 +22,11 @@ test('a host with a running cluster needs nothing but the package', async () => 
   is(await host(3).run('systemctl is-active quorate'), 'active\n')
 })
 
-test('deploy.md lets jobs run as other users, also on a host that replaces a dead one', async () => {
+test('deploy.md lets jobs run as other users, even on a host that replaces a dead one', async () => {
   await runCase('jobs')
   await host(3).powerOff()
   await replace(3)
+
   const runsAsBackup = async (): Promise<boolean> =>
     /^c backup$/m.test((await runJob('echo $(hostname) $(id -un)', { user: 'backup', nodes: 'every' }))[1])
   await waitUntil(runsAsBackup, 'a command of backup on the new host')

@@ -1,4 +1,4 @@
-// The package on a cluster that pcs has made. Such a cluster does not start at boot, unless its operator asks
+// The package on a cluster that pcs set up. Such a cluster does not start at boot, unless its operator asks
 // for that.
 
 import { equal, is, match } from 'uvu/assert'
@@ -6,31 +6,32 @@ import { bootPcsCluster, greeting, host, hostSuite, hosts, untilReady } from './
 
 const test = hostSuite('pcs')
 
-const onBoth = (commands: string): Promise<string[]> => Promise.all(hosts.map((each) => each.run(commands)))
+const onBoth = (commands: string): Promise<string[]> =>
+  Promise.all(hosts.map((target) => target.run(commands)))
 
 const readStates = async (): Promise<string> =>
   (await host(1).exec('systemctl is-active corosync pacemaker quorate')).stdout.trim().replaceAll('\n', ' ')
 
 /** Starts all units that a boot would start. */
-const startAsAtBoot = (): Promise<unknown> => onBoth('systemctl start multi-user.target')
+const simulateBoot = (): Promise<unknown> => onBoth('systemctl start multi-user.target')
 
-test('pcs makes a cluster of two hosts', bootPcsCluster)
+test('pcs sets up a two-host cluster', bootPcsCluster)
 
 test('neither installing the package nor a boot starts Corosync', async () => {
   await onBoth('apt install ./quorate_0.1.0_amd64.deb')
-  await startAsAtBoot()
+  await simulateBoot()
 
   is(await readStates(), 'inactive inactive inactive')
   match((await host(1).exec('quorate status')).stderr, /Corosync is stopped/)
 })
 
-test('the package installs each page that its messages name', async () => {
-  const named = await host(1).run(
+test('the package installs every documentation page that its messages mention', async () => {
+  const pages = await host(1).run(
     "grep -rhoE 'docs/(operations|core|internals)/[a-z-]+[.]md' /usr/lib/quorate/dist | sort -u",
   )
-  match(named, 'docs/operations/pacemaker.md')
+  match(pages, 'docs/operations/pacemaker.md')
 
-  await host(1).run(`cd /usr/share/doc/quorate; ls ${named.replaceAll('\n', ' ')}`)
+  await host(1).run(`cd /usr/share/doc/quorate; ls ${pages.replaceAll('\n', ' ')}`)
 })
 
 test('`pcs cluster start` also starts the service, whose upgrade and stop leave Corosync and Pacemaker running', async () => {
@@ -38,6 +39,7 @@ test('`pcs cluster start` also starts the service, whose upgrade and stop leave 
   await untilReady()
   const readPids = (): Promise<string[]> => onBoth('systemctl show --property=MainPID corosync pacemaker')
   const before = await readPids()
+
   await host(1).run(
     'quorate kv put app/greeting hello; apt install ./quorate_0.2.0_amd64.deb; systemctl stop quorate',
   )

@@ -30,7 +30,7 @@ async function readVoters(): Promise<string> {
   return `${voters.nodeids} by ${voters.policy}`
 }
 
-test('on the first host of a running cluster, the installation names the missing host and the choice of the policy', async () => {
+test('installing on the first host of a running cluster points out the missing host and the choice of policy', async () => {
   await bootPcsCluster()
   await host(1).run('pcs cluster start --all')
   const printed = await install(1)
@@ -40,7 +40,7 @@ test('on the first host of a running cluster, the installation names the missing
   match(printed, /survives no failure.*QUORATE_POLICY=votequorum/s)
 })
 
-test('with the default policy, `status` and `doctor` say that two hosts survive no failure', async () => {
+test('with the default policy, `status` and `doctor` warn that two hosts cannot survive a failure', async () => {
   await install(2)
   await host(1).run('quorate kv put app/greeting hello')
   await waitUntil(async () => /survives no failure.*restore/s.test(await status(1)), 'the problem')
@@ -64,8 +64,8 @@ test('a policy that is set too late stops the service with advice, and a restore
   equal([await readVoters(), await greeting(2)], ['1,2 by votequorum', 'hello'])
 })
 
-test('pacemaker.md starts a group with the policy votequorum', async () => {
-  await Promise.all(hosts.map((each) => each.run('apt purge quorate; rm -f /var/backups/quorate*')))
+test('pacemaker.md starts a group with the votequorum policy', async () => {
+  await Promise.all(hosts.map((target) => target.run('apt purge quorate; rm -f /var/backups/quorate*')))
   await runCase('policy')
   await runCase('alert')
   await untilReady()

@@ -1,5 +1,5 @@
-// Certificates from the operator's own CA. Everything that asks other nodes either works, or says that it
-// does not.
+// Certificates from the operator's own CA. Every command that contacts other nodes either works or reports
+// the problem.
 
 import { is, match, not } from 'uvu/assert'
 import { home } from '../../support/deploy/host.ts'
@@ -10,20 +10,20 @@ const test = hostSuite('private CA')
 
 test.before(freshCluster)
 
-const request = 'openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 365'
+const createCertificate = 'openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 365'
 const lockRun = (): Promise<string> => host(1).run('quorate lock run db -- true 2>&1')
 const doctor = async (): Promise<string> => (await host(1).exec('quorate doctor')).stdout
 
-/** Cuts off the Corosync of host 1, and returns the error of `force` there. */
+/** Cuts off host 1's Corosync, and returns the error of `force` there. */
 async function forceAlone(): Promise<string> {
   const { voters } = JSON.parse((await host(1).exec('quorate status --json')).stdout)
-  const rule = (verb: string) =>
+  const blackholeRule = (verb: string) =>
     cluster.node(1).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
 
-  await rule('add')
+  await blackholeRule('add')
   await waitUntil(async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum ok', 'a partition')
   const { code, stderr } = await host(1).exec(`quorate force --missing ${voters.nodeids.slice(1)} --voters 1`)
-  await rule('del')
+  await blackholeRule('del')
 
   is(code, 1)
 
@@ -32,11 +32,11 @@ async function forceAlone(): Promise<string> {
 }
 
 test('if the hosts do not trust the CA, `force` stops, and `lock run`, `doctor` and `cluster refresh` say so', async () => {
-  const ca = await host(1).run(`${request} -subj /CN=company -keyout -`)
+  const ca = await host(1).run(`${createCertificate} -subj /CN=company -keyout -`)
 
-  for (const [place, each] of hosts.entries()) {
-    each.write(`${home}/company.pem`, ca)
-    await each.run(`${request} -subj /CN=node -CA company.pem -addext subjectAltName=IP:10.0.0.${place + 1} \\
+  for (const [index, target] of hosts.entries()) {
+    target.write(`${home}/company.pem`, ca)
+    await target.run(`${createCertificate} -subj /CN=node -CA company.pem -addext subjectAltName=IP:10.0.0.${index + 1} \\
         -keyout /etc/quorate/key.pem -out /etc/quorate/cert.pem
       chmod g+r /etc/quorate/key.pem
       printf 'QUORATE_TLS_CERT=/etc/quorate/cert.pem\\nQUORATE_TLS_KEY=/etc/quorate/key.pem\\n' >>/etc/default/quorate
@@ -51,7 +51,7 @@ test('if the hosts do not trust the CA, `force` stops, and `lock run`, `doctor` 
   match((await host(1).exec('quorate cluster refresh')).stderr, /certificate/)
 })
 
-test('once a host trusts the CA, all of them work without a restart', async () => {
+test('once a host trusts the CA, these commands work without a restart', async () => {
   await host(1).run(
     'openssl x509 -in company.pem -out /usr/local/share/ca-certificates/company.crt; update-ca-certificates',
   )
@@ -63,13 +63,13 @@ test('once a host trusts the CA, all of them work without a restart', async () =
 })
 
 test("the hosts return to the group's CA", async () => {
-  for (const each of hosts) {
-    await each.run('sed -i /^QUORATE_TLS_/d /etc/default/quorate; systemctl restart quorate')
+  for (const target of hosts) {
+    await target.run('sed -i /^QUORATE_TLS_/d /etc/default/quorate; systemctl restart quorate')
   }
 
   await untilReady()
 
-  // A node certifies itself once its replica has the group's CA. So its port opens a moment after it is
+  // A node issues its certificate once its replica has the group's CA, so its port opens a moment after it is
   // ready.
   await waitUntil(async () => /^ok +peers /m.test(await doctor()), doctor)
 })

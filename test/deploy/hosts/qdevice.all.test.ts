@@ -1,5 +1,5 @@
 // Two hosts without Pacemaker, as in a small Proxmox cluster, and a third one with corosync-qnetd. They run
-// Quorate and a user's service with the policy `votequorum`. Each test follows the advice that Quorate
+// Quorate and a user's service with the `votequorum` policy. Each test follows the advice that Quorate
 // prints.
 
 import { is, match, not, ok } from 'uvu/assert'
@@ -14,7 +14,7 @@ const confPath = '/etc/corosync/corosync.conf'
 const onBoth = (commands: string): Promise<string[]> =>
   Promise.all([1, 2].map((id) => host(id).run(commands)))
 const doctor = async (): Promise<string> => (await host(1).exec('quorate doctor')).stdout
-const untilQdeviceVotes = (id: number): Promise<string> =>
+const waitForQdeviceVote = (id: number): Promise<string> =>
   untilOutput(id, 'corosync-quorumtool -s', / A,V,.*local/)
 
 function writeConf(ids: readonly number[], quorum: string): void {
@@ -22,12 +22,13 @@ function writeConf(ids: readonly number[], quorum: string): void {
   const nodes = ids.map(
     (id) => `node {\nnodeid: ${id}\nname: ${'abc'[id - 1]}\nring0_addr: 10.0.0.${id}\n}\n`,
   )
+
   for (const id of ids) {
     host(id).write(confPath, `totem {\n${totem}\n}\nnodelist {\n${nodes.join('')}}\n${quorum}`)
   }
 }
 
-/** Adds lines to the section `quorum` of both hosts. */
+/** Adds lines to the `quorum` section on both hosts. */
 async function addQuorumLines(lines: readonly string[]): Promise<void> {
   for (const line of lines) await onBoth(`sed -i '/provider:/a ${line}' ${confPath}`)
   await host(1).run('corosync-cfgtool -R')
@@ -40,7 +41,7 @@ function readAdvice(printed: string, words: string): string {
   return command
 }
 
-/** Lets both services confirm a change. */
+/** Commits a write in both services. */
 async function write(id: number, value: string): Promise<void> {
   for (const name of services) await untilOutput(id, `${name} status`, new RegExp(`^${id} +ready`, 'm'))
   await host(id).run(`quorate kv put last ${value}; notes call add`)
@@ -69,11 +70,12 @@ async function forceSecond(): Promise<string> {
   await host(1).run(await loseSecond())
   await write(1, 'abandoned')
   await host(1).cutPower()
+
   await host(2).restorePower()
   for (const name of services) await untilOutput(2, `${name} status`, /cannot know.*force/)
-  await untilQdeviceVotes(2)
-  const printed = await host(2).run('quorate force --missing 1 2>&1')
+  await waitForQdeviceVote(2)
 
+  const printed = await host(2).run('quorate force --missing 1 2>&1')
   not.match(await host(2).run('notes force --missing 1 2>&1'), 'its own group')
 
   await write(2, 'forced')
@@ -81,10 +83,10 @@ async function forceSecond(): Promise<string> {
 }
 
 /** Host a boots, and reaches only the qdevice. */
-async function bootFirstApart(): Promise<void> {
+async function bootFirstIsolated(): Promise<void> {
   await cluster.partition([[1, 3], [2]])
   await host(1).restorePower()
-  await untilQdeviceVotes(1)
+  await waitForQdeviceVote(1)
 }
 
 /** Host a continues without the other host and the qdevice. Then both return. */
@@ -100,6 +102,7 @@ async function surviveAlone(value: string): Promise<void> {
 
   await host(1).run(advice)
   await write(1, value)
+
   await host(3).run('systemctl start corosync-qnetd')
   await host(2).restorePower()
   const reminder = await untilOutput(1, 'quorate status', /^All nodes are ready.*The qdevice has no vote/s)
@@ -108,7 +111,6 @@ async function surviveAlone(value: string): Promise<void> {
 
   await host(1).run(undo)
   await expectHealth(value)
-
   await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*has no vote)/s)
 }
 
@@ -147,7 +149,7 @@ test('`status` and `doctor` say that nobody reports a fencing, unless the group 
   await untilOutput(1, 'quorate status', /^All nodes are ready(?!.*unattended)/s)
 })
 
-test('without wait_for_all, the advice lets a host continue without the qdevice, and undoes this', () =>
+test('without wait_for_all, the advice lets a host continue without the qdevice, and can be undone', () =>
   surviveAlone('alone'))
 
 test('`force` names the other service, and its advice keeps the other host from continuing', async () => {
@@ -160,6 +162,7 @@ test('`force` names the other service, and its advice keeps the other host from 
   await host(1).restorePower()
   await untilOutput(1, 'quorate status', /Corosync has no quorum/)
   await runCase('hold-back')
+
   await cluster.partition([[1, 3], [2]])
   await host(1).losePower()
   await host(1).exec('systemctl is-system-running --wait')
@@ -174,7 +177,7 @@ test('`force` names the other service, and its advice keeps the other host from 
 test('in a cluster that has wait_for_all, a host that boots after `force` waits', async () => {
   await addQuorumLines(['wait_for_all: 1', 'expected_votes: 3'])
   await forceSecond()
-  await bootFirstApart()
+  await bootFirstIsolated()
   match((await host(1).exec('corosync-quorumtool -s')).stdout, /^Quorate: +No/m)
 
   for (const name of services) {
@@ -186,7 +189,7 @@ test('in a cluster that has wait_for_all, a host that boots after `force` waits'
   await expectHealth('only')
 })
 
-test('a report to one service names the other one', async () => {
+test('reporting a fencing to one service points to the other service', async () => {
   const advice = await loseSecond()
 
   match(await host(1).run('quorate fenced 2 2>&1'), 'See "notes status"')
@@ -195,9 +198,10 @@ test('a report to one service names the other one', async () => {
   await write(1, 'reported')
 })
 
-test('the host with all data boots alone, and the advice ends its wait', async () => {
+test('the host with all data boots alone, and the advice unblocks it', async () => {
   await host(1).losePower()
-  await untilQdeviceVotes(1)
+  await waitForQdeviceVote(1)
+
   await host(1).run(
     readAdvice(await untilOutput(1, 'quorate status', /has all data/), 'If the qdevice works'),
   )
@@ -207,20 +211,21 @@ test('the host with all data boots alone, and the advice ends its wait', async (
   await expectHealth('booted')
 })
 
-test('with wait_for_all, the advice lets a host continue without the qdevice, and undoes this', () =>
+test('with wait_for_all, the advice lets a host continue without the qdevice, and can be undone', () =>
   surviveAlone('alone-again'))
 
-test('both hosts boot without the qdevice, and the advice ends their wait', async () => {
+test('both hosts boot without the qdevice, and the advice unblocks them', async () => {
   await host(3).run('systemctl stop corosync-qnetd')
   for (const id of [1, 2]) await host(id).cutPower()
   for (const id of [1, 2]) await host(id).restorePower()
+
   await host(1).run(
     readAdvice(await untilOutput(1, 'quorate status', /all voters are present/), 'stop waiting'),
   )
   await write(1, 'both')
 })
 
-test('the host of the qdevice becomes the third voter of each service, and a failure needs no operator', async () => {
+test('the qdevice host becomes the third voter of each service, and a failure needs no operator', async () => {
   await host(3).run(
     'apt install ./quorate_0.1.0_amd64.deb; scp -p 10.0.0.1:/etc/corosync/authkey /etc/corosync',
   )
@@ -228,9 +233,9 @@ test('the host of the qdevice becomes the third voter of each service, and a fai
   writeConf([1, 2, 3], 'quorum {\nprovider: corosync_votequorum\n}\n')
   await host(1).run('corosync-cfgtool -R')
   await host(3).run('systemctl restart corosync; ./notes.mjs install --allow-root-access')
+
   const count = Number(await host(1).run('notes call add'))
   await runCase('change-policy')
-
   await runBlocks(
     caseOf('change-policy')
       .filter(({ text }) => !text.includes('cluster resume'))

@@ -12,16 +12,16 @@ for (const [[block], nodes, flags] of [
   [caseOf('last_man_standing'), 4, /WaitForAll.*LastManStanding/],
 ] as const) {
   test(`corosync accepts the quorum settings for ${block?.case}`, async () => {
-    await using small = await CorosyncCluster.start({ nodes, daemons: [] })
+    await using cluster = await CorosyncCluster.start({ nodes, daemons: [] })
 
-    for (const path of small.nodes.map((node) => node.path('/etc/corosync/corosync.conf'))) {
+    for (const path of cluster.nodes.map((node) => node.path('/etc/corosync/corosync.conf'))) {
       writeFileSync(path, readFileSync(path, 'utf8').replace(/^quorum \{[^}]*\}/m, block?.text ?? ''))
     }
 
-    await Promise.all(small.nodes.map(({ daemon }) => daemon.start()))
-    await small.waitForQuorate()
+    await Promise.all(cluster.nodes.map(({ daemon }) => daemon.start()))
+    await cluster.waitForQuorate()
 
-    match((await small.node(1).exec('corosync-quorumtool', ['-s'])).stdout, flags)
+    match((await cluster.node(1).exec('corosync-quorumtool', ['-s'])).stdout, flags)
   })
 }
 

@@ -45,12 +45,13 @@ async function mountDisk(id: number): Promise<void> {
 test('a host with a dedicated disk joins, and says what it waits for while UDP is blocked', async () => {
   await host(1).run('quorate cluster remove c')
   await mountDisk(3)
-  const rule = (verb: string) =>
+  const blackholeRule = (verb: string) =>
     cluster.node(3).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
-  await rule('add')
+
+  await blackholeRule('add')
   const joined = host(3).exec(`${await invite(1)} --address 10.0.0.3 2>join.log`)
   await waitUntil(async () => /Allow port 5405/.test((await host(3).exec('cat join.log')).stdout), 'a hint')
-  await rule('del')
+  await blackholeRule('del')
 
   is((await joined).code, 0, await host(3).run('cat join.log'))
   is(await greeting(3), 'hello')
@@ -72,7 +73,7 @@ test('`doctor` and `status` name a full disk', async () => {
   await untilReady()
 })
 
-test('`cluster remove` fails if the host cannot archive its data. After the fix, the host leaves, and can join again', async () => {
+test('`cluster remove` fails until the host can archive its data, after which the host leaves and can rejoin', async () => {
   await host(3).run('mv /usr/bin/cp /usr/bin/cp.away')
   const { code, stderr } = await host(1).exec('quorate cluster remove c')
   is(code, 1)
@@ -110,9 +111,9 @@ test('a removed host can join again while it is still leaving', async () => {
 
 test('`doctor` names a changed address, and cluster.md brings the host back', async () => {
   const neighbour = 'ip neighbour replace 10.0.0.13 lladdr 02:00:00:00:00:03 dev eth0'
-
   const change = `ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0
     for id in 1 2; do ip neighbour replace 10.0.0.$id lladdr 02:00:00:00:00:0$id dev eth0; done`
+
   for (const [id, script] of [neighbour, neighbour, change].entries()) {
     is((await cluster.node(id + 1).exec('sh', ['-ec', script], { cwd: '/' })).stderr, '')
   }
@@ -130,11 +131,13 @@ test('`doctor` names a changed address, and cluster.md brings the host back', as
 test('a backup goes through pipes to a new cluster with other node ids, which runs jobs only when it is resumed', async () => {
   await host(1).run('quorate job add tick --every 2s -- true')
   const backup = await host(1).run('set -o pipefail; quorate backup - | gzip | base64; test ! -e ./-')
+
   await bootFresh([1, 2, 3])
-  await Promise.all(hosts.map((each) => each.run('apt install ./quorate_0.1.0_amd64.deb')))
+  await Promise.all(hosts.map((target) => target.run('apt install ./quorate_0.1.0_amd64.deb')))
   await mountDisk(1)
   host(1).write(`${home}/backup.txt`, backup)
   await host(1).run('base64 -d backup.txt | gunzip | tee quorate.backup | quorate restore - /tmp/trial')
+
   const readConf = async () => (await host(1).exec('cat /etc/corosync/corosync.conf')).stdout
   const conf = await readConf()
   const empty = await host(1).exec('quorate cluster init --from-backup - < /dev/null')

@@ -1,4 +1,4 @@
-// What local users, jobs and clients can reach. Continues with the hosts of install.ts.
+// Checks what local users, jobs and clients can reach. Continues with the hosts of install.ts.
 
 import { is, match, not } from 'uvu/assert'
 import { attackService, runAsAttackers } from './attacks.ts'
@@ -8,7 +8,7 @@ const test = hostSuite('security')
 
 const servicePid = '$(systemctl show --property=MainPID --value quorate)'
 
-/** Commands that succeed for root, and do no harm then. */
+/** Harmless commands that succeed for root. */
 const attacks = {
   'corosync-key': 'cat /etc/corosync/authkey',
   'read-storage': 'ls /var/lib/quorate',
@@ -32,7 +32,6 @@ test('a default job and `nobody` reach neither Corosync nor the keys, storage an
     .join('\n')
 
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
-
   is(await host(1).run('sh /usr/local/bin/attack; true'), `${Object.keys(attacks).join('\n')}\nroot\n`)
 
   await runAsAttackers(script)
@@ -43,21 +42,20 @@ test('with TLS, a default job and `nobody` get nothing either', async () => {
   match(await host(1).run('curl -s http://10.0.0.2:8090/healthz'), /"tls-needed".*https:/)
 })
 
-test('a client checks the authority as `tls enable` says, and uses a certificate until it is revoked', async () => {
+test('a client verifies the CA as `tls enable` advises, and uses a certificate until it is revoked', async () => {
   const advice = (await host(1).run('quorate tls enable')).split('\n').filter((line) => line.startsWith('  '))
-
   is(await host(2).run(advice.join('\n')), 'ca.pem: OK\n')
 
   await host(1).run('quorate tls client shop --role reader')
   for (const id of [1, 2, 3]) await untilSecure(id, '--cert shop.crt --key shop.key')
-  const ask =
+  const getWithCertificate =
     'quorate kv get app/greeting --url https://10.0.0.2:8090 --ca ca.pem --cert shop.crt --key shop.key'
-  is(await host(1).run(ask), 'hello')
+  is(await host(1).run(getWithCertificate), 'hello')
 
   await host(1).run('quorate token revoke shop')
-  match((await host(1).exec(ask)).stderr, /revoked/)
+  match((await host(1).exec(getWithCertificate)).stderr, /revoked/)
   match(await host(1).run('quorate members'), /(^\d .* https:\/\/10\.0\.0\.\d:8090\n){3}/m)
-  for (const each of hosts) not.match(await each.run('journalctl --unit=quorate'), /PRIVATE KEY/)
+  for (const target of hosts) not.match(await target.run('journalctl --unit=quorate'), /PRIVATE KEY/)
 })
 
 test.run()

@@ -37,7 +37,7 @@ export let cluster: CorosyncCluster
 export const hosts: Host[] = []
 export const host = (id: number): Host => hosts[id - 1] as Host
 
-/** Switches on a host with a fresh Debian, and copies the packages into the home directory of root. */
+/** Switches on a host with a fresh Debian, and copies the packages into root's home directory. */
 export async function boot(id: number): Promise<void> {
   const [system, ...packages] = await Promise.all([sharedDebian(), sharedPackage(), sharedNextPackage()])
   const started = await Host.boot(cluster.node(id), system)
@@ -46,11 +46,11 @@ export async function boot(id: number): Promise<void> {
 }
 
 async function powerOffAll(): Promise<void> {
-  await Promise.all(hosts.splice(0).map((each) => each.powerOff()))
+  await Promise.all(hosts.splice(0).map((target) => target.powerOff()))
   await cluster?.close()
 }
 
-/** Replaces all hosts and their network by fresh ones. */
+/** Replaces all hosts and their network with fresh ones. */
 export async function bootFresh(ids: readonly number[]): Promise<void> {
   await powerOffAll()
   cluster = await CorosyncCluster.start({ nodes: 4, daemons: [] })
@@ -63,7 +63,6 @@ export async function addSecondAddress(id: number): Promise<void> {
   const neighbours = others.map(
     (other) => `ip neighbour add 10.0.1.${other} lladdr 02:00:00:00:00:0${other} dev eth0`,
   )
-
   const commands = [`ip address add 10.0.1.${id}/24 dev eth0`, ...neighbours]
 
   is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
@@ -74,12 +73,14 @@ export async function addSecondAddress(id: number): Promise<void> {
  * silently.
  */
 export async function setSecondNetwork(id: number, state: 'up' | 'down'): Promise<void> {
-  const point = async (from: number, to: number): Promise<void> => {
+  const setNeighbour = async (from: number, to: number): Promise<void> => {
     const mac = `02:00:00:00:0${state === 'up' ? 0 : 1}:0${to}`
     const args = ['neighbour', 'replace', `10.0.1.${to}`, 'lladdr', mac, 'dev', 'eth0']
     is((await cluster.node(from).exec('ip', args, { cwd: '/' })).stderr, '')
   }
-  for (const other of [1, 2, 3, 4]) if (other !== id) await Promise.all([point(id, other), point(other, id)])
+
+  for (const other of [1, 2, 3, 4])
+    if (other !== id) await Promise.all([setNeighbour(id, other), setNeighbour(other, id)])
 }
 
 /** Installs pcs on these hosts, and lets host 1 manage them. */
@@ -87,6 +88,7 @@ export async function installPcs(ids: readonly number[]): Promise<void> {
   const install = `apt install --no-install-recommends pcs pacemaker pacemaker-cli-utils pacemaker-cli-utils
     echo hacluster:secret | chpasswd; pcs cluster destroy`
   await Promise.all(ids.map((id) => host(id).run(install)))
+
   const names = ids.map((id) => `${'abcd'[id - 1]} addr=10.0.0.${id}`).join(' ')
   await waitUntil(
     async () => (await host(1).exec(`pcs host auth ${names} -u hacluster -p secret`)).code === 0,
@@ -94,19 +96,19 @@ export async function installPcs(ids: readonly number[]): Promise<void> {
   )
 }
 
-/** Lets pcs make a cluster of two fresh hosts. It does not run yet. */
+/** Sets up a pcs cluster on two fresh hosts, without starting it. */
 export async function bootPcsCluster(): Promise<void> {
   await bootFresh([1, 2])
   await installPcs([1, 2])
   await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
 }
 
-/** Starts a group with the policy `votequorum` on two fresh hosts with pcs. Pacemaker does not fence. */
+/** Starts a group with the `votequorum` policy on two fresh hosts with pcs. Pacemaker does not fence. */
 export async function startPcsPair(): Promise<void> {
   await bootPcsCluster()
 
-  for (const each of hosts) {
-    await each.run(
+  for (const target of hosts) {
+    await target.run(
       'apt install ./quorate_0.1.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
     )
   }
@@ -123,16 +125,16 @@ export async function installCluster(): Promise<void> {
   await runPage(deployPage.slice(0, opening))
 }
 
-let fresh: Promise<void> | undefined
+let installation: Promise<void> | undefined
 
-/** Like `installCluster`, but only once. So the suites that start with it can run together or alone. */
+/** Like `installCluster`, but only once, so that the suites that start with it can run together or alone. */
 export function freshCluster(): Promise<void> {
-  fresh ??= installCluster()
-  return fresh
+  installation ??= installCluster()
+  return installation
 }
 
 /**
- * Waits until all nodes take work, and the group has no problem. Two hosts with the default policy always
+ * Waits until all nodes are ready, and the group has no problem. Two hosts with the default policy always
  * have one.
  */
 export const untilReady = (): Promise<void> =>
@@ -151,7 +153,7 @@ export const listRuns = async (job: string): Promise<string[]> =>
   )
 
 /**
- * Starts a command as a job on one host, and waits until it runs. On the other hosts, the job ends
+ * Starts a command as a job on one host, and waits until it runs. On the other hosts, the job exits
  * immediately.
  */
 export async function startJob(
@@ -163,6 +165,7 @@ export async function startJob(
   const line = `[ $(hostname) = ${hostName} ] || exit 0; ${command}`
   await putJob(name, { command: line, nodes: 'every', whenLost: 'fail', ...fields })
   await host(1).run(`quorate job run ${name}`)
+
   await waitUntil(
     async () => `${(await listRuns(name)).filter((status) => status !== 'succeeded')}` === 'running',
     'one run',
@@ -185,33 +188,34 @@ export const runPage = (page: readonly Block[]): Promise<void> =>
   runBlocks(page.filter((block) => block.case === undefined && !block['not-run']))
 
 export async function runBlocks(blocks: readonly Block[]): Promise<void> {
-  let before: Block | undefined
+  let previous: Block | undefined
   for (const block of blocks) {
-    if (block.file !== undefined) for (const each of hosts) each.write(block.file, block.text)
+    if (block.file !== undefined) for (const target of hosts) target.write(block.file, block.text)
     if (block.node !== undefined) await runCommands(block)
-    if (block.output || block.like) await untilPrinted(before, block)
-    before = block
+    if (block.output || block.like) await waitForOutput(previous, block)
+    previous = block
   }
 }
 
 async function runCommands(block: Block): Promise<void> {
-  if (block.node !== 'each') await Promise.all(hostsOf(block).map((each) => runOn(each, block)))
-  else for (const each of hostsOf(block)) await runOn(each, block)
+  if (block.node !== 'each') await Promise.all(selectHosts(block).map((target) => runOn(target, block)))
+  else for (const target of selectHosts(block)) await runOn(target, block)
 }
 
-const hostsOf = ({ node }: Block): readonly Host[] =>
+const selectHosts = ({ node }: Block): readonly Host[] =>
   node === 'all' || node === 'each' ? hosts : [host(Number(node))]
 
 /** The last output of a block that has printed a join token. */
 let invitation = ''
 
-async function runOn(on: Host, { text, wait }: Block): Promise<void> {
-  if (wait) return waitUntil(async () => (await on.exec(text)).code === 0, text)
-  const printed = await on.run(pasteToken(text, invitation))
+async function runOn(target: Host, { text, wait }: Block): Promise<void> {
+  if (wait) return waitUntil(async () => (await target.exec(text)).code === 0, text)
+
+  const printed = await target.run(pasteToken(text, invitation))
   if (printed.includes('quorate cluster join')) invitation = printed
 }
 
-/** Replaces the command `cluster join` of a block by the printed one, which must name the same host. */
+/** Replaces a block's `cluster join` command with the printed one, which must name the same host. */
 const pasteToken = (text: string, printed: string): string =>
   text.replace(/^(quorate cluster join .* --token )…$/m, (_, start: string) => {
     const command = readJoinCommand(printed)
@@ -222,27 +226,28 @@ const pasteToken = (text: string, printed: string): string =>
 export const readJoinCommand = (printed: string): string => /quorate cluster join .*/.exec(printed)?.[0] ?? ''
 
 /** Returns a command with which one host can join. */
-export const invite = async (at: number): Promise<string> =>
-  readJoinCommand(await host(at).run('quorate cluster token create'))
+export const invite = async (id: number): Promise<string> =>
+  readJoinCommand(await host(id).run('quorate cluster token create'))
 
 /** Repeats the commands until their output is the expected one, because links take a moment to come up. */
-async function untilPrinted(commands: Block | undefined, { text, like }: Block): Promise<void> {
-  const shape = (output: string): string => (like ? shapeOf(output) : output)
+async function waitForOutput(commands: Block | undefined, { text, like }: Block): Promise<void> {
+  const normalize = (output: string): string => (like ? maskVariableParts(output) : output)
   let printed = ''
-  const look = async (): Promise<boolean> => {
+  const matchesPage = async (): Promise<boolean> => {
     printed = await host(Number(commands?.node)).run(commands?.text ?? '')
-    return shape(printed) === shape(text)
+    return normalize(printed) === normalize(text)
   }
-  await waitUntil(look, 'what the page shows').catch((error: Error) => {
+
+  await waitUntil(matchesPage, 'what the page shows').catch((error: Error) => {
     throw new Error(`${error.message}; ${commands?.text} prints ${printed}`)
   })
 }
 
 /**
- * Replaces everything that is different at each run: hashes, numbers, the width of columns, and which node
+ * Replaces everything that varies between runs: hashes, numbers, column widths, and which node
  * leads.
  */
-const shapeOf = (output: string): string =>
+const maskVariableParts = (output: string): string =>
   output
     .replaceAll(/[0-9a-f]{64}/g, '0')
     .replaceAll(/\d+\.\d+ ms|leader/g, (value) => (value === 'leader' ? 'voter' : '-'))
@@ -262,7 +267,7 @@ export async function healthOf(id: number): Promise<string> {
   return stdout === '' ? 'unreachable' : (JSON.parse(stdout).error?.code ?? 'ok')
 }
 
-/** Waits until this node knows the client of section 2, which asks it from host 1 over TLS. */
+/** Waits until this node authenticates the client from section 2, which connects from host 1 over TLS. */
 export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app.token)"'): Promise<void> =>
   waitUntil(async () => {
     const { code } = await host(1).exec(
@@ -271,12 +276,11 @@ export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app
     return code === 0
   }, `TLS at node ${id}`)
 
-/** Place of the first block of section 2. */
+/** Index of the first block in section 2 of deploy.md, which opens the hosts to the network. */
 export const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
 
 /**
- * Runs a command as a job on each host. Returns the exit code of `quorate job run`, and all that it has
- * printed.
+ * Runs a command as a job. Returns the exit code and the combined output of `quorate job run`.
  */
 export async function runJob(command: string, fields: object = {}): Promise<[number | null, string]> {
   await putJob('probe', { command, ...fields })
@@ -292,11 +296,11 @@ export async function putJob(name: string, spec: object): Promise<void> {
 /** Returns the number of processes on all hosts with this command line. */
 export async function countProcesses(...words: string[]): Promise<number> {
   const search = `cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' ' ' | grep -o '${words.join('[ ]')} ' || true`
-  const found = await Promise.all(hosts.map((each) => each.run(search)))
+  const found = await Promise.all(hosts.map((target) => target.run(search)))
   return found.join('').split('\n').length - 1
 }
 
-/** Runs the commands that set up a host in the place of a dead one. */
+/** Runs the commands that set up a host to replace a dead one. */
 export async function replace(id: number): Promise<void> {
   await boot(id)
   const [onOld, onNew] = caseOf('replace').map(({ text }) => text)
@@ -309,10 +313,10 @@ export async function untilLeft(id: number): Promise<void> {
     'an archive',
   )
 
-  const left =
+  const listLeftovers =
     'ls -d 2>/dev/null /etc/corosync/* /var/lib/quorate{,.removed-*}/storage || true; systemctl is-active corosync quorate || true'
   match(
-    await host(id).run(left),
+    await host(id).run(listLeftovers),
     /^\/etc\/corosync\/uidgid.d\n(\S+removed\S+\/storage\n)+inactive\ninactive\n$/,
   )
 }

@@ -42,7 +42,7 @@ export function sharedPackage(): Promise<string> {
   return buildOnce('package', buildDeb)
 }
 
-/** Returns the path of the same package with the version 0.2.0, for tests of upgrades. */
+/** Returns the path of the same package as version 0.2.0, for upgrade tests. */
 export function sharedNextPackage(): Promise<string> {
   return buildOnce('next-package', async (folder) => {
     const unpacked = temporaryFolder('next')

@@ -1,4 +1,4 @@
-// Maintenance of two hosts with pcs and the policy `votequorum` (docs/operations/pacemaker.md). It needs no
+// Maintenance of two hosts with pcs and the `votequorum` policy (docs/operations/pacemaker.md). It needs no
 // operator, and interrupts nothing on the other host.
 
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,10 +19,11 @@ import {
 const test = hostSuite('two hosts')
 
 /** Writes without a retry, so that the command fails if the node rejects the write. */
-const put = (key: string, value: string): string =>
+const putCommand = (key: string, value: string): string =>
   `curl -sS --fail-with-body --unix-socket /run/quorate/operator -X PUT --data ${value} http://localhost/keys/${key}`
 
-const canWrite = async (id: number): Promise<boolean> => (await host(id).exec(put('probe', 'x'))).code === 0
+const canWrite = async (id: number): Promise<boolean> =>
+  (await host(id).exec(putCommand('probe', 'x'))).code === 0
 
 /**
  * Runs `work` while this host holds a lock and writes. Checks that no write fails, and that the other host
@@ -30,7 +31,7 @@ const canWrite = async (id: number): Promise<boolean> => (await host(id).exec(pu
  */
 async function whileWriting(id: number, work: () => Promise<unknown>): Promise<void> {
   await host(id).run('rm -f done count')
-  const loop = `until [ -e done ]; do n=$((n+1)); ${put('count', '$n')} >&2; echo $n >count; sleep 0.1; done`
+  const loop = `until [ -e done ]; do n=$((n+1)); ${putCommand('count', '$n')} >&2; echo $n >count; sleep 0.1; done`
   const writer = host(id).exec(`quorate lock run db -- sh -ec '${loop}'`)
 
   try {
@@ -47,7 +48,7 @@ async function whileWriting(id: number, work: () => Promise<unknown>): Promise<v
   is(await host(3 - id).run('quorate kv get count; echo'), await host(id).run('cat count'))
 }
 
-test('two hosts start a group with the policy votequorum', startPcsPair)
+test('two hosts start a group with the votequorum policy', startPcsPair)
 
 test('`pcs cluster stop` lets a running job finish, and hands over', () =>
   whileWriting(1, async () => {
@@ -85,13 +86,14 @@ test('a restart of Corosync leaves the service running', async () => {
   is(await pidOf(2), before)
 })
 
-test('a host that has handed over does not continue alone, and the one that stopped last does', async () => {
+test('a host that handed over cannot continue alone, but the host that stopped last can', async () => {
   for (const id of [2, 1]) await host(id).run('systemctl stop quorate')
   await host(2).run('systemctl start --no-block quorate')
   await waitUntil(
     async () => /node 1 is missing/.test((await host(2).exec('quorate status')).stdout),
     'the obstacle',
   )
+
   const { code, stderr } = await host(2).exec('quorate fenced 1')
   is(code, 1)
   match(stderr, /newer data there.*start it/)
@@ -105,7 +107,7 @@ test('a host that has handed over does not continue alone, and the one that stop
   await untilReady()
 })
 
-test('after a crash of Corosync, the service says that it cannot hand over, and a report helps', async () => {
+test('after Corosync crashes, the service logs that it cannot hand over, and `quorate fenced` unblocks its peer', async () => {
   await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync')
   await waitUntil(async () => (await healthOf(2)) === 'corosync-down', 'the crash')
 
@@ -116,18 +118,19 @@ test('after a crash of Corosync, the service says that it cannot hand over, and 
 
   await host(1).run('quorate fenced b')
   await waitUntil(() => canWrite(1), 'a write')
+
   await host(2).run('pcs cluster start')
   await untilReady()
 })
 
-test('a later partition has no writer until one host is fenced', async () => {
+test('in a later partition, neither host can write until one is fenced', async () => {
   await cluster.partition([[1], [2]])
   await waitUntil(
     async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum no-quorum',
     'a partition',
   )
 
-  // Corosync calls both sides quorate, and both would have had time to continue.
+  // Corosync considers both sides quorate, and both would have had time to continue.
   await sleep(3000)
 
   equal(await Promise.all([1, 2].map(canWrite)), [false, false])
