@@ -1,19 +1,22 @@
+// Provides the built web page to the server, as static files held in memory.
+
 export type * from './playground.ts'
 
 /** A file of the web page. */
 export interface PageFile {
-  /** Value of the header `content-type`. */
+  /** Value of the `content-type` header. */
   readonly type: string
+
   readonly text: string
 }
 
-/** Files by their paths: `index.html`, and others in `assets/`, whose names contain hashes. */
+/** The files by path: `index.html`, plus the files in `assets/`, whose names contain hashes. */
 export type PageFiles = ReadonlyMap<string, PageFile>
 
 /**
- * Loads the files of the page. They are a module, so that a bundler includes them in an application.
+ * Loads the page's files. They are packaged as a module so that a bundler includes them in an application.
  *
- * @returns `null` if the package runs from its sources, and the page is not built
+ * @returns `null` if the package runs from source and the page has not been built
  */
 export async function loadPageFiles(): Promise<PageFiles | null> {
   try {
