@@ -1,10 +1,13 @@
-// The frame around the tabs: which node responds, what is wrong, and the keyboard shortcuts.
+// The page's entry point. It renders the frame around the tabs, with the navigation, the node selector and
+// the health banner, and handles the global keyboard shortcuts.
 
 import { useSignal } from '@preact/signals'
+import type { Status } from '@quorate/client'
 import type { FunctionComponent, JSX } from 'preact'
 import { render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import {
+  allowedPrefixes,
   enterToken,
   followGroup,
   isDisconnected,
@@ -13,14 +16,13 @@ import {
   nodes,
   notice,
   playgroundUrls,
-  prefixesOf,
   status,
-  tokenWanted,
+  tokenPrompt,
 } from './group/group.ts'
 import { route } from './shared/address.ts'
 import { Dialog } from './shared/components.tsx'
 import { Drafts } from './shared/drafts.tsx'
-import { StandingText } from './shared/problems.tsx'
+import { HealthSummary } from './shared/problems.tsx'
 import { scheme, switchScheme } from './shared/theme.ts'
 import { Events } from './tabs/events/events.tsx'
 import { Jobs } from './tabs/jobs/jobs.tsx'
@@ -33,17 +35,20 @@ import { Settings } from './tabs/settings/settings.tsx'
 import { listUserServices, Machine } from './tabs/state/machine.tsx'
 
 interface Tab {
-  /** The tab shows all addresses that start with one of these names. */
+  /** The tab handles every route that starts with one of these names, and its link uses the first. */
   readonly names: readonly string[]
+
   readonly title: string
   readonly View: FunctionComponent
-  /** The tab exists only if the group runs this service. Default: it always exists. */
+
+  /** If set, the tab only appears if the group runs this service. */
   readonly service?: string
-  /** Whether the user may use the tab. Default: everybody may. */
+
+  /** Returns whether the user may use the tab. By default, everybody may. */
   isPermitted?(): boolean
 }
 
-const hasAny = (kind: string) => (): boolean => prefixesOf(kind).length > 0
+const mayUseAny = (kind: string): boolean => allowedPrefixes(kind).length > 0
 
 const allTabs: readonly Tab[] = [
   {
@@ -58,15 +63,21 @@ const allTabs: readonly Tab[] = [
     title: 'Locks',
     View: Locks,
     service: 'locks',
-    isPermitted: hasAny('locks'),
+    isPermitted: () => mayUseAny('locks'),
   },
-  { names: ['keys', 'new-key'], title: 'Keys', View: Keys, service: 'store', isPermitted: hasAny('keys') },
+  {
+    names: ['keys', 'new-key'],
+    title: 'Keys',
+    View: Keys,
+    service: 'store',
+    isPermitted: () => mayUseAny('keys'),
+  },
   {
     names: ['jobs', 'timeline', 'runs', 'new-job'],
     title: 'Jobs',
     View: Jobs,
     service: 'jobs',
-    isPermitted: hasAny('jobs'),
+    isPermitted: () => mayUseAny('jobs'),
   },
   {
     names: ['state', 'command'],
@@ -80,32 +91,39 @@ const allTabs: readonly Tab[] = [
 ]
 
 const shortcuts = [
-  ['1 … 9', 'Show a tab'],
-  ['/', 'Search'],
-  ['↑ ↓', 'Select in a list'],
-  ['← →', 'Close and open a branch of a tree'],
-  ['Esc', 'Back to the list'],
-  ['n', 'New job'],
-  ['p', 'Pause the log, and resume it'],
-  ['Ctrl+S', 'Save a key or a job, or submit a command'],
-  ['?', 'Show this help'],
+  { key: '1 … 9', meaning: 'Show a tab' },
+  { key: '/', meaning: 'Search' },
+  { key: '↑ ↓', meaning: 'Select in a list' },
+  { key: '← →', meaning: 'Close and open a branch of a tree' },
+  { key: 'Esc', meaning: 'Back to the list' },
+  { key: 'n', meaning: 'New job' },
+  { key: 'p', meaning: 'Pause the log, and resume it' },
+  { key: 'Ctrl+S', meaning: 'Save a key or a job, or submit a command' },
+  { key: '?', meaning: 'Show this help' },
 ] as const
 
+function isAvailable({ service, isPermitted }: Tab): boolean {
+  if (service !== undefined && !status.value?.services.includes(service)) return false
+  return isPermitted?.() ?? true
+}
+
 function Page(): JSX.Element {
-  const [isHelping, setIsHelping] = useState(false)
-  const tabs = allTabs.filter(
-    ({ service, isPermitted }) =>
-      (service === undefined || status.value?.services.includes(service)) && isPermitted?.() !== false,
-  )
-  const tab = tabs.find(({ names }) => names.includes(route.value[0] ?? '')) ?? tabs[0]
-  // The playground shows the faults itself, and works while all nodes are down.
-  const isPlayground = tab?.View === Playground
-  useTitle(tab?.title)
+  const [isHelpOpen, setIsHelpOpen] = useState(false)
+  const openHelp = (): void => setIsHelpOpen(true)
+
+  const tabs = allTabs.filter(isAvailable)
+  const activeTab = tabs.find(({ names }) => names.includes(route.value[0] ?? '')) ?? tabs[0]
+  useTitle(activeTab?.title)
+
   useEffect(() => {
-    const onKey = (event: KeyboardEvent): void => pressed(event, tabs, () => setIsHelping(true))
-    addEventListener('keydown', onKey)
-    return () => removeEventListener('keydown', onKey)
+    const onKeyDown = (event: KeyboardEvent): void => handleShortcut(event, tabs, openHelp)
+    addEventListener('keydown', onKeyDown)
+    return () => removeEventListener('keydown', onKeyDown)
   })
+
+  // The playground displays faults in its own way.
+  const hasBanner = activeTab?.View !== Playground
+
   return (
     <>
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>
@@ -116,17 +134,17 @@ function Page(): JSX.Element {
           <span class="logo" role="img" aria-label="Quorate" />
           <h1>{status.value?.group ?? 'Quorate'}</h1>
           <nav aria-label="Tabs">
-            {tabs.map((each) => (
+            {tabs.map((tab) => (
               <a
-                key={each.title}
-                href={`#/${each.names[0]}`}
-                aria-current={each === tab ? 'page' : undefined}
+                key={tab.title}
+                href={`#/${tab.names[0]}`}
+                aria-current={tab === activeTab ? 'page' : undefined}
               >
-                {each.title}
+                {tab.title}
               </a>
             ))}
           </nav>
-          <NodeChoice />
+          <NodeSelector />
           <button
             type="button"
             class="icon"
@@ -135,37 +153,44 @@ function Page(): JSX.Element {
           >
             ◐
           </button>
-          <button type="button" class="icon" title="Keyboard shortcuts" onClick={() => setIsHelping(true)}>
+          <button type="button" class="icon" title="Keyboard shortcuts" onClick={openHelp}>
             ?
           </button>
         </div>
         <Drafts />
-        {!isPlayground && <Standing showsOk={tab?.View === Overview} />}
+        {hasBanner && <HealthBanner showsOk={activeTab?.View === Overview} />}
       </header>
       <main id="main" tabIndex={-1}>
-        {tokenWanted.value !== null ? (
-          <TokenForm reason={tokenWanted.value} />
-        ) : (
-          (isPlayground || (status.value !== null && isIdentified.value)) && tab && <tab.View />
-        )}
+        {renderContent(activeTab)}
       </main>
       <Notice />
-      {isHelping && <Help onClose={() => setIsHelping(false)} />}
+      {isHelpOpen && <Help onClose={() => setIsHelpOpen(false)} />}
     </>
   )
 }
 
+function renderContent(tab: Tab | undefined): JSX.Element | null {
+  if (tokenPrompt.value !== null) return <TokenForm reason={tokenPrompt.value} />
+
+  // The playground works even while all nodes are down.
+  const isReady = tab?.View === Playground || (status.value !== null && isIdentified.value)
+  return isReady && tab ? <tab.View /> : null
+}
+
 /** Shows the open tab and the group in the browser's title, with a warning sign if something is wrong. */
-function useTitle(tab = ''): void {
-  const title = `${status.value?.standing.ok === false ? '⚠ ' : ''}${tab} · ${status.value?.group ?? 'Quorate'}`
+function useTitle(tabTitle = ''): void {
+  const warning = status.value?.standing.ok === false ? '⚠ ' : ''
+  const group = status.value?.group ?? 'Quorate'
+  const title = `${warning}${tabTitle} · ${group}`
+
   useEffect(() => {
     document.title = title
   }, [title])
 }
 
-/** Says what is wrong. If nothing is wrong, only the overview says so. */
-function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | null {
-  const standing = status.value?.standing
+/** Reports the group's health. Unless `showsOk` is set, it only appears when something is wrong. */
+function HealthBanner({ showsOk }: { readonly showsOk: boolean }): JSX.Element | null {
+  const report = status.value
   if (isDisconnected.value) {
     return (
       <p class="standing bad" role="alert">
@@ -173,19 +198,25 @@ function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | nul
       </p>
     )
   }
-  if (standing === undefined || (standing.ok && !showsOk)) return null
-  const level = status.value?.problems.length === 0 ? 'good' : status.value?.quorum ? 'warn' : 'bad'
+  if (report === null || (report.standing.ok && !showsOk)) return null
+
   return (
-    <p class={`standing ${level}`} role={standing.ok ? undefined : 'alert'}>
-      {status.value && <StandingText status={status.value} />}
+    <p class={`standing ${rateHealth(report)}`} role={report.standing.ok ? undefined : 'alert'}>
+      <HealthSummary status={report} />
     </p>
   )
 }
 
-/** Shows which node responds, and lets the user choose another. */
-function NodeChoice(): JSX.Element | null {
+function rateHealth({ problems, quorum }: Status): string {
+  if (problems.length === 0) return 'good'
+  return quorum ? 'warn' : 'bad'
+}
+
+/** Shows which node the page talks to, and lets the user choose another. */
+function NodeSelector(): JSX.Element | null {
   const report = status.value
   if (report === null) return null
+
   return (
     <label
       class={isDisconnected.value ? 'node-choice lost' : 'node-choice'}
@@ -196,7 +227,7 @@ function NodeChoice(): JSX.Element | null {
         value={report.node}
         onChange={({ currentTarget }) => {
           const chosen = report.nodes.find(({ node }) => node === Number(currentTarget.value))
-          if (chosen?.url) nodes.use(chosen.url)
+          if (chosen?.url) nodes.switchTo(chosen.url)
         }}
       >
         {report.nodes.map(({ node, name, url }) => (
@@ -209,17 +240,20 @@ function NodeChoice(): JSX.Element | null {
   )
 }
 
-const noticeMs = 6_000
+const noticeDurationMs = 6_000
 
 function Notice(): JSX.Element {
   const text = notice.value
+
   useEffect(() => {
     if (text === '') return undefined
+
     const timer = setTimeout(() => {
       notice.value = ''
-    }, noticeMs)
+    }, noticeDurationMs)
     return () => clearTimeout(timer)
   }, [text])
+
   return (
     <p class="notice" role="status">
       {text}
@@ -229,6 +263,7 @@ function Notice(): JSX.Element {
 
 function TokenForm({ reason }: { readonly reason: string }): JSX.Element {
   const token = useSignal('')
+
   return (
     <form
       class="panel token"
@@ -264,7 +299,7 @@ function Help({ onClose }: { onClose(): void }): JSX.Element {
   return (
     <Dialog title="Keyboard" onClose={onClose}>
       <dl class="shortcuts">
-        {shortcuts.flatMap(([key, meaning]) => [
+        {shortcuts.flatMap(({ key, meaning }) => [
           <dt key={key}>
             <kbd>{key}</kbd>
           </dt>,
@@ -275,23 +310,32 @@ function Help({ onClose }: { onClose(): void }): JSX.Element {
   )
 }
 
-function pressed(event: KeyboardEvent, tabs: readonly Tab[], help: () => void): void {
+function handleShortcut(event: KeyboardEvent, tabs: readonly Tab[], openHelp: () => void): void {
   const { key, ctrlKey, metaKey, altKey } = event
-  // `event.target` would be the element around the editor's shadow root.
+
+  // Inside the editor, `event.target` would be the host of its shadow root.
   const target = event.composedPath()[0] as HTMLElement
   const isTyping = target.matches('input:not([type=range]), textarea, select, [contenteditable]')
   if (ctrlKey || metaKey || altKey || document.querySelector('dialog[open]') !== null) return
-  if (key === 'Escape') {
-    if (isTyping) target.blur()
-    else document.querySelector<HTMLElement>('.back')?.click()
+
+  if (isTyping) {
+    if (key === 'Escape') target.blur()
+    return
   }
-  if (isTyping) return
+  if (key === 'Escape') document.querySelector<HTMLElement>('.back')?.click()
+
   const tab = tabs[Number(key) - 1]
-  if (tab) location.hash = `#/${tab.names[0]}`
-  else if (key === '?') help()
-  else if (key === '/') document.querySelector<HTMLElement>('input[type=search]')?.focus()
-  else document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)?.click()
-  if (key === '/') event.preventDefault()
+  if (tab) {
+    location.hash = `#/${tab.names[0]}`
+  } else if (key === '?') {
+    openHelp()
+  } else if (key === '/') {
+    document.querySelector<HTMLElement>('input[type=search]')?.focus()
+    event.preventDefault()
+  } else {
+    // Tabs declare their own shortcuts by putting `data-key` on a button.
+    document.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)?.click()
+  }
 }
 
 followGroup()

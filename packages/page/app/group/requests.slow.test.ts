@@ -52,7 +52,7 @@ async function stage(responses: { a: Responder[]; b: Responder[] }) {
   }
   const [a, b] = [await start('a'), await start('b')]
   const requests = new Requests(a, null)
-  requests.know([b])
+  requests.setFallbacks([b])
   return { requests, asked, keys, a, b }
 }
 
@@ -129,8 +129,8 @@ test('all streams move to another node when a request finds that their node has 
 
 test('a stream can move to a node that the page has learned of after its start', async () => {
   const { requests, b } = await stage({ a: [stream('from a'), dead], b: [stream('from b')] })
-  requests.know([])
-  const calls = await followUntil('from b', requests, () => requests.know([b]))
+  requests.setFallbacks([])
+  const calls = await followUntil('from b', requests, () => requests.setFallbacks([b]))
   equal(calls, ['open', 'from a', 'open', 'from b'])
 })
 

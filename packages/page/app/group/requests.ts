@@ -1,5 +1,6 @@
-// The page's requests and streams. Each of them starts at the node in use, and `@quorate/client` continues it
-// at the other nodes if that one fails.
+// Sends the page's requests and opens its streams. Each of them starts at the current node, and
+// `@quorate/client` fails over to the fallback nodes if necessary. The node that responds to a request
+// becomes the new current node.
 
 import { effect, signal, untracked } from '@preact/signals'
 import {
@@ -14,16 +15,18 @@ import {
 import { Nodes } from '@quorate/client/base'
 import { askMajority, connectAdmin, connectThrough, Node } from '@quorate/client/internal'
 
-const openClients = (nodes: Nodes) => ({
-  admin: connectAdmin(nodes),
-  jobs: connectThrough<JobsOperations>(nodes, 'jobs'),
-  locks: connectThrough<LocksOperations>(nodes, 'locks'),
-  store: connectThrough<StoreOperations>(nodes, 'store'),
-  /** For a user's service, whose types the page cannot know. */
-  nodes,
-})
+function openClients(nodes: Nodes) {
+  return {
+    admin: connectAdmin(nodes),
+    jobs: connectThrough<JobsOperations>(nodes, 'jobs'),
+    locks: connectThrough<LocksOperations>(nodes, 'locks'),
+    store: connectThrough<StoreOperations>(nodes, 'store'),
+    /** For a user's service, whose types the page cannot know. */
+    nodes,
+  }
+}
 
-/** Each call gets new clients, because the node in use, the other nodes and the token can all change. */
+/** Each call gets new clients, because the current node, the other nodes and the token can all change. */
 type Clients = ReturnType<typeof openClients>
 
 /** Makes one call, as in `({ jobs }) => jobs.submit.run({ job })`. */
@@ -37,195 +40,223 @@ export type Query<Input, Result> = (
 /** Selects a live value, as in `({ jobs }) => jobs.live.output`. */
 export type Watch<Input, Value> = (clients: Clients) => (input: Input) => Live<Value>
 
-/** Returns a query that reads the node's own state, even without a majority. */
-export const stale =
-  <Input, Result>(query: Query<Input, Result>): Query<Input, Result> =>
-  (clients) =>
-  (input, options) =>
-    query(clients)(input, { ...options, stale: true })
+interface CallOptions {
+  readonly isCommand: boolean
+
+  /** URL of the only node that may receive the call. */
+  readonly pinnedUrl?: string | undefined
+}
+
+interface Timeouts {
+  readonly silenceMs?: number
+  readonly deadlineMs?: number
+}
 
 /** Timeout for the start of a response, and then for each further part of it. */
 const responseTimeoutMs = 5_000
 
-/** Pause before a request is repeated after a temporary error. */
+/** How long a stream may stay silent by default. Every node sends something at least every 5 s. */
+const defaultSilenceMs = 12_000
+
+/** Delay before a request is retried after a temporary error. */
 export const retryMs = 2_000
 
-/** True if the same request can succeed later. */
-export const isTemporary = ({ code }: ServiceError): boolean => /^(unavailable$|too-many-)/.test(code)
+/** Returns a variant of the query that reads the node's local state, even without a majority. */
+export function stale<Input, Result>(query: Query<Input, Result>): Query<Input, Result> {
+  return (clients) => (input, options) => query(clients)(input, { ...options, stale: true })
+}
+
+/** Returns whether the same request may succeed later. */
+export function isTemporary({ code }: ServiceError): boolean {
+  return /^(unavailable$|too-many-)/.test(code)
+}
 
 export class Requests {
-  /** Base URL of the node in use. */
+  /** Base URL of the current node. */
   readonly url
-  /** Access token of the user. */
+
+  /** The user's access token. */
   readonly token
-  #others: readonly string[] = []
-  /** Grows when the streams must restart. */
-  readonly #restarts = signal(0)
-  #isSearching = false
-  /** The connection to each node, by URL. All calls and streams share it. */
-  readonly #nodes = new Map<string, Node>()
+
+  #fallbackUrls: readonly string[] = []
+  #isSeekingMajority = false
+
+  /** Incrementing this signal restarts all streams. */
+  readonly #streamGeneration = signal(0)
+
+  /** One connection per URL, shared by all calls and streams. */
+  readonly #connections = new Map<string, Node>()
 
   constructor(url: string, token: string | null) {
     this.url = signal(url)
     this.token = signal(token)
   }
 
-  /** Sets the nodes to try, in this order, when the node in use fails. */
-  know(urls: readonly string[]): void {
-    const known = this.#urls()
-    this.#others = urls
-    // A stream moves only between the nodes that were known at its start.
-    if (urls.some((url) => !known.includes(url))) this.#restartStreams()
+  /** Sets the nodes to try, in this order, when the current node fails. */
+  setFallbacks(urls: readonly string[]): void {
+    const knownUrls = this.#listUrls()
+    this.#fallbackUrls = urls
+
+    // A stream can only fail over to the nodes that were known when it started.
+    if (urls.some((url) => !knownUrls.includes(url))) this.#restartStreams()
   }
 
   /** Sends all further requests to this node, and restarts all streams there. */
-  use(url: string): void {
+  switchTo(url: string): void {
     if (url === this.url.peek()) return
+
     this.url.value = url
     this.#restartStreams()
   }
 
-  /** Switches to another node that is part of a majority, if there is one. */
-  async followMajority(): Promise<void> {
-    if (this.#isSearching) return
-    this.#isSearching = true
-    const first = this.url.peek()
+  /** Switches to a node that is part of a majority, if there is one. */
+  async switchToMajority(): Promise<void> {
+    if (this.#isSeekingMajority) return
+
+    this.#isSeekingMajority = true
+    const startUrl = this.url.peek()
     const found = await askMajority(this.#openNodes())
-    this.#isSearching = false
-    if (found !== null && this.url.peek() === first) this.use(found.node.url)
+    this.#isSeekingMajority = false
+
+    if (found !== null && this.url.peek() === startUrl) this.switchTo(found.node.url)
   }
 
   /** Sends this token with all further requests, and restarts all streams with it. */
   authenticate(token: string): void {
     this.token.value = token
-    for (const node of this.#nodes.values()) node.reconnect()
-    this.#nodes.clear()
+
+    for (const connection of this.#connections.values()) connection.reconnect()
+    this.#connections.clear()
     this.#restartStreams()
   }
 
   /**
-   * Asks each node once at most. If none has a majority, returns the last state that the first responding
-   * node knew.
+   * Runs a query, trying each node at most once. If no node has a majority, it falls back to a stale read
+   * from the first node that responds.
    *
-   * @throws {ServiceError} the query was rejected. `unavailable`: no node could serve it. If a node has said
-   * why, its rejection is the `cause`
+   * @throws {ServiceError} if the query was rejected, or with the code `unavailable` if no node could serve
+   * it. If a node gave a reason, its rejection is the `cause`
    */
   async query<Input, Result>(
     query: Query<Input, Result>,
     input: NoInfer<Input>,
     signal?: AbortSignal,
   ): Promise<Result> {
-    const ask = (select: typeof query): Promise<Result> =>
-      this.#call((clients) => select(clients)(input, { signal }), { isCommand: false })
-    return ask(query).catch((error) => {
+    const send = (variant: Query<Input, Result>): Promise<Result> =>
+      this.#call((clients) => variant(clients)(input, { signal }), { isCommand: false })
+
+    return send(query).catch((error) => {
       if (!(error.cause instanceof ServiceError)) throw error
-      return ask(stale(query)).catch(() => {
+
+      return send(stale(query)).catch(() => {
         throw error
       })
     })
   }
 
   /**
-   * Repeats a command for some seconds. It takes effect only once.
+   * Submits a command and retries it for a few seconds. It takes effect at most once.
    *
-   * @param only URL of the only node that may receive the command. Default: it fails over
-   * @throws {ServiceError} as `query`
+   * @param pinnedUrl URL of the only node that may receive the command. By default, the command fails over
+   * @throws {ServiceError} in the same cases as `query`
    */
-  submit<Result>(command: Call<Result>, only?: string): Promise<Result> {
-    return this.#call(command, { isCommand: true, only })
-  }
-
-  /** Later requests go to the node that has responded to this one. */
-  async #call<Result>(call: Call<Result>, options: CallOptions): Promise<Result> {
-    const { isCommand, only } = options
-    const first = this.url.peek()
-    const urls = only === undefined ? this.#urls() : [only]
-    const nodes = this.#openNodes({ deadlineMs: isCommand ? responseTimeoutMs : 0 }, urls)
-    const moveToResponder = (): void => {
-      // Meanwhile, another request may have moved the page to another node.
-      if (only === undefined && this.url.peek() === first) this.use(nodes.current.url)
-    }
-    try {
-      const result = await call(openClients(nodes))
-      moveToResponder()
-      return result
-    } catch (error) {
-      if (!(error instanceof ServiceError)) throw error
-      if (error.code !== 'unavailable') moveToResponder()
-      throw reword(error, options)
-    }
+  submit<Result>(command: Call<Result>, pinnedUrl?: string): Promise<Result> {
+    return this.#call(command, { isCommand: true, pinnedUrl })
   }
 
   /**
    * Reports each snapshot of a live value, from whichever node responds. Returns a function that stops the
    * watch.
    *
-   * @param listener `isFirst` is true for the first item of each stream. Items can be lost between two
-   * streams
-   * @param silenceMs how long the stream may send nothing. Every node sends something at least every 5 s
+   * @param listener receives `isFirst` for the first item of each stream. Items may be lost between streams
+   * @param silenceMs how long the stream may stay silent before it is reopened
    */
   follow<Input, Value>(
     watch: Watch<Input, Value>,
     input: NoInfer<Input>,
     listener: (snapshot: LiveSnapshot<Value>, isFirst: boolean) => void,
-    silenceMs = 12_000,
+    silenceMs = defaultSilenceMs,
   ): () => void {
     return effect(() => {
-      void this.#restarts.value
-      const live = watch(openClients(this.#openNodes({ silenceMs })))(input)
+      // Reading the signal subscribes this effect to it.
+      void this.#streamGeneration.value
+
+      const clients = openClients(this.#openNodes({ silenceMs }))
+      const live = watch(clients)(input)
       let wasLive = false
+
       const report = (): void => {
         const snapshot = live.getSnapshot()
         listener(snapshot, snapshot.isLive && !wasLive)
         wasLive = snapshot.isLive
       }
+
+      // Signals that the listener reads must not restart the stream.
       untracked(report)
       return live.subscribe(report)
     })
   }
 
+  async #call<Result>(call: Call<Result>, options: CallOptions): Promise<Result> {
+    const { isCommand, pinnedUrl } = options
+    const startUrl = this.url.peek()
+    const urls = pinnedUrl === undefined ? this.#listUrls() : [pinnedUrl]
+    const nodes = this.#openNodes({ deadlineMs: isCommand ? responseTimeoutMs : 0 }, urls)
+
+    const switchToResponder = (): void => {
+      // Another request may have switched nodes in the meantime.
+      if (pinnedUrl === undefined && this.url.peek() === startUrl) this.switchTo(nodes.current.url)
+    }
+
+    try {
+      const result = await call(openClients(nodes))
+      switchToResponder()
+      return result
+    } catch (error) {
+      if (!(error instanceof ServiceError)) throw error
+
+      if (error.code !== 'unavailable') switchToResponder()
+      throw toUserError(error, options)
+    }
+  }
+
   #restartStreams(): void {
-    this.#restarts.value = this.#restarts.peek() + 1
+    this.#streamGeneration.value = this.#streamGeneration.peek() + 1
   }
 
-  #urls(): string[] {
-    return [...new Set([this.url.peek(), ...this.#others])]
+  #listUrls(): string[] {
+    return [...new Set([this.url.peek(), ...this.#fallbackUrls])]
   }
 
-  #findNode(url: string): Node {
-    const node = this.#nodes.get(url) ?? new Node(url, { token: this.token.peek() ?? undefined })
-    this.#nodes.set(url, node)
-    return node
+  #ensureConnection(url: string): Node {
+    const existing = this.#connections.get(url)
+    if (existing !== undefined) return existing
+
+    const connection = new Node(url, { token: this.token.peek() ?? undefined })
+    this.#connections.set(url, connection)
+    return connection
   }
 
-  /** The result needs no `close`, because it owns no connection. */
-  #openNodes(
-    options: { readonly silenceMs?: number; readonly deadlineMs?: number } = {},
-    urls = this.#urls(),
-  ): Nodes {
-    return new Nodes(
-      urls.map((url) => this.#findNode(url)),
-      {
-        responseTimeoutMs,
-        deadlineMs: 0,
-        ...options,
-      },
+  /** The result does not need to be closed, because it only borrows the connections. */
+  #openNodes(timeouts: Timeouts = {}, urls = this.#listUrls()): Nodes {
+    const connections = urls.map((url) => this.#ensureConnection(url))
+    return new Nodes(connections, { responseTimeoutMs, deadlineMs: 0, ...timeouts })
+  }
+}
+
+/** Replaces the client's node-by-node account of a failure with a short message for the user. */
+function toUserError(error: ServiceError, { isCommand, pinnedUrl }: CallOptions): ServiceError {
+  const { code, outcome, cause } = error
+  const withMessage = (message: string): ServiceError => new ServiceError(code, message, { outcome, cause })
+
+  if (isCommand && outcome === 'unknown') {
+    return withMessage(
+      'The change may have been made, but no node has confirmed it. Check before you try again.',
     )
   }
-}
+  if (code !== 'unavailable') return error
 
-interface CallOptions {
-  readonly isCommand: boolean
-  readonly only?: string | undefined
-}
-
-/** Replaces the client's list of what each node did by a sentence for the user. */
-function reword(error: ServiceError, { isCommand, only }: CallOptions): ServiceError {
-  const { code, outcome, cause } = error
-  const isInDoubt = isCommand && outcome === 'unknown'
-  if (code !== 'unavailable' && !isInDoubt) return error
-  const silence = only === undefined ? 'No node responds.' : `The node does not respond at ${only}.`
-  const rejection = cause instanceof ServiceError ? cause.message : silence
-  const doubt = 'The change may have been made, but no node has confirmed it. Check before you try again.'
-  return new ServiceError(code, isInDoubt ? doubt : rejection, { outcome, cause })
+  if (cause instanceof ServiceError) return withMessage(cause.message)
+  if (pinnedUrl !== undefined) return withMessage(`The node does not respond at ${pinnedUrl}.`)
+  return withMessage('No node responds.')
 }

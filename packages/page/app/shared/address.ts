@@ -1,47 +1,64 @@
-// The part of the address after `#` names what the page shows, such as `#/keys/app/size`. Users can share the
-// address.
+// Hash-based routing. An address such as `#/keys/app/size` identifies what the page shows, so that users can
+// share it. Its first segment selects the tab, and the remaining segments select something within that tab.
 
 import { computed, signal } from '@preact/signals'
 
+type Segment = string | number
+
+/** Replacing the address is debounced, because browsers do not allow it as often as a slider moves. */
+const replaceDelayMs = 200
+
 const hash = signal(location.hash)
-let timer: ReturnType<typeof setTimeout> | undefined
+let replaceTimer: ReturnType<typeof setTimeout> | undefined
+
 addEventListener('hashchange', () => {
-  clearTimeout(timer)
+  clearTimeout(replaceTimer)
   hash.value = location.hash
 })
 
-/** Names in the address, starting with the tab. An address that ends with a slash has '' as its last name. */
-export const route = computed<readonly string[]>(() => hash.value.replace(/^#\/?/, '').split('/').map(decode))
+/** The decoded segments of the current address. A trailing slash yields an empty last segment. */
+export const route = computed<readonly string[]>(() => {
+  const path = hash.value.replace(/^#\/?/, '')
+  return path.split('/').map(decode)
+})
 
-/** Name of the lock, session or key that is shown; '' if none is. */
+/** Name of the selected lock, session or key; empty if nothing is selected. */
 export const subject = computed(() => route.value.slice(1).join('/'))
 
-/** Returns the address that consists of these names, the tab first. */
-export const linkTo = (...names: readonly (string | number)[]): string =>
-  `#/${names.map(encodeURIComponent).join('/')}`
-
-/** Returns the address of a lock, session or key. Slashes in its name stay readable. */
-export const linkToSubject = (tab: string, name: string): string => linkTo(tab, ...name.split('/'))
-
-/**
- * Returns an address in the page's present tab. `names` select what to show next to the list, such as a job.
- */
-export const linkBeside = (...names: readonly (string | number)[]): string =>
-  linkTo(route.value[0] ?? '', ...names)
-
-/** Goes to an address of this page. With `replace`, the browser's Back button skips the current address. */
-export function show(address: string, replace = false): void {
-  clearTimeout(timer)
-  hash.value = address
-  if (!replace) location.hash = address
-  // Browsers refuse to change the address as often as a slider moves.
-  else timer = setTimeout(() => history.replaceState(null, '', address), 200)
+/** Builds an address from its segments, starting with the tab. */
+export function linkTo(...segments: readonly Segment[]): string {
+  return `#/${segments.map(encodeURIComponent).join('/')}`
 }
 
-function decode(name: string): string {
+/** Builds the address of a lock, session or key, leaving the slashes in its name readable. */
+export function linkToSubject(tab: string, name: string): string {
+  return linkTo(tab, ...name.split('/'))
+}
+
+/**
+ * Builds an address within the current tab. The segments select what appears next to the list, such as a job.
+ */
+export function linkInTab(...segments: readonly Segment[]): string {
+  return linkTo(route.value[0] ?? '', ...segments)
+}
+
+/** Goes to an address on this page. With `replace`, the browser's Back button skips the current address. */
+export function navigate(address: string, { replace = false } = {}): void {
+  clearTimeout(replaceTimer)
+  hash.value = address
+
+  if (replace) {
+    replaceTimer = setTimeout(() => history.replaceState(null, '', address), replaceDelayMs)
+  } else {
+    location.hash = address
+  }
+}
+
+/** Decodes a segment, or returns it unchanged if its percent-encoding is malformed. */
+function decode(segment: string): string {
   try {
-    return decodeURIComponent(name)
+    return decodeURIComponent(segment)
   } catch {
-    return name
+    return segment
   }
 }

@@ -1,16 +1,17 @@
-// CodeMirror. The page loads this module only when it shows an editor: see value-field.tsx.
+// Wraps CodeMirror. This module is loaded on demand, when value-field.tsx first shows an editor.
 
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { json, jsonParseLinter } from '@codemirror/lang-json'
 import { bracketMatching, HighlightStyle, indentOnInput, syntaxHighlighting } from '@codemirror/language'
 import { linter } from '@codemirror/lint'
 import { Annotation, Compartment, EditorState, type Extension, Transaction } from '@codemirror/state'
-import { EditorView, keymap, lineNumbers } from '@codemirror/view'
+import { EditorView, keymap, lineNumbers, type ViewUpdate } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 
 interface EditorProps {
-  /** All line ends are line feeds. */
+  /** The content, with LF line endings only. */
   readonly text: string
+
   readonly isJson: boolean
   readonly readOnly: boolean
 }
@@ -43,15 +44,24 @@ const jsonSupport = [
   linter((view) => (view.state.doc.length === 0 ? [] : checkJson(view))),
 ]
 
-/** Marks a change that the user has not typed. */
-const external = Annotation.define<boolean>()
+/** Ctrl+Enter is left unbound because it submits the surrounding form. */
+const keyBindings = [...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), ...historyKeymap]
 
-/** @param label name of the field, for screen readers */
+/** Marks a change that came from the page rather than from the user. */
+const externalChange = Annotation.define<boolean>()
+
+/**
+ * Creates an empty editor inside `host`.
+ *
+ * @param label the field's name, for screen readers
+ * @param onInput receives the whole content after each of the user's edits
+ */
 export function openEditor(host: HTMLElement, label: string, onInput: (text: string) => void): CodeEditor {
   // In a document, CodeMirror adds a <style>, which the page's Content-Security-Policy forbids. In a shadow
-  // root, it constructs its style sheet instead.
+  // root, it uses a constructed style sheet instead.
   const root = host.attachShadow({ mode: 'open' })
-  const options = new Compartment()
+  const mode = new Compartment()
+
   const view = new EditorView({
     root,
     parent: root,
@@ -59,34 +69,42 @@ export function openEditor(host: HTMLElement, label: string, onInput: (text: str
       theme,
       lineNumbers(),
       history(),
-      // Ctrl+Enter submits the form.
-      keymap.of([...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), ...historyKeymap]),
+      keymap.of(keyBindings),
       syntaxHighlighting(colours),
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': label }),
-      EditorView.updateListener.of(({ docChanged, transactions, state }) => {
-        if (docChanged && !transactions.some((each) => each.annotation(external))) {
-          onInput(state.doc.toString())
-        }
+      EditorView.updateListener.of((update) => {
+        if (isUserEdit(update)) onInput(update.state.doc.toString())
       }),
-      options.of([]),
+      mode.of([]),
     ],
   })
-  let before: EditorProps | undefined
+
+  let previous: EditorProps | undefined
+
   return {
     update(props) {
       const { text, isJson, readOnly } = props
-      if (isJson !== before?.isJson || readOnly !== before.readOnly) {
-        const chosen: Extension = [isJson ? jsonSupport : [], EditorState.readOnly.of(readOnly)]
-        view.dispatch({ effects: options.reconfigure(chosen) })
+      if (isJson !== previous?.isJson || readOnly !== previous.readOnly) {
+        const extensions: Extension = [isJson ? jsonSupport : [], EditorState.readOnly.of(readOnly)]
+        view.dispatch({ effects: mode.reconfigure(extensions) })
       }
-      before = props
-      if (text === view.state.doc.toString()) return
-      view.dispatch({
-        changes: { from: 0, to: view.state.doc.length, insert: text },
-        annotations: [external.of(true), Transaction.addToHistory.of(false)],
-      })
+
+      previous = props
+      if (text !== view.state.doc.toString()) replaceContent(view, text)
     },
     close: () => view.destroy(),
   }
+}
+
+function isUserEdit({ docChanged, transactions }: ViewUpdate): boolean {
+  return docChanged && !transactions.some((transaction) => transaction.annotation(externalChange))
+}
+
+/** Replaces the content without reporting it as input or adding it to the undo history. */
+function replaceContent(view: EditorView, text: string): void {
+  view.dispatch({
+    changes: { from: 0, to: view.state.doc.length, insert: text },
+    annotations: [externalChange.of(true), Transaction.addToHistory.of(false)],
+  })
 }

@@ -1,119 +1,93 @@
-// Small parts that several tabs use.
+// General-purpose controls, dialogs and layouts that the tabs share.
 
-import type { LogRecord, ServiceError, StateChange } from '@quorate/client'
-import { structuredPatch } from 'diff'
+import type { ServiceError } from '@quorate/client'
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { denialOf, now, useCommand, useQuery } from '../group/group.ts'
+import { explainDenial } from '../group/group.ts'
+import { useCommand } from '../group/hooks.ts'
 import type { Call } from '../group/requests.ts'
-import { linkTo } from './address.ts'
-import { dayAndTime, duration, exactTime, full, number } from './format.ts'
-import { untag } from './plain-values.ts'
+import { Diff } from './diff.tsx'
 
-/** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
-export function Moment({ ms }: { readonly ms: number }): JSX.Element {
-  const distance = now.value - ms
-  const text = distance < 0 ? `in ${duration(-distance)}` : `${duration(distance)} ago`
-  return (
-    <time dateTime={new Date(ms).toISOString()} title={exactTime(ms)}>
-      {Math.abs(distance) < 1_000 ? 'now' : text}
-    </time>
-  )
-}
-
-/** Shows when something happened or will happen. The exact time appears on hover. */
-export const At = ({ ms }: { readonly ms: number }): JSX.Element => (
-  <time dateTime={new Date(ms).toISOString()} title={exactTime(ms)}>
-    {dayAndTime(ms, now.value)}
-  </time>
-)
-
-/** Shows how long something has lasted. */
-export function Since({ ms }: { readonly ms: number }): JSX.Element {
-  return (
-    <time dateTime={new Date(ms).toISOString()} title={`since ${exactTime(ms)}`}>
-      {duration(Math.max(0, now.value - ms))}
-    </time>
-  )
-}
-
-/** A search field. Screen readers announce it with its label, which says what the search finds. */
-export const Search = ({
-  label,
-  hint = 'Search',
-  text,
-  onInput,
-}: {
+interface SearchFieldProps {
   readonly label: string
   readonly hint?: string
   readonly text: string
   onInput(text: string): void
-}): JSX.Element => (
-  <input
-    type="search"
-    placeholder={hint}
-    aria-label={label}
-    title={label}
-    value={text}
-    onInput={({ currentTarget }) => onInput(currentTarget.value)}
-  />
-)
+}
 
-/** Links to the lists of a tab. The keys of `titles` are the names in the address. */
-export const ListChoice = ({
-  titles,
-  current,
-}: {
+/** A search field. Its label, which screen readers announce, should describe what the search finds. */
+export function SearchField({ label, hint = 'Search', text, onInput }: SearchFieldProps): JSX.Element {
+  return (
+    <input
+      type="search"
+      placeholder={hint}
+      aria-label={label}
+      title={label}
+      value={text}
+      onInput={({ currentTarget }) => onInput(currentTarget.value)}
+    />
+  )
+}
+
+interface ListSwitcherProps {
   readonly titles: Readonly<Record<string, string>>
   readonly current: string
-}): JSX.Element => (
-  <nav class="choice" aria-label="What to list">
-    {Object.entries(titles).map(([name, title]) => (
-      <a key={name} href={`#/${name}`} aria-current={name === current ? 'page' : undefined}>
-        {title}
-      </a>
-    ))}
-  </nav>
-)
+}
 
-/** Says that a view has nothing to show yet, and what to do first. */
-export const Empty = ({
-  title,
-  command,
-  children,
-}: {
+/** Switches between a tab's lists. Each key of `titles` is the first segment of a list's address. */
+export function ListSwitcher({ titles, current }: ListSwitcherProps): JSX.Element {
+  return (
+    <nav class="choice" aria-label="What to list">
+      {Object.entries(titles).map(([name, title]) => (
+        <a key={name} href={`#/${name}`} aria-current={name === current ? 'page' : undefined}>
+          {title}
+        </a>
+      ))}
+    </nav>
+  )
+}
+
+interface EmptyStateProps {
   readonly title: string
+
   /** A shell command to try. */
   readonly command?: string
-  readonly children: ComponentChildren
-}): JSX.Element => (
-  <div class="first-step">
-    <h2>{title}</h2>
-    <p>{children}</p>
-    {command !== undefined && <pre>{command}</pre>}
-  </div>
-)
 
-export function Problem({ error }: { readonly error: ServiceError | undefined }): JSX.Element | null {
-  return error === undefined ? null : (
+  readonly children: ComponentChildren
+}
+
+/** Stands in for a view that has nothing to show yet, and suggests a first step. */
+export function EmptyState({ title, command, children }: EmptyStateProps): JSX.Element {
+  return (
+    <div class="first-step">
+      <h2>{title}</h2>
+      <p>{children}</p>
+      {command !== undefined && <pre>{command}</pre>}
+    </div>
+  )
+}
+
+export function ErrorMessage({ error }: { readonly error: ServiceError | undefined }): JSX.Element | null {
+  if (error === undefined) return null
+
+  return (
     <p class="problem" role="alert">
       {error.message}
     </p>
   )
 }
 
-/** A button that needs a role. If the user's role is too low, it is disabled, and its tooltip says why. */
-export function RoleButton({
-  needs,
-  children,
-  ...button
-}: ButtonHTMLAttributes & { readonly needs: 'client' | 'operator' }): JSX.Element {
-  const denial = denialOf(needs)
+type RoleButtonProps = ButtonHTMLAttributes & { readonly needs: 'client' | 'operator' }
+
+/** A button that is disabled, with a tooltip that explains why, if the user lacks the required role. */
+export function RoleButton({ needs, children, ...buttonProps }: RoleButtonProps): JSX.Element {
+  const denial = explainDenial(needs)
+
   return (
     <button
       type="button"
-      {...button}
-      disabled={denial !== null || button.disabled === true}
+      {...buttonProps}
+      disabled={denial !== null || buttonProps.disabled === true}
       title={denial ?? ''}
     >
       {children}
@@ -121,17 +95,17 @@ export function RoleButton({
   )
 }
 
-export function Dialog({
-  title,
-  onClose,
-  children,
-}: {
+interface DialogProps {
   readonly title: string
   onClose(): void
   readonly children: ComponentChildren
-}): JSX.Element {
+}
+
+/** A modal dialog that opens as soon as it is mounted. */
+export function Dialog({ title, onClose, children }: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => dialog.current?.showModal(), [])
+
   return (
     <dialog ref={dialog} closedby="any" onClose={onClose} aria-label={title}>
       <h2>{title}</h2>
@@ -140,36 +114,44 @@ export function Dialog({
   )
 }
 
+interface ConfirmDialogProps {
+  readonly title: string
+
+  /** Label of the button that submits the command. */
+  readonly action: string
+
+  readonly command: Call<unknown>
+  readonly successNotice: string
+  onClose(outcome: 'done' | 'cancelled'): void
+  readonly children: ComponentChildren
+}
+
 /** Asks the user to confirm an action that cannot be undone. */
-export function Confirm({
+export function ConfirmDialog({
   title,
   action,
   command,
-  done,
+  successNotice,
   onClose,
   children,
-}: {
-  readonly title: string
-  readonly action: string
-  readonly command: Call<unknown>
-  readonly done: string
-  /** @param isDone whether the action was carried out */
-  onClose(isDone: boolean): void
-  readonly children: ComponentChildren
-}): JSX.Element {
+}: ConfirmDialogProps): JSX.Element {
   const { run, error, isRunning } = useCommand()
-  const act = async (): Promise<void> => {
-    if (await run(command, done)) onClose(true)
+  const cancel = (): void => onClose('cancelled')
+
+  const submit = async (): Promise<void> => {
+    const succeeded = await run(command, successNotice)
+    if (succeeded) onClose('done')
   }
+
   return (
-    <Dialog title={title} onClose={() => onClose(false)}>
+    <Dialog title={title} onClose={cancel}>
       {children}
-      <Problem error={error} />
+      <ErrorMessage error={error} />
       <footer>
-        <button type="button" onClick={() => onClose(false)}>
+        <button type="button" onClick={cancel}>
           Cancel
         </button>
-        <button type="button" class="danger" disabled={isRunning} onClick={act}>
+        <button type="button" class="danger" disabled={isRunning} onClick={submit}>
           {action}
         </button>
       </footer>
@@ -177,86 +159,97 @@ export function Confirm({
   )
 }
 
-/** A button that must be pressed twice. */
-export function SureButton({
-  action,
-  subject,
-  onSure,
-  ...button
-}: {
-  /** Text of the button, such as `Delete`. */
+interface TwoClickButtonProps {
+  /** The button's label, such as `Delete`. */
   readonly action: string
+
+  /** The object of the action, which screen readers announce after the label. */
   readonly subject: string
+
   readonly class?: string
   readonly disabled?: boolean
-  onSure(): void
-}): JSX.Element {
-  const [isSure, setIsSure] = useState(false)
-  const really = `Really ${action.toLowerCase()}`
+  onConfirm(): void
+}
+
+/** A button that is armed by the first click and acts on the second. Losing the focus disarms it. */
+export function TwoClickButton({
+  action,
+  subject,
+  onConfirm,
+  ...buttonProps
+}: TwoClickButtonProps): JSX.Element {
+  const [isArmed, setIsArmed] = useState(false)
+  const question = `Really ${action.toLowerCase()}`
+
   return (
     <RoleButton
       needs="client"
-      {...button}
-      aria-label={`${isSure ? really : action} ${subject}`}
-      onBlur={() => setIsSure(false)}
+      {...buttonProps}
+      aria-label={`${isArmed ? question : action} ${subject}`}
+      onBlur={() => setIsArmed(false)}
       onClick={() => {
-        if (isSure) onSure()
-        setIsSure(!isSure)
+        if (isArmed) onConfirm()
+        setIsArmed(!isArmed)
       }}
     >
-      {isSure ? `${really}?` : action}
+      {isArmed ? `${question}?` : action}
     </RoleButton>
   )
 }
 
-/** A form that can also be submitted with Ctrl+S or Ctrl+Enter. */
-export const EditorForm = ({
-  kind = '',
-  onSave,
-  children,
-}: {
-  /** Additional class of the form. */
+interface EditorFormProps {
+  /** Additional CSS classes for the form. */
   readonly kind?: string
+
   onSave(): void
   readonly children: ComponentChildren
-}): JSX.Element => (
-  <form
-    class={`editor ${kind}`}
-    onSubmit={(event) => {
-      event.preventDefault()
-      onSave()
-    }}
-    onKeyDown={(event) => {
-      if (!(event.ctrlKey || event.metaKey) || (event.key !== 's' && event.key !== 'Enter')) return
-      event.preventDefault()
-      // Unlike `requestSubmit()`, this does nothing while the button is disabled.
-      event.currentTarget.querySelector<HTMLButtonElement>('[type=submit]')?.click()
-    }}
-  >
-    {children}
-  </form>
-)
+}
 
-/** Warns that somebody else has changed what the user edits, and asks which text to keep. */
-export function Conflict({
-  thing,
-  before,
-  after,
-  onKeep,
-  onDiscard,
-}: {
-  readonly thing: string
+/** A form that can also be submitted with Ctrl+S or Ctrl+Enter. */
+export function EditorForm({ kind = '', onSave, children }: EditorFormProps): JSX.Element {
+  return (
+    <form
+      class={`editor ${kind}`}
+      onSubmit={(event) => {
+        event.preventDefault()
+        onSave()
+      }}
+      onKeyDown={(event) => {
+        if (!isSaveShortcut(event)) return
+
+        event.preventDefault()
+
+        // Unlike `requestSubmit()`, this does nothing while the button is disabled.
+        event.currentTarget.querySelector<HTMLButtonElement>('[type=submit]')?.click()
+      }}
+    >
+      {children}
+    </form>
+  )
+}
+
+function isSaveShortcut({ ctrlKey, metaKey, key }: KeyboardEvent): boolean {
+  return (ctrlKey || metaKey) && (key === 's' || key === 'Enter')
+}
+
+interface EditConflictProps {
+  /** The kind of item, such as `key`. */
+  readonly noun: string
+
   readonly before: unknown
   readonly after: unknown
   onKeep(): void
   onDiscard(): void
-}): JSX.Element {
+}
+
+/** Warns that somebody else changed the item that the user is editing, and asks which text to keep. */
+export function EditConflict({ noun, before, after, onKeep, onDiscard }: EditConflictProps): JSX.Element {
   return (
     <div class="conflict" role="alert">
       <p>
-        Somebody has changed this {thing} since you started to edit it. Your text would change it like this:
+        Somebody has changed this {noun} since you started to edit it. Your text would change it like this:
       </p>
-      <Difference before={before} after={after} />
+      <Diff before={before} after={after} />
       <button type="button" onClick={onKeep}>
         Keep my text
       </button>{' '}
@@ -267,17 +260,16 @@ export function Conflict({
   )
 }
 
-/** A list beside the details of the selected item. On a narrow screen, only one of the two is shown. */
-export function Split({
-  list,
-  details,
-  back,
-}: {
+interface SplitViewProps {
   readonly list: ComponentChildren
   readonly details: ComponentChildren | null
-  /** Address of the list alone. */
+
+  /** Address of the list with nothing selected. */
   readonly back: string
-}): JSX.Element {
+}
+
+/** A list beside the details of the selected item. On a narrow screen, only one of the two is shown. */
+export function SplitView({ list, details, back }: SplitViewProps): JSX.Element {
   return (
     <div class={details === null ? 'split' : 'split chosen'}>
       <section class="panel list">{list}</section>
@@ -291,103 +283,4 @@ export function Split({
       )}
     </div>
   )
-}
-
-/** Lists the entries of the log that changed a part of the state, and shows each change. */
-export function Changes({
-  path,
-  revision,
-  before,
-}: {
-  readonly path: readonly string[]
-  /** Shows only entries before this index. Default: all. */
-  readonly before?: number
-  /** The list is fetched again whenever this value changes. */
-  readonly revision: unknown
-}): JSX.Element {
-  const denial = denialOf('operator')
-  const input = denial === null ? { path, limit: 20, before } : null
-  const { data, error } = useQuery(({ admin }) => admin.query.logChanges, input, revision)
-  if (denial !== null) return <p class="hint">{denial}</p>
-  if (data === undefined) return <Problem error={error} />
-  return (
-    <>
-      <ol class="changes">
-        {data.changes.map((change) => (
-          <li key={change.index}>
-            <ChangeTitle change={change} path={path} />
-            <Difference before={untag(change.before)} after={untag(change.after)} />
-          </li>
-        ))}
-      </ol>
-      <p class="hint">
-        {data.before !== null
-          ? 'For earlier changes, select the last entry above.'
-          : `${data.changes.length === 0 ? 'No change' : 'No earlier change'}${data.first === 0 ? '' : ` since entry ${number(data.first)}, the oldest that the nodes still have`}.`}
-      </p>
-    </>
-  )
-}
-
-function ChangeTitle({
-  change: { index, timeMs, records },
-  path,
-}: {
-  readonly change: StateChange
-  readonly path: readonly string[]
-}): JSX.Element {
-  const [record] = records
-  return (
-    <p>
-      <a href={linkTo('log', index, ...path)}>{number(index)}</a> <strong>{record?.name}</strong>
-      {authorOf(record)}
-      {records.length > 1 && ` and ${records.length - 1} more`}
-      <span class="time">
-        <Moment ms={timeMs} />
-      </span>
-    </p>
-  )
-}
-
-/**
- * Returns who submitted a command, such as ` by ann at node 1`. Services store the client's name as `by` in
- * the input of the command.
- */
-function authorOf(record: LogRecord | undefined): string {
-  if (record?.node == null) return ''
-  const { by } = (record.input ?? {}) as { readonly by?: unknown }
-  const isNamed = typeof by === 'string' && by !== 'anybody'
-  return isNamed ? ` by ${by} at node ${record.node}` : ` by node ${record.node}`
-}
-
-/** The lines that differ between two values, with some lines around them. */
-export function Difference({
-  before,
-  after,
-}: {
-  readonly before: unknown
-  readonly after: unknown
-}): JSX.Element {
-  const lines = differingLines(before, after)
-  if (lines === null) return <p class="hint">The values are too different to compare them here.</p>
-  if (lines.length === 0) return <p class="hint">The value stayed the same.</p>
-  return (
-    <pre class="difference">
-      {lines.map((line, place) => (
-        <span key={place} class={line[0] === '+' ? 'added' : line[0] === '-' ? 'removed' : ''}>
-          {`${line}\n`}
-        </span>
-      ))}
-    </pre>
-  )
-}
-
-const compareMsMax = 100
-
-/** Returns `null` if the comparison takes too long. */
-function differingLines(before: unknown, after: unknown): string[] | null {
-  const text = (value: unknown): string => (value === undefined ? '' : `${full(value)}\n`)
-  const options = { context: 2, timeout: compareMsMax }
-  const patch = structuredPatch('', '', text(before), text(after), '', '', options)
-  return patch?.hunks.flatMap(({ lines }, place) => (place === 0 ? lines : ['  ⋯', ...lines])) ?? null
 }

@@ -1,106 +1,133 @@
-// What the user has typed survives the view that shows it: each form has a draft, and each search keeps its
-// text. Both are only in memory, because values can be secrets.
+// Preserves the user's input when they leave a view and come back to it. A form keeps its unsaved edits in a
+// draft, and a search keeps its text. Both live only in memory, because the values may be secrets.
 
 import { type Signal, signal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { type Dispatch, type StateUpdater, useLayoutEffect } from 'preact/hooks'
 
-const kept = new Map<string, Signal<unknown>>()
+const retainedStates = new Map<string, Signal<unknown>>()
 
-/** Like `useState`, but the value is still there when the user returns to the view. */
-export function useKept<T>(name: string, initial: T): [T, Dispatch<StateUpdater<T>>] {
-  const state = (kept.get(name) ?? signal(initial)) as Signal<T>
-  kept.set(name, state)
-  const set = (next: StateUpdater<T>): void => {
-    state.value = typeof next === 'function' ? (next as (before: T) => T)(state.peek()) : next
+/** Like `useState`, but the value outlives the component. `name` must be unique across the page. */
+export function useRetainedState<T>(name: string, initial: T): [T, Dispatch<StateUpdater<T>>] {
+  const state = (retainedStates.get(name) ?? signal(initial)) as Signal<T>
+  retainedStates.set(name, state)
+
+  const setState = (next: StateUpdater<T>): void => {
+    state.value = typeof next === 'function' ? (next as (previous: T) => T)(state.peek()) : next
   }
-  return [state.value, set]
+
+  return [state.value, setState]
 }
 
-interface Unsaved {
+interface StoredDraft {
   readonly title: string
   readonly edits: object
-  readonly from: number
+  readonly baseRevision: number
 }
 
-/** By the address of the form. */
-const drafts = signal<ReadonlyMap<string, Unsaved>>(new Map())
-/** Address of the form that is shown. */
+/** The drafts, keyed by their form's address. A draft exists only while it has at least one edit. */
+const drafts = signal<ReadonlyMap<string, StoredDraft>>(new Map())
+
+/** Address of the form that is currently on screen. */
 const openForm = signal<string | null>(null)
 
+// Makes the browser ask for confirmation before unsaved edits are lost.
 addEventListener('beforeunload', (event) => {
   if (drafts.peek().size > 0) event.preventDefault()
 })
 
 function discard(address: string): void {
-  drafts.value = new Map([...drafts.peek()].filter(([each]) => each !== address))
+  const remaining = new Map(drafts.peek())
+  remaining.delete(address)
+  drafts.value = remaining
 }
 
 /** The values that the user has changed in a form. A field that is `undefined` is unchanged. */
-type Changes<Edits> = { readonly [Name in keyof Edits]?: Edits[Name] | undefined }
+type FieldChanges<Edits> = { readonly [Name in keyof Edits]?: Edits[Name] | undefined }
 
 export interface FormDraft<Edits> {
-  readonly edits: Changes<Edits>
+  readonly edits: FieldChanges<Edits>
+
   /** Revision on which the edits are based. */
-  readonly from: number
+  readonly baseRevision: number
+
   /** True if somebody else has saved a newer revision since. */
-  readonly conflicts: boolean
-  edit(changes: Changes<Edits>): void
+  readonly hasConflict: boolean
+
+  edit(changes: FieldChanges<Edits>): void
+
   /** Bases the edits on the current revision, which resolves a conflict. */
   rebase(): void
-  /** Drops `edits`, which were saved as `revision`. Keeps what the user has typed since. */
+
+  /** Drops the `edits` that were saved as `revision`, but keeps anything that the user has typed since. */
   markSaved(revision?: number): void
+
   discard(): void
 }
 
-const unchanged = {}
+/** A shared object, so that callers can compare `edits` by identity across renders. */
+const noEdits = {}
 
 /**
  * Returns the unsaved edits of a form.
  *
- * @param address leads to the form, and identifies the draft
+ * @param address the form's address, which also identifies the draft
  * @param title names the draft while the form is not shown
- * @param revision current revision of the thing that the form changes
+ * @param revision current revision of the item being edited
  */
 export function useDraft<Edits>(address: string, title: string, revision = 0): FormDraft<Edits> {
   useLayoutEffect(() => {
     openForm.value = address
+
     return () => {
       if (openForm.peek() === address) openForm.value = null
     }
   }, [address])
-  const { edits = unchanged, from = revision } = drafts.value.get(address) ?? {}
-  const write = (changes: object, base?: number): void => {
-    const current = drafts.peek().get(address)
-    const fields = Object.entries({ ...current?.edits, ...changes }).filter(
-      ([, value]) => value !== undefined,
-    )
-    const next = { title, edits: Object.fromEntries(fields), from: base ?? current?.from ?? revision }
-    if (fields.length === 0) discard(address)
-    else drafts.value = new Map(drafts.peek()).set(address, next)
+
+  const { edits = noEdits, baseRevision = revision } = drafts.value.get(address) ?? {}
+
+  const update = (changes: object, newBase?: number): void => {
+    const stored = drafts.peek().get(address)
+    const merged = { ...stored?.edits, ...changes }
+    const fields = Object.entries(merged).filter(([, value]) => value !== undefined)
+    if (fields.length === 0) {
+      discard(address)
+      return
+    }
+
+    const oldBase = stored?.baseRevision ?? revision
+    const draft = { title, edits: Object.fromEntries(fields), baseRevision: newBase ?? oldBase }
+    drafts.value = new Map(drafts.peek()).set(address, draft)
   }
+
+  const markSaved = (savedRevision?: number): void => {
+    // `edits` dates from the render in which the user saved, whereas the stored draft may be newer.
+    const latestFields = Object.entries(drafts.peek().get(address)?.edits ?? {})
+    const savedFields = latestFields.filter(([name, value]) => value === Reflect.get(edits, name))
+    const removals = Object.fromEntries(savedFields.map(([name]) => [name, undefined]))
+    update(removals, savedRevision)
+  }
+
   return {
     edits,
-    from,
-    conflicts: from !== revision,
-    edit: (changes) => write(changes),
-    rebase: () => write({}, revision),
-    markSaved(saved) {
-      const fields = Object.entries(drafts.peek().get(address)?.edits ?? {})
-      const sent = fields.filter(([name, value]) => value === Reflect.get(edits, name))
-      write(Object.fromEntries(sent.map(([name]) => [name, undefined])), saved)
-    },
+    baseRevision,
+    hasConflict: baseRevision !== revision,
+    edit: (changes) => update(changes),
+    rebase: () => update({}, revision),
+    markSaved,
     discard: () => discard(address),
   }
 }
 
-/** Links to the forms that the user has left with unsaved edits. */
+/** Links to the forms that the user left with unsaved edits. */
 export function Drafts(): JSX.Element | null {
-  const left = [...drafts.value].filter(([address]) => address !== openForm.value)
-  return left.length === 0 ? null : (
+  const hiddenDrafts = [...drafts.value].filter(([address]) => address !== openForm.value)
+  if (hiddenDrafts.length === 0) return null
+
+  return (
     <section class="drafts" aria-label="Unsaved edits">
       Not saved:
-      {left.map(([address, { title }]) => (
+      {hiddenDrafts.map(([address, { title }]) => (
         <span key={address}>
           <a href={address}>{title}</a>{' '}
           <button type="button" aria-label={`Discard the edits of ${title}`} onClick={() => discard(address)}>

@@ -1,95 +1,133 @@
-// Numbers, times and values as text.
+// Formats numbers, times and arbitrary values for display.
 
 import { durationForm, parseDuration } from '@quorate/client/base'
 
-const grouped = new Intl.NumberFormat('en')
+export { formatBytes } from '@quorate/client/internal'
 
-/** Example: `48,021`. */
-export const number = (value: number): string => grouped.format(value)
+export const secondMs = 1_000
+export const minuteMs = 60 * secondMs
+export const hourMs = 60 * minuteMs
+export const dayMs = 24 * hourMs
 
-/** Example: `1.4 ms`. */
-export const latency = (ms: number): string => `${ms > 0 && ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`
-
-/** Example: `88.2 MiB`. */
-export { formatBytes as bytes } from '@quorate/client/internal'
-
-/** From the largest to the smallest. Tables use `short`, and sentences `word`. */
+/** Time units, largest first. Tables use the symbol, and sentences use the word. */
 const units = [
-  { ms: 86_400_000, short: 'd', word: 'day' },
-  { ms: 3_600_000, short: 'h', word: 'hour' },
-  { ms: 60_000, short: 'min', word: 'minute' },
-  { ms: 1_000, short: 's', word: 'second' },
+  { ms: dayMs, symbol: 'd', word: 'day' },
+  { ms: hourMs, symbol: 'h', word: 'hour' },
+  { ms: minuteMs, symbol: 'min', word: 'minute' },
+  { ms: secondMs, symbol: 's', word: 'second' },
 ] as const
 
-/** Shows the two largest units. Example: `3 d 4 h`. */
-export function duration(ms: number): string {
-  const fitting = units.filter((unit) => ms >= unit.ms).slice(0, 2)
-  const parts = fitting.flatMap((unit, place) => {
-    const count = Math.floor((ms % (fitting[place - 1]?.ms ?? Number.POSITIVE_INFINITY)) / unit.ms)
-    return count > 0 ? `${count} ${unit.short}` : []
+/** The job service applies the same cap to durations. */
+const durationMsMax = 3_660 * dayMs
+
+/** Dates at least this many days away are shown with their year. */
+const distantDays = 180
+
+/** The Swedish locale writes dates and times in ISO 8601 style: `2027-01-31 14:03:59`. */
+export const isoLocale = 'sv'
+
+/** The page shows all times in this time zone. */
+export const browserTimeZone = Intl.DateTimeFormat().resolvedOptions().timeZone
+
+const numberFormat = new Intl.NumberFormat('en')
+
+/** Example: `48,021`. */
+export function formatNumber(value: number): string {
+  return numberFormat.format(value)
+}
+
+/** Examples: `1.4 ms`, `27 ms`. */
+export function formatLatency(ms: number): string {
+  const isSingleDigit = ms > 0 && ms < 10
+  return isSingleDigit ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`
+}
+
+/** Formats a duration in its two largest units. Example: `3 d 4 h`. */
+export function formatDuration(ms: number): string {
+  const largestUnits = units.filter((unit) => ms >= unit.ms).slice(0, 2)
+  const parts = largestUnits.flatMap((unit, index) => {
+    const largerUnitMs = largestUnits[index - 1]?.ms ?? Number.POSITIVE_INFINITY
+    const count = Math.floor((ms % largerUnitMs) / unit.ms)
+    return count > 0 ? [`${count} ${unit.symbol}`] : []
   })
   return parts.join(' ') || '0 s'
 }
 
-/** Shows an exact duration in words, to follow "Every". Examples: `10 minutes`, `hour`. */
-export function interval(ms: number): string {
-  const unit = units.find((each) => ms % each.ms === 0) ?? { ms: 1, word: 'millisecond' }
+/** Like `formatDuration`, but with one decimal below 10 s. */
+export function formatElapsed(ms: number): string {
+  if (ms < 10 * secondMs) return `${(Math.max(0, ms) / secondMs).toFixed(1)} s`
+  return formatDuration(ms)
+}
+
+/** Spells out an exact duration so that it can follow "Every". Examples: `10 minutes`, `hour`. */
+export function formatInterval(ms: number): string {
+  const unit = units.find((candidate) => ms % candidate.ms === 0) ?? { ms: 1, word: 'millisecond' }
   return ms === unit.ms ? unit.word : `${ms / unit.ms} ${unit.word}s`
 }
 
-/**
- * Returns the milliseconds of a duration such as `1h 30m`; 0 if `text` is not a duration. As in the job
- * service, the result is at most 3,660 days.
- */
-export const millisecondsOf = (text: string): number =>
-  durationForm.test(text) ? Math.min(parseDuration(text), 3_660 * 86_400_000) : 0
-
-/** Like `duration`, but shows times below 10 s with one decimal. */
-export const timeTaken = (ms: number): string =>
-  ms < 10_000 ? `${(Math.max(0, ms) / 1000).toFixed(1)} s` : duration(ms)
-
-/** Time zone of the browser, in which the page shows all times. */
-export const ownTimeZone = Intl.DateTimeFormat().resolvedOptions().timeZone
-
-/** Shows a local time, with the day unless it is today. Example: `tomorrow 02:00`. */
-export function dayAndTime(ms: number, nowMs: number): string {
-  const then = new Date(ms)
-  const now = new Date(nowMs)
-  const midnight = (date: Date): number => new Date(date).setHours(0, 0, 0, 0)
-  const days = Math.round((midnight(then) - midnight(now)) / 86_400_000)
-  if (days === 0) return clock(ms).replace(/:00$/, '')
-  const time = clock(ms).slice(0, 5)
-  if (Math.abs(days) === 1) return `${days < 0 ? 'yesterday' : 'tomorrow'} ${time}`
-  const isNear = Math.abs(days) < 180
-  const day = then.toLocaleDateString('en', {
-    month: 'short',
-    day: 'numeric',
-    ...(!isNear && { year: 'numeric' }),
-  })
-  return `${day} ${time}`
+/** Parses a duration such as `1h 30m`. Returns 0 if `text` is not a duration. */
+export function toMilliseconds(text: string): number {
+  if (!durationForm.test(text)) return 0
+  return Math.min(parseDuration(text), durationMsMax)
 }
 
 /** Example: `14:03:59`. */
-export const clock = (ms: number): string => new Date(ms).toLocaleTimeString('sv')
-
-/** Shows the local time to the millisecond, followed by the time in UTC. */
-export function exactTime(ms: number): string {
-  const date = new Date(ms)
-  return `${date.toLocaleString('sv')}.${`${date.getMilliseconds()}`.padStart(3, '0')} (${date.toISOString()})`
+export function formatClock(ms: number): string {
+  return new Date(ms).toLocaleTimeString(isoLocale)
 }
 
-/** Shows a value on one line, as logs do: `key=app/size value=12`. Omits what is null or empty. */
-export function brief(value: unknown): string {
-  if (typeof value !== 'object' || value === null) return typeof value === 'string' ? value : json(value)
-  if (Array.isArray(value)) return json(value)
+/** Example: `14:03`. */
+export function formatShortClock(ms: number): string {
+  return formatClock(ms).slice(0, 'hh:mm'.length)
+}
+
+/** Formats a local time, with the day unless it is today. Example: `tomorrow 02:00`. */
+export function formatDayAndTime(ms: number, nowMs: number): string {
+  const daysAhead = Math.round((startOfDay(ms) - startOfDay(nowMs)) / dayMs)
+  if (daysAhead === 0) return formatClock(ms).replace(/:00$/, '')
+
+  const time = formatShortClock(ms)
+  if (daysAhead === -1) return `yesterday ${time}`
+  if (daysAhead === 1) return `tomorrow ${time}`
+
+  const options: Intl.DateTimeFormatOptions = { month: 'short', day: 'numeric' }
+  if (Math.abs(daysAhead) >= distantDays) options.year = 'numeric'
+  return `${new Date(ms).toLocaleDateString('en', options)} ${time}`
+}
+
+function startOfDay(ms: number): number {
+  return new Date(ms).setHours(0, 0, 0, 0)
+}
+
+/** Formats the local time to the millisecond, followed by the time in UTC. */
+export function formatExactTime(ms: number): string {
+  const date = new Date(ms)
+  const fraction = String(date.getMilliseconds()).padStart(3, '0')
+  return `${date.toLocaleString(isoLocale)}.${fraction} (${date.toISOString()})`
+}
+
+/** Formats a value on one line, as logs do: `key=app/size value=12`. Null and empty fields are omitted. */
+export function formatBrief(value: unknown): string {
+  if (typeof value === 'string') return value
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return toJson(value)
+
   return Object.entries(value)
-    .filter(([, part]) => part !== null && part !== '' && part !== undefined)
-    .map(([name, part]) => `${name}=${typeof part === 'string' && !/\s/.test(part) ? part : json(part)}`)
+    .filter(([, field]) => field !== null && field !== '' && field !== undefined)
+    .map(([name, field]) => `${name}=${formatField(field)}`)
     .join(' ')
 }
 
-const json = (value: unknown): string => JSON.stringify(value) ?? ''
+function formatField(value: unknown): string {
+  const isSingleWord = typeof value === 'string' && !/\s/.test(value)
+  return isSingleWord ? value : toJson(value)
+}
 
-/** Shows a value in full. Text stays as it is, and everything else becomes JSON. */
-export const full = (value: unknown): string =>
-  typeof value === 'string' ? value : (JSON.stringify(value, null, 2) ?? '')
+function toJson(value: unknown): string {
+  return JSON.stringify(value) ?? ''
+}
+
+/** Returns a string unchanged, and any other value as indented JSON. */
+export function formatFull(value: unknown): string {
+  if (typeof value === 'string') return value
+  return JSON.stringify(value, null, 2) ?? ''
+}

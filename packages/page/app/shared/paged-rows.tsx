@@ -3,30 +3,36 @@
 import type { Page } from '@quorate/client'
 import type { ComponentChild, JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { nodes, useLast, useLoaded } from '../group/group.ts'
+import { nodes } from '../group/group.ts'
+import { useLastData, useLoader } from '../group/hooks.ts'
 import type { Query } from '../group/requests.ts'
-import { Problem } from './components.tsx'
-import { number } from './format.ts'
+import { ErrorMessage } from './components.tsx'
+import { formatNumber } from './format.ts'
 import { Rows, type RowsProps } from './rows.tsx'
 
 interface PagedRowsProps<Input, Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' | 'head'> {
-  /** Name of the list in the style sheet. */
+  /** The list's name in the style sheet. The heading gets the class `NAME-row`. */
   readonly list: string
+
   readonly query: Query<Input, Page<Item>>
-  /** The list adds `limit` and `cursor`. */
+
+  /** The query's input, to which `limit` and `cursor` are added. */
   readonly input: NoInfer<Input>
-  /** Grows when something has changed. */
-  readonly news: number
+
+  /** The list is fetched again whenever this value changes. */
+  readonly refreshKey: number
+
   readonly columns: readonly ComponentChild[]
 }
 
 const pageSize = 100
+
 /** Maximum `limit` that the nodes accept for a list. */
-const listedMax = 1_000
+const limitMax = 1_000
 
 /**
- * Requests pages until there are `count` items. One page can have fewer, or none, because a node interrupts
- * long searches.
+ * Fetches pages until it has `count` items or reaches the end. A page may be short or even empty, because
+ * nodes interrupt long searches.
  */
 export async function readPages<Input, Item>(
   query: Query<Input, Page<Item>>,
@@ -48,34 +54,39 @@ export function PagedRows<Input, Item>({
   list,
   query,
   input,
-  news,
+  refreshKey,
   columns,
-  ...rows
+  ...rowsProps
 }: PagedRowsProps<Input, Item>): JSX.Element {
   const [limit, setLimit] = useState(pageSize)
-  const pages = useLoaded({ ...input, limit }, news, (first, signal) =>
-    readPages(query, first, limit, signal),
+  const pages = useLoader({ ...input, limit }, refreshKey, (firstInput, signal) =>
+    readPages(query, firstInput, limit, signal),
   )
-  const { data, error } = useLast(pages)
-  if (data === undefined) return <Problem error={error} />
-  const { items, cursor: next } = data
+
+  const { data, error } = useLastData(pages)
+  if (data === undefined) return <ErrorMessage error={error} />
+
+  const { items, cursor } = data
+  const hasMore = cursor !== null
+  const loadMore = (): void => setLimit((previous) => Math.min(previous + pageSize, limitMax))
+
   return (
     <>
-      <Problem error={error} />
+      <ErrorMessage error={error} />
       <Rows
-        {...rows}
+        {...rowsProps}
         head={
           <span class={`${list}-row`}>
-            {columns.map((column, place) => (
-              <span key={place}>{column}</span>
+            {columns.map((column, index) => (
+              <span key={index}>{column}</span>
             ))}
           </span>
         }
         items={items}
-        onEnd={next !== null ? () => setLimit((before) => Math.min(before + pageSize, listedMax)) : undefined}
+        onEnd={hasMore ? loadMore : undefined}
       />
-      {next !== null && items.length >= listedMax && (
-        <p class="hint">These are the first {number(items.length)}. Search to see others.</p>
+      {hasMore && items.length >= limitMax && (
+        <p class="hint">These are the first {formatNumber(items.length)}. Search to see others.</p>
       )}
     </>
   )

@@ -1,29 +1,12 @@
-// The nodes send a Date, a Map and other values that JSON lacks as objects such as `{ $date: … }`. People
-// need neither the tags nor the exact types.
+// Converts tagged values to plain JSON for display.
+//
+// The nodes encode a Date, a Map or any other value that JSON lacks as an object with a single tag, such as
+// `{ $date: … }`. Where they truncate a collection, the tag `$more` counts the omitted items. A human reader
+// needs neither the tags nor the exact types.
 
-type Tagged = (inner: never) => unknown
+type Converter = (payload: never) => unknown
 
-const isMore = (item: unknown): item is { readonly $more: number } =>
-  typeof item === 'object' && item !== null && '$more' in item
-
-const fromPairs = (pairs: readonly unknown[]): object =>
-  Object.fromEntries(
-    pairs.map((pair) => {
-      if (isMore(pair)) return ['…', `${pair.$more} more`]
-      const [key, value] = (pair as readonly unknown[]).map(untag)
-      // A shortened pair can lack its value.
-      return [typeof key === 'string' ? key : JSON.stringify(key), value]
-    }),
-  )
-
-const fromFields = (fields: object): object =>
-  Object.fromEntries(
-    Object.entries(fields).map(([name, value]) =>
-      name === '$more' ? ['…', `${value} more`] : [name, untag(value)],
-    ),
-  )
-
-const tags = new Map<string, Tagged>([
+const convertersByTag = new Map<string, Converter>([
   ['$date', (time: string | null) => time ?? 'Invalid Date'],
   ['$bigint', String],
   ['$number', String],
@@ -31,19 +14,47 @@ const tags = new Map<string, Tagged>([
   ['$bytes', (hex: string) => `0x${hex}`],
   ['$more', (count: number) => `… ${count} more`],
   ['$set', untag],
-  ['$map', fromPairs],
-  ['$table', fromPairs],
-  ['$object', fromFields],
+  ['$map', untagPairs],
+  ['$table', untagPairs],
+  ['$object', untagFields],
 ])
 
 /**
- * Returns a value of /log or /machine as ordinary JSON. Tables and Maps become objects, and Dates become
- * text.
+ * Removes all tags from a value in the log or the state. Tables and Maps become objects, and Dates become
+ * strings.
  */
 export function untag(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(untag)
-  const [first, second] = Object.entries(value)
-  const convert = first !== undefined && second === undefined ? tags.get(first[0]) : undefined
-  return convert === undefined ? fromFields(value) : convert(first?.[1] as never)
+
+  const fields = Object.entries(value)
+  if (fields.length !== 1) return untagFields(value)
+
+  const [tag, payload] = fields[0] as [string, unknown]
+  const convert = convertersByTag.get(tag)
+  return convert === undefined ? untagFields(value) : convert(payload as never)
+}
+
+function untagPairs(pairs: readonly unknown[]): object {
+  const entries = pairs.map((pair) => {
+    if (isTruncationMarker(pair)) return ['…', `${pair.$more} more`]
+
+    // A truncated pair may lack its value.
+    const [key, value] = (pair as readonly unknown[]).map(untag)
+    const name = typeof key === 'string' ? key : JSON.stringify(key)
+    return [name, value]
+  })
+  return Object.fromEntries(entries)
+}
+
+function untagFields(fields: object): object {
+  const entries = Object.entries(fields).map(([name, value]) => {
+    if (name === '$more') return ['…', `${value} more`]
+    return [name, untag(value)]
+  })
+  return Object.fromEntries(entries)
+}
+
+function isTruncationMarker(item: unknown): item is { readonly $more: number } {
+  return typeof item === 'object' && item !== null && '$more' in item
 }

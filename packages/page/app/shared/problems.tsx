@@ -1,42 +1,48 @@
-// The list of problems at the top of the overview.
+// Displays the group's problems, each with links to its subjects: the nodes, jobs or settings that it
+// concerns.
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { linkTo } from './address.ts'
 import { findProblemSubjects, rewordHints, type Subject } from './subjects.ts'
 
-export const Links = ({ subjects }: { readonly subjects: readonly Subject[] }): JSX.Element => (
-  <>
-    {subjects.map(({ title, names }) => (
-      <a key={title} class="subject" href={linkTo(...names)}>
-        {title}
-      </a>
-    ))}
-  </>
-)
-
-/** The summary at the top of the page, with the links of the problem that it reports. */
-export function StandingText({ status: { standing, problems } }: { readonly status: Status }): JSX.Element {
-  const worst = problems.find(({ isCritical }) => isCritical)
+export function SubjectLinks({ subjects }: { readonly subjects: readonly Subject[] }): JSX.Element {
   return (
     <>
-      {rewordHints(standing.message)}
-      {worst && <Links subjects={findProblemSubjects(worst)} />}
+      {subjects.map(({ title, segments }) => (
+        <a key={title} class="subject" href={linkTo(...segments)}>
+          {title}
+        </a>
+      ))}
     </>
   )
 }
 
+/** The text of the banner at the top of the page, with links for the problem that it reports. */
+export function HealthSummary({ status: { standing, problems } }: { readonly status: Status }): JSX.Element {
+  const firstCritical = problems.find(({ isCritical }) => isCritical)
+
+  return (
+    <>
+      {rewordHints(standing.message)}
+      {firstCritical && <SubjectLinks subjects={findProblemSubjects(firstCritical)} />}
+    </>
+  )
+}
+
+/** The list of problems at the top of the overview. */
 export function Problems({ status: { problems } }: { readonly status: Status }): JSX.Element | null {
-  // The top of the page shows the first critical problem.
-  const listed = problems.slice(problems[0]?.isCritical ? 1 : 0)
+  // The banner already shows the first critical problem.
+  const listed = problems[0]?.isCritical ? problems.slice(1) : problems
   if (listed.length === 0) return null
+
   return (
     <section class="panel problems" aria-label="Problems">
       <ul>
-        {listed.map((problem, place) => (
-          <li key={place} class={problem.isCritical ? 'critical' : undefined} title={problem.code}>
+        {listed.map((problem, index) => (
+          <li key={index} class={problem.isCritical ? 'critical' : undefined} title={problem.code}>
             <b>{problem.message}.</b> <span>{rewordHints(problem.hint)}.</span>
-            <Links subjects={findProblemSubjects(problem)} />
+            <SubjectLinks subjects={findProblemSubjects(problem)} />
           </li>
         ))}
       </ul>

@@ -25,7 +25,7 @@ const findAll = (texts: readonly string[], pattern: RegExp): string[] =>
   ].sort()
 
 const toPaths = (subjects: readonly Subject[]): string =>
-  subjects.map(({ names }) => names.join('/')).join(' ')
+  subjects.map(({ segments }) => segments.join('/')).join(' ')
 
 test('each problem has a link, unless the page has no place for it', () => {
   const reporting = sources.filter((text) => /\bhint[:,]/.test(text))
@@ -74,7 +74,7 @@ test('each kind of event has a link', () => {
 })
 
 test('the nodes still use each hint that the page rewords', () => {
-  for (const [shell] of shellHints) {
+  for (const { shell } of shellHints) {
     ok(
       sources.some((text) => shell.test(text)),
       shell.source,

@@ -1,39 +1,52 @@
-// Finds what a problem or an event is about, so that the page can link to it.
+// Finds the subjects of a problem or an event, such as the node, job or setting that it concerns, so that the
+// page can link to them.
 
 import type { GroupEvent, Problem } from '@quorate/client'
 
 export interface Subject {
   readonly title: string
-  /** The names in its address. */
-  readonly names: readonly string[]
+
+  /** The segments of the subject's address. */
+  readonly segments: readonly string[]
 }
 
-/** The kinds of names that have a tab. */
+type ProblemFacts = Pick<Problem, 'code' | 'node' | 'subject'>
+
+/** The noun for each kind of subject that has its own tab. */
 const nouns = new Map(Object.entries({ jobs: 'Job', locks: 'Lock', keys: 'Key', settings: 'Setting' }))
 
+/** Returns the named subject, or an empty list if the page cannot link to it. */
 function toSubjects(kind: string, name: unknown): Subject[] {
   const noun = nouns.get(kind)
-  return noun === undefined || typeof name !== 'string'
-    ? []
-    : [{ title: `${noun} ${name}`, names: [kind, name] }]
+  if (noun === undefined || typeof name !== 'string') return []
+  return [{ title: `${noun} ${name}`, segments: [kind, name] }]
 }
 
-const toNodes = (node: unknown): Subject[] =>
-  typeof node === 'number' ? [{ title: `Node ${node}`, names: ['overview', `${node}`] }] : []
+function toNodeSubjects(node: unknown): Subject[] {
+  if (typeof node !== 'number') return []
+  return [{ title: `Node ${node}`, segments: ['overview', `${node}`] }]
+}
 
-const allNodes: Subject = { title: 'Nodes', names: ['overview', 'nodes'] }
+function toRunSubjects(job: unknown, run: unknown): Subject[] {
+  if (typeof job !== 'string' || typeof run !== 'number') return []
+  return [{ title: `Run ${run}`, segments: ['jobs', job, `${run}`] }]
+}
 
-/** For problems that name no subject, by their code. Both problems of a quota have the same entry. */
-const byCode = new Map<string, readonly Subject[]>(
+const groupWideEventKinds = ['ring', 'voters', 'node-list', 'migration']
+
+const allNodes: Subject = { title: 'Nodes', segments: ['overview', 'nodes'] }
+
+/** Fixed subjects for the problems that do not name one. */
+const subjectsByCode = new Map<string, readonly Subject[]>(
   Object.entries({
-    'store-full': [{ title: 'Keys', names: ['keys'] }, ...toSubjects('settings', 'store.bytesMax')],
+    'store-full': [{ title: 'Keys', segments: ['keys'] }, ...toSubjects('settings', 'store.bytesMax')],
     'memory-full': toSubjects('settings', 'limits.stateBytesMax'),
     'idempotency-full': toSubjects('settings', 'limits.stateBytesMax'),
     'timers-late': [allNodes],
-    'timers-postponed': [{ title: 'State', names: ['state'] }],
+    'timers-postponed': [{ title: 'State', segments: ['state'] }],
     'share-full': toSubjects('settings', 'store.bytesPerClientMax'),
-    'locks-full': [{ title: 'Locks', names: ['locks'] }, ...toSubjects('settings', 'locks.bytesMax')],
-    restored: [{ title: 'Jobs', names: ['jobs'] }],
+    'locks-full': [{ title: 'Locks', segments: ['locks'] }, ...toSubjects('settings', 'locks.bytesMax')],
+    restored: [{ title: 'Jobs', segments: ['jobs'] }],
     drained: [allNodes],
     'fixed-voters': [allNodes],
     'no-fencing': [allNodes],
@@ -45,47 +58,51 @@ const byCode = new Map<string, readonly Subject[]>(
   }),
 )
 
-export const findProblemSubjects = ({
-  code,
-  node,
-  subject,
-}: Pick<Problem, 'code' | 'node' | 'subject'>): Subject[] => [
-  ...toSubjects(subject?.kind ?? '', subject?.name),
-  ...(byCode.get(`${code}`.replace('-nearly-', '-')) ?? []),
-  ...toNodes(node),
-]
+export function findProblemSubjects({ code, node, subject }: ProblemFacts): Subject[] {
+  const namedSubjects = toSubjects(subject?.kind ?? '', subject?.name)
+
+  // A quota's two problems, such as `store-nearly-full` and `store-full`, share one entry.
+  const baseCode = `${code}`.replace('-nearly-', '-')
+  const fixedSubjects = subjectsByCode.get(baseCode) ?? []
+
+  return [...namedSubjects, ...fixedSubjects, ...toNodeSubjects(node)]
+}
 
 /**
- * Reads the facts `job`, `run`, `lock` and `node` in events of any kind, so a user's events get links, too.
+ * Returns an event's subjects. The facts `job`, `run`, `lock` and `node` are recognized in events of any
+ * kind, so that user-defined events get links too.
  *
- * @param reporter the node that has recorded the event
+ * @param reporter the node that recorded the event
  */
 export function findEventSubjects(
   { kind, facts }: Pick<GroupEvent, 'kind' | 'facts'>,
   reporter: number,
 ): Subject[] {
-  if (kind === 'problem') return findProblemSubjects(facts as Pick<Problem, 'code' | 'node' | 'subject'>)
+  if (kind === 'problem') return findProblemSubjects(facts as ProblemFacts)
+
   const { job, run, lock, name, node, coordinator, donor } = facts
-  const named = [
-    ...(typeof job === 'string' && typeof run === 'number'
-      ? [{ title: `Run ${run}`, names: ['jobs', job, `${run}`] }]
-      : []),
+  const setting = kind === 'settings' ? name : undefined
+  const namedSubjects = [
+    ...toRunSubjects(job, run),
     ...toSubjects('jobs', job),
     ...toSubjects('locks', lock),
-    ...(kind === 'settings' ? toSubjects(kind, name) : []),
-    ...[node, coordinator, donor].flatMap(toNodes),
+    ...toSubjects('settings', setting),
+    ...[node, coordinator, donor].flatMap(toNodeSubjects),
   ]
-  if (named.length > 0) return named
-  return ['ring', 'voters', 'node-list', 'migration'].includes(kind) ? [allNodes] : toNodes(reporter)
+  if (namedSubjects.length > 0) return namedSubjects
+  return groupWideEventKinds.includes(kind) ? [allNodes] : toNodeSubjects(reporter)
 }
 
-/** The nodes word their hints for the CLI. These are the commands whose work the page can do. */
-export const shellHints: readonly (readonly [shell: RegExp, page: string])[] = [
-  [/output with "quorate job logs"/, 'output'],
-  [/with "quorate job history"/, 'in its history'],
-  [/Run "\S+ node resume NODE"/, 'Resume a node'],
-  [/until "\S+ node resume"/, 'until it is resumed'],
+/**
+ * The nodes' hints recommend shell commands. Where the page can do the same thing, it uses its own wording.
+ */
+export const shellHints: readonly { readonly shell: RegExp; readonly page: string }[] = [
+  { shell: /output with "quorate job logs"/, page: 'output' },
+  { shell: /with "quorate job history"/, page: 'in its history' },
+  { shell: /Run "\S+ node resume NODE"/, page: 'Resume a node' },
+  { shell: /until "\S+ node resume"/, page: 'until it is resumed' },
 ]
 
-export const rewordHints = (message: string): string =>
-  shellHints.reduce((text, [shell, page]) => text.replace(shell, page), message)
+export function rewordHints(message: string): string {
+  return shellHints.reduce((text, { shell, page }) => text.replace(shell, page), message)
+}

@@ -1,22 +1,28 @@
-// Light or dark colours. The page follows the setting of the system until the user chooses.
+// The colour scheme, light or dark. The page follows the system preference until the user picks a scheme.
 
 import { computed, effect, signal } from '@preact/signals'
 
-const name = 'quorate-scheme'
-const system = matchMedia('(prefers-color-scheme: dark)')
-const isSystemDark = signal(system.matches)
-system.addEventListener('change', ({ matches }) => {
+const storageKey = 'quorate-scheme'
+
+const darkModeQuery = matchMedia('(prefers-color-scheme: dark)')
+const isSystemDark = signal(darkModeQuery.matches)
+
+darkModeQuery.addEventListener('change', ({ matches }) => {
   isSystemDark.value = matches
 })
 
-const chosen = signal(localStorage.getItem(name))
-export const scheme = computed(() => chosen.value ?? (isSystemDark.value ? 'dark' : 'light'))
+const systemScheme = (): string => (isSystemDark.value ? 'dark' : 'light')
+
+/** The scheme that the user picked; `null` if they never did. */
+const userScheme = signal(localStorage.getItem(storageKey))
+
+export const scheme = computed(() => userScheme.value ?? systemScheme())
 
 effect(() => {
   document.documentElement.style.colorScheme = scheme.value
 })
 
 export function switchScheme(): void {
-  chosen.value = scheme.value === 'dark' ? 'light' : 'dark'
-  localStorage.setItem(name, chosen.value)
+  userScheme.value = scheme.value === 'dark' ? 'light' : 'dark'
+  localStorage.setItem(storageKey, userScheme.value)
 }

@@ -1,40 +1,50 @@
-// The tab Events: what has happened in the group, as the node that responds has seen it.
+// The Events tab: a live list of what happened in the group, as seen by the node that the page talks to.
 
 import type { GroupEvent } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { status, useWatch } from '../../group/group.ts'
-import { Problem, Search } from '../../shared/components.tsx'
-import { useKept } from '../../shared/drafts.tsx'
-import { clock, exactTime, timeTaken } from '../../shared/format.ts'
-import { Links } from '../../shared/problems.tsx'
+import { status } from '../../group/group.ts'
+import { useWatch } from '../../group/hooks.ts'
+import { ErrorMessage, SearchField } from '../../shared/components.tsx'
+import { useRetainedState } from '../../shared/drafts.tsx'
+import { formatClock, formatElapsed, formatExactTime } from '../../shared/format.ts'
+import { SubjectLinks } from '../../shared/problems.tsx'
 import { findEventSubjects, rewordHints } from '../../shared/subjects.ts'
 
-/** Events that the tab keeps. */
-const keptMax = 1_000
+/** Maximum number of events to keep. Older events are dropped. */
+const eventsMax = 1_000
 
-/** A longer pause between two events separates them, in milliseconds. */
-const gapMs = 10_000
+/** A gap between two events is pointed out if it is longer than this. */
+const notableGapMs = 10_000
 
 export function Events(): JSX.Element {
+  // The newest event comes first. The list is `null` until the first batch arrives.
   const [events, setEvents] = useState<readonly GroupEvent[] | null>(null)
-  const [search, setSearch] = useKept('event search', '')
-  const [isWarningsOnly, setIsWarningsOnly] = useKept('warnings only', false)
+  const [search, setSearch] = useRetainedState('event search', '')
+  const [isWarningsOnly, setIsWarningsOnly] = useRetainedState('warnings only', false)
+
   const error = useWatch(
     ({ admin }) => admin.live.timeline,
     undefined,
-    ({ isFirst, events: added }) =>
-      setEvents((old) => [...added.toReversed(), ...(isFirst ? [] : (old ?? []))].slice(0, keptMax)),
+    (batch) => {
+      setEvents((previous) => {
+        const olderEvents = batch.isFirst || previous === null ? [] : previous
+        return [...batch.events.toReversed(), ...olderEvents].slice(0, eventsMax)
+      })
+    },
   )
-  const shown = (events ?? []).filter(
-    ({ kind, level, message }) =>
-      `${kind} ${message}`.toLowerCase().includes(search.trim().toLowerCase()) &&
-      (!isWarningsOnly || level === 'warn'),
-  )
+
+  const matchesFilter = ({ kind, level, message }: GroupEvent): boolean => {
+    if (isWarningsOnly && level !== 'warn') return false
+    return `${kind} ${message}`.toLowerCase().includes(search.trim().toLowerCase())
+  }
+
+  const visibleEvents = events?.filter(matchesFilter) ?? []
+
   return (
     <div class="events">
       <div class="tools">
-        <Search label="Search in kinds and messages" text={search} onInput={setSearch} />
+        <SearchField label="Search in kinds and messages" text={search} onInput={setSearch} />
         <label>
           <input
             type="checkbox"
@@ -44,35 +54,43 @@ export function Events(): JSX.Element {
           Warnings only
         </label>
       </div>
-      <Problem error={error} />
+      <ErrorMessage error={error} />
       <section class="panel">
         <h2>{`Since node ${status.value?.node} started, newest first`}</h2>
-        {events !== null && shown.length === 0 && <p class="empty">No event matches.</p>}
+        {events !== null && visibleEvents.length === 0 && <p class="empty">No event matches.</p>}
         <ol>
-          {shown.map((event, place) => (
-            <Item key={event.id} event={event} pauseMs={event.timeMs - (shown[place + 1] ?? event).timeMs} />
-          ))}
+          {visibleEvents.map((event, index) => {
+            const precedingEvent = visibleEvents[index + 1] ?? event
+            return <EventItem key={event.id} event={event} gapMs={event.timeMs - precedingEvent.timeMs} />
+          })}
         </ol>
       </section>
     </div>
   )
 }
 
-/** @param pauseMs time since the previous event */
-function Item({ event, pauseMs }: { readonly event: GroupEvent; readonly pauseMs: number }): JSX.Element {
+interface EventItemProps {
+  readonly event: GroupEvent
+
+  /** Time since the preceding event. */
+  readonly gapMs: number
+}
+
+function EventItem({ event, gapMs }: EventItemProps): JSX.Element {
   const { timeMs, kind, level, message } = event
+
   return (
     <li class={level}>
-      <time dateTime={new Date(timeMs).toISOString()} title={exactTime(timeMs)}>
-        {clock(timeMs)}
+      <time dateTime={new Date(timeMs).toISOString()} title={formatExactTime(timeMs)}>
+        {formatClock(timeMs)}
       </time>
       <div>
         <span class={level === 'warn' ? 'tag warn' : 'tag'}>{kind}</span>
         <span>
           {rewordHints(message)}
-          <Links subjects={findEventSubjects(event, status.value?.node ?? 0)} />
+          <SubjectLinks subjects={findEventSubjects(event, status.value?.node ?? 0)} />
         </span>
-        {pauseMs > gapMs && <p class="hint">{`${timeTaken(pauseMs)} earlier:`}</p>}
+        {gapMs > notableGapMs && <p class="hint">{`${formatElapsed(gapMs)} earlier:`}</p>}
       </div>
     </li>
   )

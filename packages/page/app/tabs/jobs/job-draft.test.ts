@@ -1,7 +1,7 @@
 import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { edited, scheduleOf, textOf, workOf } from './job-draft.ts'
+import { buildSpec, findScheduleKind, findWorkKind, formatSpecField } from './job-draft.ts'
 
 const spec: JobSpec = {
   at: '2027-01-01T02:00:00+01:00',
@@ -13,12 +13,12 @@ const spec: JobSpec = {
 const places = ['at', 'command', 'env', 'limits.memoryMb', 'retries']
 
 test('values that the user has not edited stay exactly as they are', () => {
-  equal(edited(spec, {}, scheduleOf(spec), workOf(spec)), spec)
+  equal(buildSpec(spec, {}, findScheduleKind(spec), findWorkKind(spec)), spec)
 })
 
 test('the text that a field shows is parsed to the same value', () => {
-  const edits = Object.fromEntries(places.map((place) => [place, textOf(spec, place)]))
-  const { at, ...rest } = edited({}, edits, 'at', 'command')
+  const edits = Object.fromEntries(places.map((place) => [place, formatSpecField(spec, place)]))
+  const { at, ...rest } = buildSpec({}, edits, 'at', 'command')
   const { at: before, ...others } = spec
   equal(rest, others)
   is(Date.parse(at ?? ''), Date.parse(before ?? ''))
@@ -26,23 +26,23 @@ test('the text that a field shows is parsed to the same value', () => {
 
 test('clearing the only limit removes `limits` from the spec', () => {
   const { limits, ...rest } = spec
-  equal(edited(spec, { 'limits.memoryMb': '' }, 'at', 'command'), rest)
+  equal(buildSpec(spec, { 'limits.memoryMb': '' }, 'at', 'command'), rest)
 })
 
 test('selecting another schedule or another kind of work removes the values of the previous one', () => {
   const url = 'https://example.com'
-  equal(edited(spec, { 'request.url': url }, 'hand', 'request'), { retries: 3, request: { url } })
+  equal(buildSpec(spec, { 'request.url': url }, 'hand', 'request'), { retries: 3, request: { url } })
 })
 
 test('a text that is not valid does no harm after another kind of work was selected', () => {
-  equal(edited({ every: '1h' }, { input: '{bad', command: 'x' }, 'every', 'command'), {
+  equal(buildSpec({ every: '1h' }, { input: '{bad', command: 'x' }, 'every', 'command'), {
     every: '1h',
     command: 'x',
   })
 })
 
 test('an environment variable without a value is refused', () => {
-  throws(() => edited(spec, { env: 'PATH' }, 'at', 'command'), /'PATH' must have the form NAME=VALUE/)
+  throws(() => buildSpec(spec, { env: 'PATH' }, 'at', 'command'), /'PATH' must have the form NAME=VALUE/)
 })
 
 test.run()

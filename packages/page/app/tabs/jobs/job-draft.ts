@@ -1,13 +1,19 @@
-// The fields of the job editor. Each edits one value of the spec as text. Values that the user has not edited
-// stay exactly as they are.
+// Converts between a job's spec and the text fields of the job editor.
+//
+// Each field edits the value at one path in the spec, such as `command` or `request.url`. Only the fields
+// that the user edited are parsed and written back, so all other values stay exactly as they were.
 
 import type { JobSpec } from '@quorate/client'
+import { isoLocale } from '../../shared/format.ts'
 
-/** Strings that the user has typed. Each key is the place of a value in the spec, such as `request.url`. */
+/** The text that the user typed into each edited field, by path. */
 export type FieldValues = Readonly<Record<string, string>>
 
-/** For each kind of schedule, the names of its values in the spec. */
-const schedules = {
+/**
+ * The spec properties that belong to each kind of schedule. `hand` means that the job is only started
+ * manually.
+ */
+const scheduleProperties = {
   every: ['every'],
   cron: ['cron', 'timeZone'],
   at: ['at'],
@@ -15,118 +21,164 @@ const schedules = {
   hand: [],
 } as const
 
-/** For each kind of work, the names of its values in the spec. */
-const works = {
+/** The spec properties that belong to each kind of work. */
+const workProperties = {
   command: ['command', 'user', 'directory', 'env', 'envFiles', 'limits'],
   request: ['request', 'user'],
   handler: ['handler', 'input'],
 } as const
 
-export type Schedule = keyof typeof schedules
-export type WorkKind = keyof typeof works
+export type ScheduleKind = keyof typeof scheduleProperties
+export type WorkKind = keyof typeof workProperties
 
-export const scheduleOf = (spec: JobSpec): Schedule =>
-  (['every', 'cron', 'at', 'after'] as const).find((name) => spec[name] !== undefined) ?? 'hand'
+type Properties = Readonly<Record<string, unknown>>
 
-export const workOf = (spec: JobSpec): WorkKind =>
-  (['request', 'handler'] as const).find((name) => spec[name] !== undefined) ?? 'command'
+export function findScheduleKind(spec: JobSpec): ScheduleKind {
+  const kinds = ['every', 'cron', 'at', 'after'] as const
+  return kinds.find((kind) => spec[kind] !== undefined) ?? 'hand'
+}
+
+export function findWorkKind(spec: JobSpec): WorkKind {
+  if (spec.request !== undefined) return 'request'
+  if (spec.handler !== undefined) return 'handler'
+  return 'command'
+}
 
 interface Codec {
-  textOf(value: never): string
-  /** @throws {Error} the text is not valid */
-  valueOf(text: string): unknown
+  format(value: never): string
+
+  /** @throws {Error} if the text is invalid */
+  parse(text: string): unknown
 }
 
-const plain: Codec = { textOf: (value) => `${value}`, valueOf: (text) => text }
-const count: Codec = { textOf: (value) => `${value}`, valueOf: Number }
+const stringCodec: Codec = { format: (value) => `${value}`, parse: (text) => text }
+const numberCodec: Codec = { format: (value) => `${value}`, parse: Number }
 
-/**
- * Writes times for `<input type="datetime-local">`: in the Swedish format, but with a `T` instead of the
- * space.
- */
-const localTime: Codec = {
-  textOf: (value) => new Date(value).toLocaleString('sv').replace(' ', 'T'),
-  valueOf: (text) => new Date(text).toISOString(),
+/** Local times in the format of `<input type="datetime-local">`. */
+const localTimeCodec: Codec = {
+  format: (value) => new Date(value).toLocaleString(isoLocale).replace(' ', 'T'),
+  parse: (text) => new Date(text).toISOString(),
 }
 
-const json: Codec = { textOf: (value) => JSON.stringify(value, null, 2), valueOf: (text) => JSON.parse(text) }
+const jsonCodec: Codec = {
+  format: (value) => JSON.stringify(value, null, 2),
+  parse: (text) => JSON.parse(text),
+}
 
-/**
- * Names and values, one pair per line. Values with line breaks or outer spaces are written as JSON strings.
- */
-const pairs = (separator: string): Codec => ({
-  textOf: (value) =>
-    Object.entries<string>(value)
-      .map(
-        ([name, text]) =>
-          `${name}${separator}${/^["\s]|[\r\n]|\s$/.test(text) ? JSON.stringify(text) : text}`,
+/** Creates a codec for a map of strings, written as one name and value per line. */
+function createPairsCodec(separator: string): Codec {
+  return {
+    format(pairs) {
+      const lines = Object.entries<string>(pairs).map(
+        ([name, value]) => name + separator + quoteIfNeeded(value),
       )
-      .join('\n'),
-  valueOf: (text) =>
-    Object.fromEntries(
-      text
-        .split('\n')
-        .filter((line) => line.trim() !== '')
-        .map((line) => {
-          const end = line.indexOf(separator.trim())
-          if (end < 1) throw new Error(`'${line}' must have the form NAME${separator}VALUE`)
-          const value = line.slice(end + 1).trim()
-          return [line.slice(0, end).trim(), value.startsWith('"') ? JSON.parse(value) : value]
-        }),
-    ),
-})
-
-const codecs: Readonly<Record<string, Codec>> = {
-  at: localTime,
-  expires: localTime,
-  env: pairs('='),
-  envFiles: pairs('='),
-  input: json,
-  retries: count,
-  keepRuns: count,
-  'request.headers': pairs(': '),
-  'request.headerFiles': pairs(': '),
-  'limits.memoryMb': count,
-  'limits.nice': count,
+      return lines.join('\n')
+    },
+    parse(text) {
+      const lines = text.split('\n').filter((line) => line.trim() !== '')
+      return Object.fromEntries(lines.map((line) => parsePair(line, separator)))
+    },
+  }
 }
 
-type Values = Readonly<Record<string, unknown>>
-
-const parts = (place: string): readonly [string, string | undefined] => {
-  const [name, inner] = place.split('.')
-  return [name as string, inner]
+/** A value with line breaks, surrounding whitespace or a leading quote is written as a JSON string. */
+function quoteIfNeeded(value: string): string {
+  return /^["\s]|[\r\n]|\s$/.test(value) ? JSON.stringify(value) : value
 }
 
-/** Returns the text of a field; empty if the spec has no such value. */
-export function textOf(spec: JobSpec, place: string): string {
-  const [name, inner] = parts(place)
-  const outer = (spec as Values)[name]
-  const value = inner === undefined ? outer : (outer as Values | undefined)?.[inner]
-  return value === undefined ? '' : (codecs[place] ?? plain).textOf(value as never)
+function parsePair(line: string, separator: string): [name: string, value: string] {
+  const nameLength = line.indexOf(separator.trim())
+  if (nameLength < 1) throw new Error(`'${line}' must have the form NAME${separator}VALUE`)
+
+  const name = line.slice(0, nameLength).trim()
+  const value = line.slice(nameLength + 1).trim()
+  return [name, value.startsWith('"') ? JSON.parse(value) : value]
+}
+
+const codecsByPath: Readonly<Record<string, Codec>> = {
+  at: localTimeCodec,
+  expires: localTimeCodec,
+  env: createPairsCodec('='),
+  envFiles: createPairsCodec('='),
+  input: jsonCodec,
+  retries: numberCodec,
+  keepRuns: numberCodec,
+  'request.headers': createPairsCodec(': '),
+  'request.headerFiles': createPairsCodec(': '),
+  'limits.memoryMb': numberCodec,
+  'limits.nice': numberCodec,
+}
+
+function findCodec(path: string): Codec {
+  return codecsByPath[path] ?? stringCodec
+}
+
+/** A path has at most two levels. */
+function splitPath(path: string): { property: string; nested: string | undefined } {
+  const [property = '', nested] = path.split('.')
+  return { property, nested }
+}
+
+/** Returns the text for a field, which is empty if the spec has no value at `path`. */
+export function formatSpecField(spec: JobSpec, path: string): string {
+  const { property, nested } = splitPath(path)
+  const outer = (spec as Properties)[property]
+  const value = nested === undefined ? outer : (outer as Properties | undefined)?.[nested]
+
+  return value === undefined ? '' : findCodec(path).format(value as never)
 }
 
 /**
- * Returns the spec with the user's changes. Values and strings of other schedules and other kinds of work are
- * left out.
+ * Returns `base` with the user's edits applied. A blank field removes its value, and anything that belongs to
+ * a different kind of schedule or work is left out.
  *
- * @throws {Error} the text of a field is not valid
+ * @throws {Error} if a field's text is invalid
  */
-export function edited(base: JobSpec, inputs: FieldValues, schedule: Schedule, work: WorkKind): JobSpec {
-  const others = [...Object.entries(schedules), ...Object.entries(works)]
-    .filter(([name]) => name !== schedule && name !== work)
-    .flatMap(([, names]): readonly string[] => names)
-    .filter((name) => !works[work].some((own) => own === name))
-  const isShown = ([place]: readonly [string, unknown]): boolean => !others.includes(parts(place)[0])
-  const spec: Record<string, unknown> = Object.fromEntries(Object.entries(base).filter(isShown))
-  for (const [place, text] of Object.entries(inputs).filter(isShown)) {
-    const [name, inner] = parts(place)
-    const value = text.trim() === '' ? undefined : (codecs[place] ?? plain).valueOf(text)
-    spec[name] = inner === undefined ? value : { ...(spec[name] as Values | undefined), [inner]: value }
+export function buildSpec(
+  base: JobSpec,
+  inputs: FieldValues,
+  schedule: ScheduleKind,
+  work: WorkKind,
+): JobSpec {
+  const excluded = listExcludedProperties(schedule, work)
+  const isIncluded = ([path]: readonly [string, unknown]): boolean =>
+    !excluded.includes(splitPath(path).property)
+
+  const spec: Record<string, unknown> = Object.fromEntries(Object.entries(base).filter(isIncluded))
+  for (const [path, text] of Object.entries(inputs).filter(isIncluded)) {
+    const { property, nested } = splitPath(path)
+    const value = text.trim() === '' ? undefined : findCodec(path).parse(text)
+
+    if (nested === undefined) {
+      spec[property] = value
+    } else {
+      spec[property] = { ...(spec[property] as Properties | undefined), [nested]: value }
+    }
   }
-  // JSON leaves out what is undefined.
-  const { request, limits, ...rest } = JSON.parse(JSON.stringify(spec))
-  const isEmpty = (values: object | undefined): boolean => Object.keys(values ?? {}).length === 0
-  // A request has a user only to read its files.
-  if (work === 'request' && (request?.urlFile ?? request?.headerFiles) === undefined) delete rest.user
-  return { ...rest, ...(!isEmpty(request) && { request }), ...(!isEmpty(limits) && { limits }) }
+
+  return withoutUnusedValues(spec, work)
+}
+
+/** Lists the properties that only the other kinds of schedule and work use. */
+function listExcludedProperties(schedule: ScheduleKind, work: WorkKind): string[] {
+  const selected: readonly string[] = [...scheduleProperties[schedule], ...workProperties[work]]
+  const all = [...Object.values(scheduleProperties), ...Object.values(workProperties)].flat()
+  return all.filter((property) => !selected.includes(property))
+}
+
+function withoutUnusedValues(spec: Properties, work: WorkKind): JobSpec {
+  // The round trip through JSON drops undefined values at every level.
+  const { request, limits, ...result } = JSON.parse(JSON.stringify(spec))
+
+  // An HTTP request only needs a user in order to read its files.
+  const readsFiles = (request?.urlFile ?? request?.headerFiles) !== undefined
+  if (work === 'request' && !readsFiles) delete result.user
+
+  if (hasProperties(request)) result.request = request
+  if (hasProperties(limits)) result.limits = limits
+  return result
+}
+
+function hasProperties(value: object | undefined): boolean {
+  return Object.keys(value ?? {}).length > 0
 }

@@ -1,62 +1,68 @@
-// The bar above the lists of the tab Jobs. It selects a list, searches in it, and has the button for a new
-// job.
+// Controls that the views of the Jobs tab share. A view is one of the tab's three lists: the jobs, the
+// timeline or the runs.
 
 import type { JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
-import { route, show } from '../../shared/address.ts'
-import { At, ListChoice, RoleButton, Search } from '../../shared/components.tsx'
-import { ownTimeZone } from '../../shared/format.ts'
+import { navigate, route } from '../../shared/address.ts'
+import { ListSwitcher, RoleButton, SearchField } from '../../shared/components.tsx'
+import { browserTimeZone } from '../../shared/format.ts'
+import { AbsoluteTime } from '../../shared/times.tsx'
 
-const views = { jobs: 'Jobs', timeline: 'Timeline', runs: 'Runs' } as const
+const viewTitles = { jobs: 'Jobs', timeline: 'Timeline', runs: 'Runs' } as const
 
-export type View = keyof typeof views
+export type View = keyof typeof viewTitles
 
-/** Returns the list that an address names. Other addresses, such as `#/new-job`, show the list of jobs. */
-export const viewOf = ([name = '']: readonly string[]): View => (name in views ? (name as View) : 'jobs')
+/** Returns the view that a route selects. Other routes, such as `#/new-job`, show the list of jobs. */
+export function findView(segments: readonly string[]): View {
+  const name = segments[0] ?? ''
+  return name in viewTitles ? (name as View) : 'jobs'
+}
 
-export function JobTools({
-  search,
-  text,
-  onSearch,
-  children,
-}: {
-  /** Label of the search field. It says what the search finds. */
-  readonly search: string
+interface JobToolbarProps {
+  /** Label of the search field, which describes what the search finds. */
+  readonly searchLabel: string
+
   readonly text: string
   onSearch(text: string): void
   readonly children?: ComponentChildren
-}): JSX.Element {
+}
+
+/** The toolbar above a view. `children` are the view's own controls. */
+export function JobToolbar({ searchLabel, text, onSearch, children }: JobToolbarProps): JSX.Element {
   return (
     <div class="tools">
-      <ListChoice titles={views} current={viewOf(route.value)} />
-      <Search label={search} text={text} onInput={onSearch} />
+      <ListSwitcher titles={viewTitles} current={findView(route.value)} />
+      <SearchField label={searchLabel} text={text} onInput={onSearch} />
       {children}
-      <RoleButton needs="operator" data-key="n" onClick={() => show('#/new-job')}>
+      <RoleButton needs="operator" data-key="n" onClick={() => navigate('#/new-job')}>
         New job
       </RoleButton>
     </div>
   )
 }
 
+interface SelectProps<Titles extends Readonly<Record<string, string>>> {
+  readonly label: string
+  readonly titles: Titles
+  readonly value: keyof Titles & string
+  onChange(value: keyof Titles & string): void
+}
+
+/** A drop-down list. `titles` maps each value to the text of its option. */
 export function Select<Titles extends Readonly<Record<string, string>>>({
   label,
   titles,
   value,
   onChange,
-}: {
-  readonly label: string
-  readonly titles: Titles
-  readonly value: keyof Titles & string
-  onChange(value: keyof Titles & string): void
-}): JSX.Element {
+}: SelectProps<Titles>): JSX.Element {
   return (
     <select
       aria-label={label}
       value={value}
       onChange={({ currentTarget }) => onChange(currentTarget.value as keyof Titles & string)}
     >
-      {Object.entries<string>(titles).map(([each, title]) => (
-        <option key={each} value={each}>
+      {Object.entries<string>(titles).map(([option, title]) => (
+        <option key={option} value={option}>
           {title}
         </option>
       ))}
@@ -64,22 +70,23 @@ export function Select<Titles extends Readonly<Record<string, string>>>({
   )
 }
 
-export const shownTimes = 5
+export const dueTimesMax = 5
 
-/** Shows the next times of a job in the browser's time zone. The job's own time zone can differ. */
-export function Times({
-  times,
-  spec: { cron, timeZone = 'UTC' },
-}: {
+interface DueTimesProps {
   readonly times: readonly number[]
   readonly spec: JobSpec
-}): JSX.Element {
+}
+
+/**
+ * Shows a job's next due times in the browser's time zone, and names that zone if the job uses another one.
+ */
+export function DueTimes({ times, spec: { cron, timeZone = 'UTC' } }: DueTimesProps): JSX.Element {
   return (
     <span class="times">
-      {times.slice(0, shownTimes).map((ms) => (
-        <At key={ms} ms={ms} />
+      {times.slice(0, dueTimesMax).map((ms) => (
+        <AbsoluteTime key={ms} ms={ms} />
       ))}
-      {cron !== undefined && timeZone !== ownTimeZone && <span>({ownTimeZone})</span>}
+      {cron !== undefined && timeZone !== browserTimeZone && <span>({browserTimeZone})</span>}
     </span>
   )
 }

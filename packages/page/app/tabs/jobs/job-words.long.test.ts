@@ -1,7 +1,7 @@
 import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { nextTimes, rulesOf, whenOf, whereOf } from './job-words.ts'
+import { describePlacement, describeRules, describeSchedule, nextTimes } from './job-words.ts'
 
 const schedules: readonly (readonly [JobSpec, string])[] = [
   [{ cron: '0 2 * * *', timeZone: 'Europe/Berlin' }, 'Every day at 02:00, Europe/Berlin'],
@@ -15,7 +15,7 @@ const schedules: readonly (readonly [JobSpec, string])[] = [
 
 for (const [spec, words] of schedules) {
   test(`${JSON.stringify(spec)} means: ${words}`, () => {
-    is(whenOf(spec), words)
+    is(describeSchedule(spec), words)
   })
 }
 
@@ -41,12 +41,15 @@ test('a schedule that is not valid is refused', () => {
 })
 
 test('whereOf names the tag and the user of a job', () => {
-  is(whereOf({ nodes: 'every', tag: 'db', user: 'backup' }), 'On every node with the tag db, as backup')
+  is(
+    describePlacement({ nodes: 'every', tag: 'db', user: 'backup' }),
+    'On every node with the tag db, as backup',
+  )
 })
 
 test('rulesOf says how many runs are kept', () => {
-  equal(rulesOf({ keepRuns: 1 }), ['Keeps only the last run.'])
-  equal(rulesOf({ keepRuns: 20 }), ['Keeps the last 20 runs.'])
+  equal(describeRules({ keepRuns: 1 }), ['Keeps only the last run.'])
+  equal(describeRules({ keepRuns: 20 }), ['Keeps the last 20 runs.'])
 })
 
 test('a duration above 3,660 days counts as 3,660 days, as on the nodes', () => {

@@ -1,12 +1,11 @@
-// The spec of a job in plain words, and the times at which it is due.
+// Describes a job's spec in plain English, and computes the times at which the job is due.
 
 import type { JobSpec, RunStatus } from '@quorate/client'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import cronstrue from 'cronstrue'
-import { duration, interval, millisecondsOf } from '../../shared/format.ts'
+import { formatDuration, formatInterval, toMilliseconds } from '../../shared/format.ts'
 
-/** The status of a run in words. */
-export const words: Readonly<Record<RunStatus, string>> = {
+export const statusLabels: Readonly<Record<RunStatus, string>> = {
   waiting: 'waiting',
   running: 'running',
   succeeded: 'succeeded',
@@ -18,8 +17,8 @@ export const words: Readonly<Record<RunStatus, string>> = {
   missed: 'missed',
 }
 
-/** Events of a job that can start other jobs. A spec names them in `on`. */
-export const events = {
+/** Phrases for the events in one job that can trigger another, keyed by the spec's `on` value. */
+export const triggerPhrases = {
   success: 'has succeeded',
   failure: 'has failed',
   broken: 'has started to fail',
@@ -27,27 +26,38 @@ export const events = {
   overdue: 'is overdue',
 } as const
 
-/** Says when a job runs. Example: `Every day at 02:00, Europe/Berlin`. */
-export function whenOf({ cron, timeZone = 'UTC', every, at, after, on = 'success' }: JobSpec): string {
-  if (cron !== undefined) return `${wordsOf(cron)}, ${timeZone}`
-  if (every !== undefined) return `Every ${interval(millisecondsOf(every))}`
+/** Describes when a job runs. Example: `Every day at 02:00, Europe/Berlin`. */
+export function describeSchedule({
+  cron,
+  timeZone = 'UTC',
+  every,
+  at,
+  after,
+  on = 'success',
+}: JobSpec): string {
+  if (cron !== undefined) return `${describeCron(cron)}, ${timeZone}`
+  if (every !== undefined) return `Every ${formatInterval(toMilliseconds(every))}`
   if (at !== undefined) return 'Once'
   if (after === undefined) return 'Only by hand'
-  return `After ${after === '*' ? 'any job' : after} ${events[on]}`
+
+  const trigger = after === '*' ? 'any job' : after
+  return `After ${trigger} ${triggerPhrases[on]}`
 }
 
-function wordsOf(cron: string): string {
+function describeCron(cron: string): string {
   try {
-    return cronstrue.toString(cron, { use24HourTimeFormat: true }).replace(/^At ([\d:]+)$/, 'Every day at $1')
+    const description = cronstrue.toString(cron, { use24HourTimeFormat: true })
+    return description.replace(/^At ([\d:]+)$/, 'Every day at $1')
   } catch {
     return cron
   }
 }
 
 /**
- * Returns the next times of a job that is created now. Empty if it runs only by hand or after another job.
+ * Returns up to `count` due times for a job created at `nowMs`. There are none if it only runs manually or
+ * after another job.
  *
- * @throws {Error} the schedule is not valid
+ * @throws {Error} if the schedule is invalid
  */
 export function nextTimes(
   { cron, timeZone = 'UTC', every, at }: JobSpec,
@@ -59,50 +69,78 @@ export function nextTimes(
     if (problem !== undefined) throw new Error(problem)
     return timesOfCron(cron, { timeZone, after: nowMs, max: count })
   }
-  if (at !== undefined) return [Date.parse(at)].filter((ms) => ms >= nowMs)
+
+  if (at !== undefined) {
+    const dueMs = Date.parse(at)
+    return dueMs >= nowMs ? [dueMs] : []
+  }
   if (every === undefined) return []
-  const everyMs = millisecondsOf(every)
+
+  const everyMs = toMilliseconds(every)
   if (everyMs === 0) throw new Error(`'${every}' is not a duration such as 10m or 1h 30m`)
-  return Array.from({ length: count }, (_, place) => nowMs + (place + 1) * everyMs)
+  return Array.from({ length: count }, (_, index) => nowMs + (index + 1) * everyMs)
 }
 
-/** Says where a job runs. */
-export function whereOf({ nodes, tag, user }: JobSpec): string {
-  const place = nodes === 'every' ? 'On every node' : 'On any node'
-  return `${place}${tag === undefined ? '' : ` with the tag ${tag}`}${user === undefined ? '' : `, as ${user}`}`
+/** Describes where a job runs. Example: `On any node with the tag gpu, as backup`. */
+export function describePlacement({ nodes, tag, user }: JobSpec): string {
+  let description = nodes === 'every' ? 'On every node' : 'On any node'
+  if (tag !== undefined) description += ` with the tag ${tag}`
+  if (user !== undefined) description += `, as ${user}`
+  return description
 }
 
-/** Says what a job does in special cases. Options that its spec does not set are omitted. */
-export function rulesOf(spec: JobSpec): string[] {
-  const text = (value: string | undefined): string => duration(millisecondsOf(value ?? ''))
-  const { overlap, missed, missedFor, retries, retryAfter, timeout, whenLost, delay } = spec
-  const { expires, overdueAfter, keepRuns, keepFor } = spec
-  const rules: readonly (string | false | undefined)[] = [
-    overlap && overlaps[overlap],
-    retries !== undefined && `Retries after a failure: ${retries}.`,
-    retryAfter !== undefined && `Waits ${text(retryAfter)} before the first retry.`,
-    timeout !== undefined && `Stops an attempt after ${text(timeout)}.`,
-    whenLost === 'fail' && 'Does not start again if its node dies.',
-    missed && misses[missed],
-    missedFor !== undefined && `Makes up for missed times of the last ${text(missedFor)} only.`,
-    delay !== undefined && `Starts up to ${text(delay)} late, at random.`,
-    expires !== undefined && `Does not start after ${expires}.`,
-    overdueAfter !== undefined && `Is overdue if it has not succeeded for ${text(overdueAfter)}.`,
-    keepRuns !== undefined &&
-      (keepRuns === 1 ? 'Keeps only the last run.' : `Keeps the last ${keepRuns} runs.`),
-    keepFor !== undefined && `Keeps runs for ${text(keepFor)}.`,
+/**
+ * Describes how a job handles special cases, one sentence per option. Options that the spec does not set are
+ * omitted.
+ */
+export function describeRules(spec: JobSpec): string[] {
+  const rules = [
+    spec.overlap && overlapRules[spec.overlap],
+    ...describeFailureRules(spec),
+    spec.missed && missedRules[spec.missed],
+    ...describeTimingRules(spec),
+    ...describeRetentionRules(spec),
   ]
   return rules.filter((rule) => typeof rule === 'string')
 }
 
-const overlaps = {
+function* describeFailureRules({ retries, retryAfter, timeout, whenLost }: JobSpec): Iterable<string> {
+  if (retries !== undefined) yield `Retries after a failure: ${retries}.`
+  if (retryAfter !== undefined) yield `Waits ${describeDuration(retryAfter)} before the first retry.`
+  if (timeout !== undefined) yield `Stops an attempt after ${describeDuration(timeout)}.`
+  if (whenLost === 'fail') yield 'Does not start again if its node dies.'
+}
+
+function* describeTimingRules({ missedFor, delay, expires, overdueAfter }: JobSpec): Iterable<string> {
+  if (missedFor !== undefined) {
+    yield `Makes up for missed times of the last ${describeDuration(missedFor)} only.`
+  }
+  if (delay !== undefined) yield `Starts up to ${describeDuration(delay)} late, at random.`
+  if (expires !== undefined) yield `Does not start after ${expires}.`
+  if (overdueAfter !== undefined) {
+    yield `Is overdue if it has not succeeded for ${describeDuration(overdueAfter)}.`
+  }
+}
+
+function* describeRetentionRules({ keepRuns, keepFor }: JobSpec): Iterable<string> {
+  if (keepRuns !== undefined) {
+    yield keepRuns === 1 ? 'Keeps only the last run.' : `Keeps the last ${keepRuns} runs.`
+  }
+  if (keepFor !== undefined) yield `Keeps runs for ${describeDuration(keepFor)}.`
+}
+
+function describeDuration(text: string): string {
+  return formatDuration(toMilliseconds(text))
+}
+
+const overlapRules = {
   skip: 'Skips a run if the one before has not finished.',
   allow: 'Runs may overlap.',
   queue: 'A run waits until the one before has finished.',
   replace: 'A new run stops the one before.',
 } as const
 
-const misses = {
+const missedRules = {
   once: 'Makes up for all missed times with one run.',
   skip: 'Does not make up for missed times.',
   all: 'Makes up for each missed time.',

@@ -1,75 +1,94 @@
-// Runs of jobs, and their output as it is written.
+// The list of runs and the details of a single run. A run is one execution of a job, and may take several
+// attempts.
 
 import type { RunDetails, RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'
-import { now, useCommand, useQuery } from '../../group/group.ts'
-import { linkBeside, linkTo, route, show } from '../../shared/address.ts'
-import { At, Empty, Moment, Problem, RoleButton, SureButton } from '../../shared/components.tsx'
-import { useKept } from '../../shared/drafts.tsx'
-import { number, timeTaken } from '../../shared/format.ts'
+import { now } from '../../group/group.ts'
+import { useCommand, useQuery } from '../../group/hooks.ts'
+import { linkInTab, linkTo, navigate, route } from '../../shared/address.ts'
+import { EmptyState, ErrorMessage, RoleButton, TwoClickButton } from '../../shared/components.tsx'
+import { useRetainedState } from '../../shared/drafts.tsx'
+import { formatElapsed, formatNumber } from '../../shared/format.ts'
 import { PagedRows } from '../../shared/paged-rows.tsx'
+import { AbsoluteTime, RelativeTime } from '../../shared/times.tsx'
 import { Attempts } from './attempts.tsx'
-import { JobTools, Select } from './job-tools.tsx'
-import { events, words } from './job-words.ts'
+import { JobToolbar, Select } from './job-tools.tsx'
+import { statusLabels, triggerPhrases } from './job-words.ts'
 
 /** Duration of the current or last attempt; `null` before the first attempt and between two attempts. */
-export const durationOf = ({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null =>
-  startedMs === null || status === 'waiting' ? null : (endedMs ?? nowMs) - startedMs
+export function attemptDurationMs({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null {
+  if (startedMs === null || status === 'waiting') return null
+  return (endedMs ?? nowMs) - startedMs
+}
 
-/** A small sign for the status of a run. Failures are taller, so that they stand out without colours too. */
-export const Mark = ({ status }: { readonly status: RunStatus }): JSX.Element => (
-  <i class={`mark ${status}`} role="img" aria-label={words[status]} title={words[status]} />
-)
+/** A small marker for a run's status. Failures are taller, so that they stand out even without colour. */
+export function StatusMark({ status }: { readonly status: RunStatus }): JSX.Element {
+  return (
+    <i class={`mark ${status}`} role="img" aria-label={statusLabels[status]} title={statusLabels[status]} />
+  )
+}
 
+/** One line in a list of runs. Passing `job` adds a column with the job's name. */
 export function RunRow({ run, job }: { readonly run: RunInfo; readonly job?: string }): JSX.Element {
   const { status, dueMs, node, attempt, message } = run
-  const length = durationOf(run, now.value)
+  const durationMs = attemptDurationMs(run, now.value)
+
+  const remarks: string[] = []
+  if (attempt > 1) remarks.push(`attempt ${attempt}`)
+  if (message) remarks.push(message)
+
   return (
     <span class={job === undefined ? 'run-row' : 'runs-row'}>
-      <Mark status={status} />
+      <StatusMark status={status} />
       {job !== undefined && (
         <span class="name" title={job}>
           {job}
         </span>
       )}
-      <At ms={dueMs} />
-      <span>{length === null ? words[status] : timeTaken(length)}</span>
+      <AbsoluteTime ms={dueMs} />
+      <span>{durationMs === null ? statusLabels[status] : formatElapsed(durationMs)}</span>
       <span>{node !== null && `node ${node}`}</span>
       <span class="value" title={message}>
-        {[attempt > 1 && `attempt ${attempt}`, message].filter(Boolean).join(', ')}
+        {remarks.join(', ')}
       </span>
     </span>
   )
 }
 
-export function RunList({ news }: { readonly news: number }): JSX.Element {
-  const [text, setText] = useKept('run search', '')
-  const [status, setStatus] = useKept<RunStatus | ''>('run status', '')
+export function RunList({ refreshKey }: { readonly refreshKey: number }): JSX.Element {
+  const [text, setText] = useRetainedState('run search', '')
+  const [status, setStatus] = useRetainedState<RunStatus | ''>('run status', '')
+
   return (
     <>
-      <JobTools search="Runs whose output contains" text={text} onSearch={setText}>
-        <Select label="Result" titles={{ '': 'All results', ...words }} value={status} onChange={setStatus} />
-      </JobTools>
+      <JobToolbar searchLabel="Runs whose output contains" text={text} onSearch={setText}>
+        <Select
+          label="Result"
+          titles={{ '': 'All results', ...statusLabels }}
+          value={status}
+          onChange={setStatus}
+        />
+      </JobToolbar>
       <PagedRows
         label="Runs, the newest first"
         list="runs"
         query={({ jobs }) => jobs.query.runs}
         input={{ text: text || undefined, status: status || undefined }}
-        // A search through all outputs costs the node too much to repeat it with each change.
-        news={text === '' ? news : 0}
+        // Searching all output is too expensive for the node to repeat on every change.
+        refreshKey={text === '' ? refreshKey : 0}
         columns={['', 'Job', 'Due', 'Took', 'Node', '']}
         empty={
           text === '' && status === '' ? (
-            <Empty title="No job has run yet">
+            <EmptyState title="No job has run yet">
               Choose one of the <a href="#/jobs">jobs</a> and press “Run now”, or wait until it is due.
-            </Empty>
+            </EmptyState>
           ) : (
             'No run matches.'
           )
         }
         keyOf={({ id }: RunInfo) => `${id}`}
         selected={route.value[2] ?? ''}
-        onSelect={({ job, id }, byKey) => show(linkTo('runs', job, id), byKey)}
+        onSelect={({ job, id }, { byKeyboard }) => navigate(linkTo('runs', job, id), { replace: byKeyboard })}
       >
         {(run) => <RunRow run={run} job={run.job} />}
       </PagedRows>
@@ -77,57 +96,67 @@ export function RunList({ news }: { readonly news: number }): JSX.Element {
   )
 }
 
-/** Starts a job by hand, and then shows its new run. */
-export function StartButton({
-  job,
-  ...button
-}: {
+interface StartButtonProps {
   readonly job: string
   readonly class?: string
   readonly children: string
-}): JSX.Element {
-  const { run, error, isRunning } = useCommand()
-  const started = ({ runs: [id] }: { readonly runs: readonly number[] }): string => {
-    if (id !== undefined) show(linkBeside(job, id))
+}
+
+/** Starts a job manually, and then opens its new run. */
+export function StartButton({ job, ...buttonProps }: StartButtonProps): JSX.Element {
+  const command = useCommand()
+
+  const onStarted = ({ runs: [id] }: { readonly runs: readonly number[] }): string => {
+    if (id !== undefined) navigate(linkInTab(job, id))
     return `Started ${job}.`
   }
-  const start = (): unknown => run(({ jobs }) => jobs.submit.run({ job }), started)
+
+  const start = (): unknown => command.run(({ jobs }) => jobs.submit.run({ job }), onStarted)
+
   return (
     <>
-      <RoleButton needs="client" {...button} disabled={isRunning} onClick={start} />
-      <Problem error={error} />
+      <RoleButton needs="client" {...buttonProps} disabled={command.isRunning} onClick={start} />
+      <ErrorMessage error={command.error} />
     </>
   )
 }
 
-export function RunView({ id, news }: { readonly id: number; readonly news: number }): JSX.Element {
-  const { data: run, error } = useQuery(({ jobs }) => jobs.query.getRun, { run: id }, news)
+interface RunViewProps {
+  readonly id: number
+  readonly refreshKey: number
+}
+
+export function RunView({ id, refreshKey }: RunViewProps): JSX.Element {
+  const { data: run, error } = useQuery(({ jobs }) => jobs.query.getRun, { run: id }, refreshKey)
   const command = useCommand()
   if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
-  if (run === undefined) return <Problem error={error} />
+  if (run === undefined) return <ErrorMessage error={error} />
+
   const stop = (): unknown => command.run(({ jobs }) => jobs.submit.stop({ run: id }), `Stopped run ${id}.`)
+
+  // Each attempt shows its own message, which need not be repeated for the run.
+  const hasDistinctMessage = run.message !== '' && run.message !== run.attempts.at(-1)?.message
+
   return (
     <>
       <header class="run">
         <h3>
-          <Mark status={run.status} /> Run {number(id)} {words[run.status]}
+          <StatusMark status={run.status} /> Run {formatNumber(id)} {statusLabels[run.status]}
         </h3>
         {run.endedMs !== null ? (
           <StartButton job={run.job}>Run again</StartButton>
         ) : (
-          <SureButton
+          <TwoClickButton
             action="Stop"
             subject={`run ${id}`}
             class="danger"
             disabled={command.isRunning}
-            onSure={stop}
+            onConfirm={stop}
           />
         )}
       </header>
-      <Problem error={command.error} />
-      {run.message !== '' && run.message !== run.attempts.at(-1)?.message && (
-        <p class={`says ${run.status}`}>{run.message}</p>
-      )}
+      <ErrorMessage error={command.error} />
+      {hasDistinctMessage && <p class={`says ${run.status}`}>{run.message}</p>}
       <RunFacts run={run} />
       {run.attempts.length > 0 && <Attempts run={run} />}
     </>
@@ -136,45 +165,49 @@ export function RunView({ id, news }: { readonly id: number; readonly news: numb
 
 function RunFacts({ run }: { readonly run: RunDetails }): JSX.Element {
   const { dueMs, untilMs, node, attempts, nextAttemptMs, exitCode } = run
-  const facts: readonly (readonly [string, JSX.Element | string | false])[] = [
-    ['Started by', <CauseText run={run} />],
-    [
-      'Due',
-      <>
-        <At ms={dueMs} />
-        {untilMs !== null && (
-          <>
-            {' '}
-            to <At ms={untilMs} />
-          </>
-        )}
-      </>,
-    ],
-    ['Node', attempts.length === 0 && node !== null && `${node}`],
-    ['Next attempt', nextAttemptMs !== null && <Moment ms={nextAttemptMs} />],
-    ['Exit code', exitCode !== null && `${exitCode}`],
+
+  const dueTime = (
+    <>
+      <AbsoluteTime ms={dueMs} />
+      {untilMs !== null && (
+        <>
+          {' '}
+          to <AbsoluteTime ms={untilMs} />
+        </>
+      )}
+    </>
+  )
+
+  const facts: { name: string; value: JSX.Element | string }[] = [
+    { name: 'Started by', value: <CauseText run={run} /> },
+    { name: 'Due', value: dueTime },
   ]
+  if (attempts.length === 0 && node !== null) facts.push({ name: 'Node', value: `${node}` })
+  if (nextAttemptMs !== null) facts.push({ name: 'Next attempt', value: <RelativeTime ms={nextAttemptMs} /> })
+  if (exitCode !== null) facts.push({ name: 'Exit code', value: `${exitCode}` })
+
   return (
     <dl class="summary">
-      {facts
-        .filter(([, value]) => value !== false)
-        .map(([name, value]) => (
-          <div key={name}>
-            <dt>{name}</dt>
-            <dd>{value}</dd>
-          </div>
-        ))}
+      {facts.map(({ name, value }) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
     </dl>
   )
 }
 
+/** Completes the phrase "Started by". */
 function CauseText({ run: { cause } }: { readonly run: RunInfo }): JSX.Element {
   if (cause.type === 'schedule') return <>its schedule</>
   if (cause.type === 'person') return <>{cause.by === 'anybody' ? 'hand' : cause.by}</>
+
   const { job, on, run } = cause
+
   return (
     <>
-      <a href={run === null ? linkBeside(job) : linkBeside(job, run)}>{job}</a>, which {events[on]}
+      <a href={run === null ? linkInTab(job) : linkInTab(job, run)}>{job}</a>, which {triggerPhrases[on]}
     </>
   )
 }

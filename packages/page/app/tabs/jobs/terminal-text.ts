@@ -1,59 +1,94 @@
-// Splits what a program has written for a terminal into pieces of plain text, each with its style.
+// Turns terminal output with ANSI escape sequences into pieces of plain text. A piece has a single style, and
+// lies either entirely inside or entirely outside a search match.
 
 import Anser from 'anser'
 
 export interface Piece {
   readonly text: string
+
   /** A CSS colour; `null` for the default. */
   readonly colour: string | null
-  readonly ground: string | null
-  /** Such as `bold` and `underline`. */
+
+  readonly background: string | null
+
+  /** Text styles, such as `bold` and `underline`. */
   readonly decorations: readonly string[]
-  /**
-   * Number of the match of the search that the piece belongs to, starting with 0; `null` outside of matches.
-   */
+
+  /** Index of the search match that contains the piece; `null` outside a match. */
   readonly match: number | null
 }
 
-/** Titles of windows, links and character sets. anser knows only the sequences that start with `ESC [`. */
+/** A range of positions in the plain text. `end` is exclusive. */
+interface Match {
+  readonly start: number
+  readonly end: number
+}
+
+/**
+ * Sequences for window titles, links and character sets. Anser only handles those that start with `ESC [`.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters are what it looks for
-const otherSequences = /\x1b\][^\x07\x1b\n]*(\x07|\x1b\\)?|\x1b[()].|\x1b[^[]|\x07/g
+const unsupportedSequences = /\x1b\][^\x07\x1b\n]*(\x07|\x1b\\)?|\x1b[()].|\x1b[^[]|\x07/g
 
-/** A progress bar returns to the start of its line, and writes over it. */
-const overwritten = /^.*\r(?=.)/gm
+/** Text that was overwritten after a carriage return, as a progress bar does. */
+const overwrittenText = /^.*\r(?=.)/gm
 
-const toColour = (rgb: string | null): string | null => (rgb ? `rgb(${rgb})` : null)
+/** Stands in for the next match once there are no more. */
+const unreachableMatch: Match = { start: Number.POSITIVE_INFINITY, end: Number.POSITIVE_INFINITY }
 
-/** @param search text to find, also across a change of colour. Case is ignored. Empty finds nothing */
+/**
+ * Splits the output wherever the style changes and wherever a match starts or ends.
+ *
+ * @param search the text to find, ignoring case and styles. An empty string matches nothing
+ */
 export function splitOutput(output: string, search: string): Piece[] {
-  const cleaned = output.replace(otherSequences, '').replace(overwritten, '')
-  const parts = Anser.ansiToJson(cleaned, { remove_empty: true })
-  const matches = findMatches(parts.map(({ content }) => content).join(''), search)
+  const cleaned = output.replace(unsupportedSequences, '').replace(overwrittenText, '')
+  const spans = Anser.ansiToJson(cleaned, { remove_empty: true })
+  const plainText = spans.map(({ content }) => content).join('')
+  const matches = findMatches(plainText, search)
+
   const pieces: Piece[] = []
   let position = 0
-  let next = 0
-  for (const { content, fg, bg, decorations } of parts) {
-    for (let rest = content; rest !== ''; ) {
-      const [start, end] = matches[next] ?? [Number.POSITIVE_INFINITY, 0]
-      const isMatch = position >= start
-      const text = rest.slice(0, (isMatch ? end : start) - position)
+  let matchIndex = 0
+
+  for (const { content, fg, bg, decorations } of spans) {
+    const spanEnd = position + content.length
+
+    while (position < spanEnd) {
+      const match = matches[matchIndex] ?? unreachableMatch
+      const isInMatch = position >= match.start
+      const pieceEnd = Math.min(spanEnd, isInMatch ? match.end : match.start)
+
       pieces.push({
-        text,
-        colour: toColour(fg),
-        ground: toColour(bg),
+        text: plainText.slice(position, pieceEnd),
+        colour: toCssColour(fg),
+        background: toCssColour(bg),
         decorations,
-        match: isMatch ? next : null,
+        match: isInMatch ? matchIndex : null,
       })
-      rest = rest.slice(text.length)
-      position += text.length
-      if (position === end) next += 1
+
+      position = pieceEnd
+      if (position === match.end) matchIndex += 1
     }
   }
+
   return pieces
 }
 
-function findMatches(text: string, search: string): (readonly [start: number, end: number])[] {
+function findMatches(text: string, search: string): Match[] {
   if (search === '') return []
-  const pattern = new RegExp(search.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), 'gi')
-  return [...text.matchAll(pattern)].map(({ index, 0: found }) => [index, index + found.length])
+
+  const pattern = new RegExp(escapeRegExp(search), 'gi')
+  return [...text.matchAll(pattern)].map((match) => ({
+    start: match.index,
+    end: match.index + match[0].length,
+  }))
+}
+
+function escapeRegExp(text: string): string {
+  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
+}
+
+function toCssColour(rgb: string | null): string | null {
+  return rgb ? `rgb(${rgb})` : null
 }

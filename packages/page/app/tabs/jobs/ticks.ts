@@ -1,22 +1,30 @@
-// The ticks of the timeline.
+// Chooses the tick marks on the timeline's axis.
 
-const minuteMs = 60_000
+import { minuteMs } from '../../shared/format.ts'
+
+const minutesPerDay = 1_440
+
 /** Possible distances between two ticks, in minutes. */
-const steps = [2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1_440]
+const steps = [2, 5, 10, 15, 30, 60, 120, 180, 360, 720, minutesPerDay]
 const ticksMax = 7
 
 /**
- * Returns the times at which the timeline has ticks. They are round local times, such as full hours, even on
- * a day with 23 or 25 hours.
+ * Returns the ticks from `fromMs` up to, but not including, `untilMs`. They fall on round local times, such
+ * as full hours, even on a day with 23 or 25 hours.
  */
-export function ticksOf(fromMs: number, untilMs: number): number[] {
-  const step = steps.find((minutes) => (untilMs - fromMs) / (minutes * minuteMs) <= ticksMax) ?? 1_440
-  // When clocks are set forward, `setHours` can return the same moment twice, for example for 2:00 and for
-  // 3:00.
+export function listTicks(fromMs: number, untilMs: number): number[] {
+  const stepMinutes = chooseStepMinutes(untilMs - fromMs)
+
+  // When the clocks go forward, two local times such as 2:00 and 3:00 can be the same instant, hence the set.
   const ticks = new Set<number>()
-  for (let minutes = 0; ; minutes += step) {
-    const ms = new Date(fromMs).setHours(0, minutes, 0, 0)
-    if (ms >= untilMs) return [...ticks]
-    if (ms >= fromMs) ticks.add(ms)
+  for (let minutesSinceMidnight = 0; ; minutesSinceMidnight += stepMinutes) {
+    const tickMs = new Date(fromMs).setHours(0, minutesSinceMidnight, 0, 0)
+    if (tickMs >= untilMs) return [...ticks]
+    if (tickMs >= fromMs) ticks.add(tickMs)
   }
+}
+
+/** Returns the smallest step that does not crowd the axis, but never more than a day. */
+function chooseStepMinutes(spanMs: number): number {
+  return steps.find((minutes) => spanMs / (minutes * minuteMs) <= ticksMax) ?? minutesPerDay
 }

@@ -1,27 +1,36 @@
-// A timeline of past and future runs, with one line for each job.
+// A timeline of past and future runs, with one horizontal lane per job. It shows a window of time that moves
+// with the clock, and the user can page that window back and forth or change its span.
 
 import type { RunInfo, Schedule } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { now, useLast, useQuery } from '../../group/group.ts'
-import { linkTo, route, show } from '../../shared/address.ts'
-import { Empty, Problem } from '../../shared/components.tsx'
-import { useKept } from '../../shared/drafts.tsx'
-import { clock, dayAndTime, timeTaken } from '../../shared/format.ts'
+import { now } from '../../group/group.ts'
+import { useLastData, useQuery } from '../../group/hooks.ts'
+import { linkTo, navigate, route } from '../../shared/address.ts'
+import { EmptyState, ErrorMessage } from '../../shared/components.tsx'
+import { useRetainedState } from '../../shared/drafts.tsx'
+import {
+  dayMs,
+  formatClock,
+  formatDayAndTime,
+  formatElapsed,
+  formatShortClock,
+  hourMs,
+  minuteMs,
+} from '../../shared/format.ts'
 import { Rows } from '../../shared/rows.tsx'
-import { JobTools, Select } from './job-tools.tsx'
-import { durationOf } from './runs.tsx'
-import { ticksOf } from './ticks.ts'
+import { JobToolbar, Select } from './job-tools.tsx'
+import { attemptDurationMs } from './runs.tsx'
+import { listTicks } from './ticks.ts'
 
-const minuteMs = 60_000
-const hourMs = 3_600_000
 const spans = {
   minutes: 10 * minuteMs,
   hour: hourMs,
   hours: 6 * hourMs,
-  day: 24 * hourMs,
-  week: 168 * hourMs,
+  day: dayMs,
+  week: 7 * dayMs,
 } as const
+
 const spanTitles = {
   minutes: '10 minutes',
   hour: '1 hour',
@@ -30,96 +39,79 @@ const spanTitles = {
   week: '1 week',
 } as const
 
-/** Share of the timeline that initially lies in the future. */
-const futurePart = 0.25
+/** Fraction of the window that initially lies in the future. */
+const futureFraction = 0.25
+
+/** Fraction of its span by which the arrow buttons move the window. */
+const pageFraction = 0.5
+
+/** The window follows the clock in steps, so that the page does not redraw everything each second. */
+const stepsPerSpan = 120
+
 /** Maximum `limit` that the nodes accept. */
-const shownMax = 1_000
+const runsMax = 1_000
 
 interface Lane {
   readonly job: string
-  readonly past: RunInfo[]
-  readonly next: number[]
+  readonly pastRuns: RunInfo[]
+  readonly dueTimes: number[]
 }
 
-export function Timeline({ news }: { readonly news: number }): JSX.Element {
-  const [text, setText] = useKept('timeline search', '')
-  const [span, setSpan] = useKept<keyof typeof spans>('timeline span', 'hour')
-  /** How far the user has gone back, in quarters of the shown time. Negative if the user has gone forward. */
-  const [back, setBack] = useState(0)
-  const spanMs = spans[span]
-  // The shown time moves in steps, so that the page does not redraw everything each second.
-  const stepMs = spanMs / 120
-  const untilMs = Math.ceil(now.value / stepMs) * stepMs + (futurePart - back / 4) * spanMs
-  const fromMs = untilMs - spanMs
-  const input = { fromMs: Math.floor(fromMs), untilMs: Math.ceil(untilMs), limit: shownMax, text }
-  const { data, error } = useLast(useQuery(({ jobs }) => jobs.query.schedule, input, news))
-  const lanes = useMemo(() => lanesOf(data), [data])
-  const ticks = ticksOf(fromMs, untilMs)
-  const at = (ms: number): string => `${(100 * (Math.max(fromMs, Math.min(ms, untilMs)) - fromMs)) / spanMs}%`
+interface TimeWindow {
+  readonly fromMs: number
+  readonly untilMs: number
+  readonly spanMs: number
+  readonly ticks: readonly number[]
+}
+
+export function Timeline({ refreshKey }: { readonly refreshKey: number }): JSX.Element {
+  const [text, setText] = useRetainedState('timeline search', '')
+  const [span, setSpan] = useRetainedState<keyof typeof spans>('timeline span', 'hour')
+  const [pagesBack, setPagesBack] = useState(0)
+
+  const timeWindow = computeWindow(now.value, spans[span], pagesBack)
+  const input = {
+    fromMs: Math.floor(timeWindow.fromMs),
+    untilMs: Math.ceil(timeWindow.untilMs),
+    limit: runsMax,
+    text,
+  }
+  const { data, error } = useLastData(useQuery(({ jobs }) => jobs.query.schedule, input, refreshKey))
+  const lanes = useMemo(() => groupIntoLanes(data), [data])
+
   return (
     <>
-      <JobTools search="Jobs whose names contain" text={text} onSearch={setText}>
-        <button type="button" aria-label="Earlier" onClick={() => setBack(back + 2)}>
+      <JobToolbar searchLabel="Jobs whose names contain" text={text} onSearch={setText}>
+        <button type="button" aria-label="Earlier" onClick={() => setPagesBack(pagesBack + 1)}>
           ‹
         </button>
-        <button type="button" disabled={back === 0} onClick={() => setBack(0)}>
+        <button type="button" disabled={pagesBack === 0} onClick={() => setPagesBack(0)}>
           Now
         </button>
-        <button type="button" aria-label="Later" onClick={() => setBack(back - 2)}>
+        <button type="button" aria-label="Later" onClick={() => setPagesBack(pagesBack - 1)}>
           ›
         </button>
         <Select label="Time to show" titles={spanTitles} value={span} onChange={setSpan} />
-      </JobTools>
-      <Problem error={error} />
+      </JobToolbar>
+      <ErrorMessage error={error} />
       {data && (
         <Rows
           label="Jobs that ran or will run"
-          head={
-            <span class="lane-row">
-              <span>Job</span>
-              <span class="lane">
-                {ticks.map((ms) => (
-                  <time key={ms} style={{ left: at(ms) }}>
-                    {spanMs > 24 * hourMs ? dayOf(ms) : clock(ms).slice(0, 5)}
-                  </time>
-                ))}
-              </span>
-            </span>
-          }
+          head={renderAxis(timeWindow)}
           empty={
-            <Empty title="No job runs in this time">
+            <EmptyState title="No job runs in this time">
               Choose a longer time, or <a href="#/new-job">create a job</a> with a schedule.
-            </Empty>
+            </EmptyState>
           }
           items={lanes}
           keyOf={({ job }) => job}
           selected={route.value[1] ?? ''}
-          onSelect={({ job }, byKey) => show(linkTo('timeline', job), byKey)}
+          onSelect={({ job }, { byKeyboard }) => navigate(linkTo('timeline', job), { replace: byKeyboard })}
         >
-          {({ job, past, next }) => (
-            <span class="lane-row">
-              <span class="name" title={job}>
-                {job}
-              </span>
-              <span class="lane">
-                {ticks.map((ms) => (
-                  <i key={ms} class="tick" style={{ left: at(ms) }} />
-                ))}
-                {fromMs <= now.value && now.value < untilMs && (
-                  <i class="now" style={{ left: at(now.value) }} />
-                )}
-                {past.map((run) => (
-                  <RunBar key={run.id} run={run} at={at} />
-                ))}
-                {next.map((ms) => (
-                  <i key={ms} class="due" style={{ left: at(ms) }} title={dayAndTime(ms, now.value)} />
-                ))}
-              </span>
-            </span>
-          )}
+          {(lane) => renderLane(lane, timeWindow)}
         </Rows>
       )}
-      {data && (data.past.length >= shownMax || data.next.length >= shownMax) && (
+      {data && (data.past.length >= runsMax || data.next.length >= runsMax) && (
         <p class="hint">
           There are too many runs. Only those nearest to now are shown. Search for a job to see more.
         </p>
@@ -128,19 +120,86 @@ export function Timeline({ news }: { readonly news: number }): JSX.Element {
   )
 }
 
-const dayOf = (ms: number): string => dayAndTime(ms, now.value).replace(/ ?00:00$/, '') || 'today'
+function computeWindow(nowMs: number, spanMs: number, pagesBack: number): TimeWindow {
+  const stepMs = spanMs / stepsPerSpan
+  const roundedNowMs = Math.ceil(nowMs / stepMs) * stepMs
 
-function RunBar({ run, at }: { readonly run: RunInfo; at(ms: number): string }): JSX.Element {
+  const untilMs = roundedNowMs + (futureFraction - pagesBack * pageFraction) * spanMs
+  const fromMs = untilMs - spanMs
+  return { fromMs, untilMs, spanMs, ticks: listTicks(fromMs, untilMs) }
+}
+
+/** Converts a time to a CSS offset from the left edge of the window. */
+function toOffset(ms: number, { fromMs, untilMs, spanMs }: TimeWindow): string {
+  const clampedMs = Math.max(fromMs, Math.min(ms, untilMs))
+  return `${(100 * (clampedMs - fromMs)) / spanMs}%`
+}
+
+function renderAxis(timeWindow: TimeWindow): JSX.Element {
+  const formatTick = timeWindow.spanMs > dayMs ? formatDay : formatShortClock
+
+  return (
+    <span class="lane-row">
+      <span>Job</span>
+      <span class="lane">
+        {timeWindow.ticks.map((ms) => (
+          <time key={ms} style={{ left: toOffset(ms, timeWindow) }}>
+            {formatTick(ms)}
+          </time>
+        ))}
+      </span>
+    </span>
+  )
+}
+
+function formatDay(midnightMs: number): string {
+  const day = formatDayAndTime(midnightMs, now.value).replace(/ ?00:00$/, '')
+  return day === '' ? 'today' : day
+}
+
+function renderLane({ job, pastRuns, dueTimes }: Lane, timeWindow: TimeWindow): JSX.Element {
+  const isNowVisible = timeWindow.fromMs <= now.value && now.value < timeWindow.untilMs
+  const positionAt = (ms: number) => ({ left: toOffset(ms, timeWindow) })
+
+  return (
+    <span class="lane-row">
+      <span class="name" title={job}>
+        {job}
+      </span>
+      <span class="lane">
+        {timeWindow.ticks.map((ms) => (
+          <i key={ms} class="tick" style={positionAt(ms)} />
+        ))}
+        {isNowVisible && <i class="now" style={positionAt(now.value)} />}
+        {pastRuns.map((run) => (
+          <RunBar key={run.id} run={run} timeWindow={timeWindow} />
+        ))}
+        {dueTimes.map((ms) => (
+          <i key={ms} class="due" style={positionAt(ms)} title={formatDayAndTime(ms, now.value)} />
+        ))}
+      </span>
+    </span>
+  )
+}
+
+interface RunBarProps {
+  readonly run: RunInfo
+  readonly timeWindow: TimeWindow
+}
+
+function RunBar({ run, timeWindow }: RunBarProps): JSX.Element {
   const { id, job, status, dueMs, startedMs } = run
-  const from = startedMs ?? dueMs
-  const until = from + (durationOf(run, now.value) ?? 0)
+  const fromMs = startedMs ?? dueMs
+  const untilMs = fromMs + (attemptDurationMs(run, now.value) ?? 0)
+
   return (
     <a
       class={status}
       href={linkTo('timeline', job, id)}
       aria-current={route.value[2] === `${id}` ? 'true' : undefined}
-      title={`${status}, ${clock(from)}, ${timeTaken(until - from)}`}
-      style={{ left: at(from), right: `calc(100% - ${at(until)})` }}
+      title={`${status}, ${formatClock(fromMs)}, ${formatElapsed(untilMs - fromMs)}`}
+      style={{ left: toOffset(fromMs, timeWindow), right: `calc(100% - ${toOffset(untilMs, timeWindow)})` }}
+      // Otherwise, the click would also select the lane's job.
       onClick={(event) => event.stopPropagation()}
     >
       Run {id}
@@ -150,17 +209,20 @@ function RunBar({ run, at }: { readonly run: RunInfo; at(ms: number): string }):
 
 const hasFailed = ({ status }: RunInfo): boolean => ['failed', 'timed-out', 'lost', 'missed'].includes(status)
 
-function lanesOf(schedule: Schedule | undefined): readonly Lane[] {
+function groupIntoLanes(schedule: Schedule | undefined): readonly Lane[] {
   const lanes = new Map<string, Lane>()
-  const laneOf = (job: string): Lane => {
-    const lane = lanes.get(job) ?? { job, past: [], next: [] }
+
+  const ensureLane = (job: string): Lane => {
+    const lane = lanes.get(job) ?? { job, pastRuns: [], dueTimes: [] }
     lanes.set(job, lane)
     return lane
   }
-  // Later bars cover earlier ones. A failure must stay visible among the runs of other nodes, and among
-  // frequent runs.
+
+  // Later bars cover earlier ones, so failures are drawn last. That keeps them visible among frequent runs
+  // and runs on other nodes.
   const past = schedule?.past.toSorted((a, b) => Number(hasFailed(a)) - Number(hasFailed(b))) ?? []
-  for (const run of past) laneOf(run.job).past.push(run)
-  for (const { job, dueMs } of schedule?.next ?? []) laneOf(job).next.push(dueMs)
+  for (const run of past) ensureLane(run.job).pastRuns.push(run)
+  for (const { job, dueMs } of schedule?.next ?? []) ensureLane(job).dueTimes.push(dueMs)
+
   return [...lanes.values()].sort((a, b) => (a.job < b.job ? -1 : 1))
 }

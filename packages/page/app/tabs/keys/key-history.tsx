@@ -1,38 +1,48 @@
-// The history of a key, from the store. Each change can be reverted.
+// Lists the changes to a key, newest first, and lets the user restore the value from before any of them.
 
 import type { KeyRevision } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { useCommand, useLoaded } from '../../group/group.ts'
-import { Difference, Moment, Problem, SureButton } from '../../shared/components.tsx'
-import { bytes } from '../../shared/format.ts'
+import { useCommand, useLoader } from '../../group/hooks.ts'
+import { ErrorMessage, TwoClickButton } from '../../shared/components.tsx'
+import { Diff } from '../../shared/diff.tsx'
+import { formatBytes } from '../../shared/format.ts'
 import { readPages } from '../../shared/paged-rows.tsx'
+import { RelativeTime } from '../../shared/times.tsx'
 import { formatHex, isBinary, toBytes } from './binary.ts'
 
-const shownAtFirst = 20
+type Content = Pick<KeyRevision, 'value' | 'encoding'>
 
-export function History({
-  name,
-  revision,
-  onReverted,
-}: {
+/** The content of a key that does not exist. */
+const absent: Content = { value: null }
+
+const pageSize = 20
+
+interface KeyHistoryProps {
   readonly name: string
+
   /** The history is fetched again whenever this value changes. */
-  readonly revision: string
+  readonly refreshKey: string
+
   onReverted(): void
-}): JSX.Element {
-  const [shown, setShown] = useState(shownAtFirst)
+}
+
+export function KeyHistory({ name, refreshKey, onReverted }: KeyHistoryProps): JSX.Element {
+  const [visibleCount, setVisibleCount] = useState(pageSize)
   const { run, error: rejection, isRunning } = useCommand()
-  // The last change that is shown needs the one before it.
-  const { data, error } = useLoaded(name, `${revision} ${shown}`, (key, signal) =>
-    readPages(({ store }) => store.query.history, { key, limit: shownAtFirst + 1 }, shown + 1, signal),
+
+  // Load one extra change, so that the oldest visible change has something to be compared with.
+  const { data, error } = useLoader(name, `${refreshKey} ${visibleCount}`, (key, signal) =>
+    readPages(({ store }) => store.query.history, { key, limit: pageSize + 1 }, visibleCount + 1, signal),
   )
-  if (data === undefined) return <Problem error={error} />
+  if (data === undefined) return <ErrorMessage error={error} />
+
   const changes = data.items
 
   const restore = async ({ value, encoding }: Content): Promise<void> => {
-    const [last] = changes as readonly [KeyRevision]
-    const target = { key: name, condition: last.value === null ? 'absent' : last.revision } as const
+    // The condition makes the write fail if the key has changed since the history was loaded.
+    const [latest] = changes as readonly [KeyRevision]
+    const target = { key: name, condition: latest.value === null ? 'absent' : latest.revision } as const
     await run(
       ({ store }) =>
         value === null
@@ -40,43 +50,30 @@ export function History({
           : store.submit.put({ ...target, value, encoding, keepLease: true }),
       `Reverted ${name}.`,
     )
+
     onReverted()
   }
+
   return (
     <>
-      <Problem error={rejection} />
+      <ErrorMessage error={rejection} />
       <ol class="changes">
-        {changes.slice(0, shown).map((change, place) => {
-          const before = change.created ? absent : changes[place + 1]
-          const isInEffect = before?.value === changes[0]?.value && before?.encoding === changes[0]?.encoding
+        {changes.slice(0, visibleCount).map((change, index) => {
+          const before = change.created ? absent : changes[index + 1]
           return (
-            <li key={change.revision}>
-              <p>
-                Revision {change.revision}: <strong>{describe(change)}</strong>
-                {change.by !== null && ` by ${change.by}`}{' '}
-                {before !== undefined && !isInEffect && (
-                  <SureButton
-                    action="Revert"
-                    subject={`to the state before revision ${change.revision}`}
-                    disabled={isRunning}
-                    onSure={() => restore(before)}
-                  />
-                )}
-                <span class="time">
-                  <Moment ms={change.timeMs} />
-                </span>
-              </p>
-              {hasBytes(before) && hasBytes(change) ? (
-                <p class="hint">{showContent(change)}</p>
-              ) : (
-                <Difference before={showContent(before ?? absent)} after={showContent(change)} />
-              )}
-            </li>
+            <ChangeItem
+              key={change.revision}
+              change={change}
+              before={before}
+              current={changes[0]}
+              isBusy={isRunning}
+              onRestore={restore}
+            />
           )
         })}
       </ol>
-      {changes.length > shown ? (
-        <button type="button" onClick={() => setShown(shown + shownAtFirst)}>
+      {changes.length > visibleCount ? (
+        <button type="button" onClick={() => setVisibleCount(visibleCount + pageSize)}>
           Show earlier changes
         </button>
       ) : (
@@ -86,21 +83,59 @@ export function History({
   )
 }
 
-type Content = Pick<KeyRevision, 'value' | 'encoding'>
+interface ChangeItemProps {
+  readonly change: KeyRevision
 
-const absent: Content = { value: null }
+  /** The content before the change; `undefined` if the store no longer has it. */
+  readonly before: Content | undefined
 
-function describe({ value, created, by }: KeyRevision): string {
+  readonly current: Content | undefined
+  readonly isBusy: boolean
+  onRestore(content: Content): void
+}
+
+function ChangeItem({ change, before, current, isBusy, onRestore }: ChangeItemProps): JSX.Element {
+  const isAlreadyCurrent = before?.value === current?.value && before?.encoding === current?.encoding
+
+  return (
+    <li>
+      <p>
+        Revision {change.revision}: <strong>{describeChange(change)}</strong>
+        {change.by !== null && ` by ${change.by}`}{' '}
+        {before !== undefined && !isAlreadyCurrent && (
+          <TwoClickButton
+            action="Revert"
+            subject={`to the state before revision ${change.revision}`}
+            disabled={isBusy}
+            onConfirm={() => onRestore(before)}
+          />
+        )}
+        <span class="time">
+          <RelativeTime ms={change.timeMs} />
+        </span>
+      </p>
+      {isBinaryContent(before) && isBinaryContent(change) ? (
+        <p class="hint">{formatContent(change)}</p>
+      ) : (
+        <Diff before={formatContent(before ?? absent)} after={formatContent(change)} />
+      )}
+    </li>
+  )
+}
+
+function describeChange({ value, created, by }: KeyRevision): string {
   if (value === null) return by === null ? 'expired' : 'deleted'
   return created ? 'created' : 'changed'
 }
 
-const hasBytes = ({ value, encoding }: Content = absent): boolean =>
-  value !== null && isBinary({ value, encoding })
+function isBinaryContent({ value, encoding }: Content = absent): boolean {
+  return value !== null && isBinary({ value, encoding })
+}
 
-function showContent({ value, encoding }: Content): string | undefined {
+function formatContent({ value, encoding }: Content): string | undefined {
   if (value === null) return undefined
   if (!isBinary({ value, encoding })) return value
+
   const content = toBytes({ value, encoding })
-  return `${formatHex(content)} (${bytes(content.length)})`
+  return `${formatHex(content)} (${formatBytes(content.length)})`
 }

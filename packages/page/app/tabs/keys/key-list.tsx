@@ -1,95 +1,148 @@
 // The tree of keys. The page loads only the open folders, so the size of the store does not matter.
 
+import type { ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { commandsDone, isRestricted, prefixesOf, useLast, useLoaded, usePulse } from '../../group/group.ts'
-import { linkToSubject, route, show, subject } from '../../shared/address.ts'
-import { Empty, Problem, RoleButton, Search } from '../../shared/components.tsx'
-import { useKept } from '../../shared/drafts.tsx'
-import { number } from '../../shared/format.ts'
+import { allowedPrefixes, isRestricted } from '../../group/group.ts'
+import { completedCommands, useLastData, useLoader, usePollRefreshKey } from '../../group/hooks.ts'
+import { linkToSubject, navigate, route, subject } from '../../shared/address.ts'
+import { EmptyState, ErrorMessage, RoleButton, SearchField } from '../../shared/components.tsx'
+import { useRetainedState } from '../../shared/drafts.tsx'
+import { formatNumber } from '../../shared/format.ts'
 import { readPages } from '../../shared/paged-rows.tsx'
-import { Rows } from '../../shared/rows.tsx'
+import { Rows, type RowsProps } from '../../shared/rows.tsx'
 import { formatHex, isBinary, toBytes } from './binary.ts'
-import { type Folders, foldersOf, type KeyRow, listRows } from './key-tree.ts'
+import { type Folders, type KeyRow, listParentFolders, listRows, rootFolder } from './key-tree.ts'
 
 const pageSize = 500
 
-/** Returns the rows of the tree, and the functions that change which rows it has. */
-export function useKeyTree() {
-  const [text, setText] = useKept('key search', '')
-  const [open, setOpen] = useKept<ReadonlySet<string>>('open folders', new Set())
-  /** Number of items to load, for each folder in which the user has asked for more. */
-  const [limits, setLimits] = useState<ReadonlyMap<string, number>>(new Map())
-  const findLimit = (folder: string): number => limits.get(folder) ?? pageSize
-  const isOpen = (folder: string): boolean => open.has(folder)
-  const visible = ['', ...[...open].filter((folder) => text === '' && foldersOf(folder).every(isOpen))]
-  // A watch would send every change of the store with its value. A search reads all names, so it is not
-  // polled.
-  const pulse = usePulse()
-  const revision = text === '' ? pulse : commandsDone.value
-  const folders = useLoaded([text, visible, [...limits]], revision, async (_, signal): Promise<Folders> => {
-    const load = async (prefix: string) => {
-      const input = { prefix, text, limit: pageSize }
-      const page = await readPages(({ store }) => store.query.folder, input, findLimit(prefix), signal)
-      return [prefix, page] as const
-    }
-    return new Map(await Promise.all(visible.map(load)))
-  })
-  const { data, error } = useLast(folders)
+interface KeyTree {
+  /** The visible rows; `undefined` until the first response arrives. */
+  readonly rows: readonly KeyRow[] | undefined
+
+  readonly error: ServiceError | undefined
+  readonly search: string
+  setSearch(search: string): void
+  isOpen(folder: string): boolean
+  toggle(folder: string): void
+
+  /** Opens all folders that contain the key. */
+  reveal(key: string): void
+
+  /** Loads another page of the folder's items. */
+  showMore(folder: string): void
+}
+
+/** The number of items to load, for each folder in which the user asked for more than one page. */
+type Limits = ReadonlyMap<string, number>
+
+export function useKeyTree(): KeyTree {
+  const [search, setSearch] = useRetainedState('key search', '')
+  const [openFolders, setOpenFolders] = useRetainedState<ReadonlySet<string>>('open folders', new Set())
+  const [limits, setLimits] = useState<Limits>(new Map())
+
+  const isOpen = (folder: string): boolean => openFolders.has(folder)
+  const isExpanded = (folder: string): boolean => search === '' && listParentFolders(folder).every(isOpen)
+  const visibleFolders = [rootFolder, ...[...openFolders].filter(isExpanded)]
+
+  // The tree is polled, because a watch would send every change in the store along with its value. A search
+  // reads all names, so it is only repeated after the user's own commands.
+  const pollKey = usePollRefreshKey()
+  const refreshKey = search === '' ? pollKey : completedCommands.value
+  const response = useLoader([search, visibleFolders, [...limits]], refreshKey, (_, signal) =>
+    loadFolders(visibleFolders, search, limits, signal),
+  )
+
+  const { data, error } = useLastData(response)
+
   return {
-    ...{ rows: data && listRows(data, isOpen), error, text, setText, isOpen, setOpen },
-    showMore: (folder: string) => setLimits(new Map(limits).set(folder, findLimit(folder) + pageSize)),
+    rows: data && listRows(data, isOpen),
+    error,
+    search,
+    setSearch,
+    isOpen,
+    toggle: (folder) => setOpenFolders((previous) => withToggled(previous, folder)),
+    reveal: (key) => setOpenFolders((previous) => new Set([...previous, ...listParentFolders(key)])),
+    showMore: (folder) => setLimits(new Map(limits).set(folder, findLimit(limits, folder) + pageSize)),
   }
 }
 
-export function KeyList({ tree }: { readonly tree: ReturnType<typeof useKeyTree> }): JSX.Element {
-  const { rows, text, setOpen } = tree
-  const key = route.value[0] === 'keys' ? subject.value : ''
-  const [cursor, setCursor] = useState<string | null>(null)
+function findLimit(limits: Limits, folder: string): number {
+  return limits.get(folder) ?? pageSize
+}
+
+async function loadFolders(
+  folders: readonly string[],
+  search: string,
+  limits: Limits,
+  signal: AbortSignal,
+): Promise<Folders> {
+  const entries = folders.map(async (folder) => {
+    const input = { prefix: folder, text: search, limit: pageSize }
+    const page = await readPages(({ store }) => store.query.folder, input, findLimit(limits, folder), signal)
+    return [folder, page] as const
+  })
+  return new Map(await Promise.all(entries))
+}
+
+function withToggled(folders: ReadonlySet<string>, folder: string): ReadonlySet<string> {
+  if (folders.has(folder)) return new Set([...folders].filter((other) => other !== folder))
+  return new Set([...folders, folder])
+}
+
+export function KeyList({ tree }: { readonly tree: KeyTree }): JSX.Element {
+  const { rows, search } = tree
+  const linkedKey = route.value[0] === 'keys' ? subject.value : ''
+
+  // The selection is separate from the address, because a folder can be selected but has no address.
+  const [selectedId, setSelectedId] = useState<string | null>(null)
+  const selectedFolder = selectedId === null ? rootFolder : parseFolder(selectedId)
+
   useEffect(() => {
-    setOpen((before) => new Set([...before, ...foldersOf(key)]))
-    if (key !== '') setCursor(`key ${key}`)
-  }, [key])
-  const toggle = ({ key }: KeyRow): void =>
-    setOpen(
-      (before) => new Set(before.has(key) ? [...before].filter((each) => each !== key) : [...before, key]),
-    )
-  const folder = /^\w+ (.*\/)?/.exec(cursor ?? '')?.[1] ?? ''
-  const select = (row: KeyRow, byKey: boolean): void => {
-    // The row `more` moves down, and the view must not follow it.
-    if (row.type === 'more') tree.showMore(row.key)
-    else setCursor(idOf(row))
-    if (row.type === 'key') show(linkToSubject('keys', row.key), byKey)
+    tree.reveal(linkedKey)
+    if (linkedKey !== '') setSelectedId(`key ${linkedKey}`)
+  }, [linkedKey])
+
+  const select: RowsProps<KeyRow>['onSelect'] = (row, { byKeyboard }) => {
+    if (row.type === 'more') {
+      // This row stays unselected, because it moves down and the view must not follow it.
+      tree.showMore(row.key)
+      return
+    }
+
+    setSelectedId(toRowId(row))
+    if (row.type === 'key') navigate(linkToSubject('keys', row.key), { replace: byKeyboard })
   }
+
   return (
     <>
       <div class="tools">
-        <Search label="Keys whose names contain" text={text} onInput={tree.setText} />
-        <RoleButton needs="client" onClick={() => show(linkToSubject('new-key', folder))}>
+        <SearchField label="Keys whose names contain" text={search} onInput={tree.setSearch} />
+        <RoleButton needs="client" onClick={() => navigate(linkToSubject('new-key', selectedFolder))}>
           New key
         </RoleButton>
       </div>
-      <Problem error={tree.error} />
+      <ErrorMessage error={tree.error} />
       {rows && (
         <Rows
           label="Keys"
           empty={
-            text === '' ? (
-              <Empty
+            search === '' ? (
+              <EmptyState
                 title={isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}
-                command={`quorate kv put ${prefixesOf('keys')[0] || 'app/'}size 10`}
+                command={`quorate kv put ${allowedPrefixes('keys')[0] || 'app/'}size 10`}
               >
                 <a href="#/new-key">Create the first key</a> here, or in a shell:
-              </Empty>
+              </EmptyState>
             ) : (
-              `No key contains “${text}”.`
+              `No key contains “${search}”.`
             )
           }
           items={rows}
-          keyOf={idOf}
-          selected={cursor}
+          keyOf={toRowId}
+          selected={selectedId}
           onSelect={select}
-          onToggle={toggle}
+          onToggle={(row) => tree.toggle(row.key)}
           branchOf={({ level, type, key }) => ({
             level,
             isOpen: type === 'folder' ? tree.isOpen(key) : null,
@@ -110,12 +163,21 @@ export function KeyList({ tree }: { readonly tree: ReturnType<typeof useKeyTree>
 }
 
 /**
- * Distinguishes a key from a folder with the same name, and keys that differ only in bytes that are not
- * UTF-8.
+ * Returns `TYPE NAME`, which tells a key from a folder with the same name, and tells apart keys that differ
+ * only in bytes that are not valid UTF-8.
  */
-const idOf = (row: KeyRow): string => `${row.type} ${(row.type === 'key' && row.keyBase64) || row.key}`
+function toRowId(row: KeyRow): string {
+  const name = row.type === 'key' && row.keyBase64 ? row.keyBase64 : row.key
+  return `${row.type} ${name}`
+}
+
+/** Extracts the name in a row ID up to its last slash. */
+function parseFolder(rowId: string): string {
+  return /^\w+ (.*\/)?/.exec(rowId)?.[1] ?? rootFolder
+}
 
 function summarize(row: KeyRow): string {
-  if (row.type !== 'key') return row.type === 'folder' ? number(row.count) : ''
+  if (row.type === 'folder') return formatNumber(row.count)
+  if (row.type !== 'key') return ''
   return isBinary(row.preview) ? formatHex(toBytes(row.preview)) : row.preview.value
 }

@@ -1,7 +1,7 @@
 import type { FolderItem } from '@quorate/client'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { type Folders, foldersOf, listRows } from './key-tree.ts'
+import { type Folders, listParentFolders, listRows } from './key-tree.ts'
 
 const key = (key: string): FolderItem => ({ type: 'key', key, revision: 1, preview: { value: '' } })
 const folder = (key: string): FolderItem => ({ type: 'folder', key, count: 1 })
@@ -24,9 +24,9 @@ test('a closed folder hides the open ones in it', () => {
 })
 
 test('foldersOf lists the folders that contain a key, the outermost first', () => {
-  equal(foldersOf('app/db/host'), ['app/', 'app/db/'])
-  equal(foldersOf('jobs/'), ['jobs/'])
-  equal(foldersOf('version'), [])
+  equal(listParentFolders('app/db/host'), ['app/', 'app/db/'])
+  equal(listParentFolders('jobs/'), ['jobs/'])
+  equal(listParentFolders('version'), [])
 })
 
 test.run()

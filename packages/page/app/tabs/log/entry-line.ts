@@ -1,155 +1,217 @@
-// One readable line for each record of the log, such as `put app/size = 10 by ann`.
+// Summarizes a log record in one readable line, such as `put app/size = 10 by ann`.
+//
+// The common commands of the built-in services have dedicated formatters, and every other record simply lists
+// its fields. A formatter cannot trust the shape of its input, because nodes truncate long inputs and a
+// rejected input can be anything. The helpers therefore accept `unknown` and return an empty string for
+// missing parts.
 
 import type { LogRecord } from '@quorate/client'
-import { duration } from '../../shared/format.ts'
+import { formatDuration } from '../../shared/format.ts'
 import { untag } from '../../shared/plain-values.ts'
 import { formatHex, isBinary } from '../keys/binary.ts'
 
-/**
- * Returns a line that starts with the record's name. It ends with the reason if the record was rejected or
- * has failed.
- */
-export function formatEntryLine({
-  kind,
-  service,
-  name,
-  input,
-  outcome,
-  detail,
-}: Omit<LogRecord, 'index' | 'place' | 'timeMs' | 'node'>): string {
-  const given = untag(input)
-  const format = formats.get(kind === 'membership' || kind === 'effect' ? kind : `${service} ${name}`)
-  const { code, message } = read(untag(detail))
-  const line = join(name, format?.(read(given), given) || flatten(given))
-  return (outcome === 'done' ? line : `${line} (${outcome}: ${code ?? message})`).replace(/\s+/g, ' ')
-}
-
-/** The node shortens long inputs, and a rejected input can have any shape. So each field may be missing. */
 type Fields = Readonly<Partial<Record<string, unknown>>>
 
-const read = (value: unknown): Fields =>
-  typeof value === 'object' && value !== null ? (value as Fields) : {}
-const list = (value: unknown): Fields[] => (Array.isArray(value) ? value.map(read) : [])
-const join = (...words: readonly unknown[]): string => words.filter(Boolean).map(show).join(' ')
-const show = (value: unknown): string => flatten(value)
+/** Receives the input's fields, and also the input itself for commands that do not take an object. */
+type Formatter = (fields: Fields, input: unknown) => string
 
-/** Lists the values in an input, as in `pool=lab range.first=1`. Omits those that are null or empty. */
+const textLengthMax = 60
+const hexBytesMax = 8
+
+/** `TextDecoder` substitutes this character for invalid UTF-8. */
+const replacementCharacter = '\ufffd'
+
+/** Formatters by `SERVICE NAME`, or by kind for membership changes and effects. */
+const formatters = new Map<string, Formatter>(
+  Object.entries({
+    membership: formatMembership,
+    effect: formatEffect,
+
+    'store put': (input) => joinWords(formatPut(input), formatTtl(input), formatAuthor(input)),
+    'store delete': (input) => joinWords(formatKey(input['key']), formatAuthor(input)),
+    'store renew': (input) => joinWords(formatKey(input['key']), formatTtl(input), formatAuthor(input)),
+    'store transact': (input) => joinWords(formatTransaction(input), formatAuthor(input)),
+    'store deleteFirst': (input) => joinWords(formatRange(input['range']), formatAuthor(input)),
+    'store grant': (input) => joinWords('lease', input['id'], formatTtl(input), formatAuthor(input)),
+    'store keepAlive': (input) => joinWords('lease', input['id'], formatAuthor(input)),
+    'store revoke': (input) => joinWords('lease', input['id'], formatAuthor(input)),
+    'store import': (input) =>
+      joinWords(labelled('keys of revision', input['revision']), formatAuthor(input)),
+
+    'locks openSession': (input) => joinWords(formatSession(input['id']), formatTtl(input)),
+    'locks acquire': formatAcquire,
+    'locks keepAlive': (sessions) => Object.values(sessions).map(formatSession).join(', '),
+    'locks closeSession': (_, session) => formatSession(session),
+    'locks release': formatRequest,
+    'locks giveUp': formatRequest,
+    'locks proclaim': (input) => joinWords(input['value'], 'for', formatRequest(input)),
+    'locks setValue': ({ lock, name, value }) => joinWords(name, labelled('=', value), labelled('on', lock)),
+    'locks forceRelease': (input) => joinWords(input['lock'], formatAuthor(input)),
+
+    'jobs put': formatJob,
+    'jobs run': formatJob,
+    'jobs remove': formatJob,
+    'jobs setPaused': (input) =>
+      joinWords(input['name'], input['isPaused'] ? 'paused' : 'resumed', formatAuthor(input)),
+    'jobs stopRun': (input) => joinWords(input['run'], formatAuthor(input)),
+    'jobs report': formatJobReport,
+  } satisfies Record<string, Formatter>),
+)
+
+/**
+ * Returns a line that starts with the record's name and, if the record was rejected or failed, ends with the
+ * reason.
+ */
+export function formatEntryLine(record: Omit<LogRecord, 'index' | 'place' | 'timeMs' | 'node'>): string {
+  const { kind, service, name, outcome } = record
+  const input = untag(record.input)
+  const { code, message } = asFields(untag(record.detail))
+
+  const formatterKey = kind === 'membership' || kind === 'effect' ? kind : `${service} ${name}`
+  const summary = formatters.get(formatterKey)?.(asFields(input), input)
+
+  let line = joinWords(name, summary || flatten(input))
+  if (outcome !== 'done') line += ` (${outcome}: ${code ?? message})`
+  return line.replace(/\s+/g, ' ')
+}
+
+function asFields(value: unknown): Fields {
+  return typeof value === 'object' && value !== null ? (value as Fields) : {}
+}
+
+function asList(value: unknown): Fields[] {
+  return Array.isArray(value) ? value.map(asFields) : []
+}
+
+/** Flattens the words and joins them with spaces, skipping any that are falsy. */
+function joinWords(...words: readonly unknown[]): string {
+  return words
+    .filter(Boolean)
+    .map((word) => flatten(word))
+    .join(' ')
+}
+
+/** Lists the values in an input, as in `pool=lab range.first=1`. Null and empty values are omitted. */
 function flatten(value: unknown, path = ''): string {
   if (value === null || value === undefined || value === '') return ''
+
   if (typeof value === 'object' && !Array.isArray(value)) {
-    return join(
-      ...Object.entries(value).map(([name, part]) => flatten(part, path ? `${path}.${name}` : name)),
-    )
+    const prefix = path === '' ? '' : `${path}.`
+    const fields = Object.entries(value).map(([name, field]) => flatten(field, prefix + name))
+    return joinWords(...fields)
   }
-  const text = Array.isArray(value) ? value.map(show).join(', ') : `${value}`
+
+  const text = Array.isArray(value) ? value.map((item) => flatten(item)).join(', ') : `${value}`
   return path && text ? `${path}=${text}` : text
 }
 
-const label = (word: string, value: unknown): string => (show(value) ? `${word} ${show(value)}` : '')
-const showAuthor = ({ by, caller }: Fields, name = by ?? read(caller)['name']): string =>
-  name === 'anybody' ? '' : label('by', name)
-const showTtl = (ms: unknown): string => (typeof ms === 'number' ? `for ${duration(ms)}` : '')
-const showNodes = (members: unknown): unknown[] => list(members).map(({ nodeid }) => nodeid)
+/** Puts a label in front of a value, unless the value is empty. */
+function labelled(label: string, value: unknown): string {
+  const text = flatten(value)
+  return text === '' ? '' : `${label} ${text}`
+}
 
-/** The store's keys have one character for each byte. */
-const showKey = (key: unknown): string =>
-  new TextDecoder().decode(Uint8Array.from(show(key), (byte) => byte.charCodeAt(0)))
+function formatAuthor({ by, caller }: Fields): string {
+  const name = by ?? asFields(caller)['name']
+  return name === 'anybody' ? '' : labelled('by', name)
+}
 
-const valueLengthMax = 60
+function formatTtl({ ttlMs }: Fields): string {
+  return typeof ttlMs === 'number' ? `for ${formatDuration(ttlMs)}` : ''
+}
 
-/** @param value bytes, as `untag` returns them */
-function showValue(value: unknown): string {
-  if (!show(value).startsWith('0x')) return show(value)
-  const bytes = Uint8Array.from(show(value).match(/[\da-f]{2}/g) ?? [], (hex) => Number.parseInt(hex, 16))
+function formatMembership({ joined, left, members }: Fields): string {
+  const listIds = (nodes: unknown): unknown[] => asList(nodes).map(({ nodeid }) => nodeid)
+  const parts = [
+    labelled('joined:', listIds(joined)),
+    labelled('left:', listIds(left)),
+    labelled('members:', listIds(members)),
+  ]
+  return parts.filter(Boolean).join('; ')
+}
+
+/** An effect's record holds a pair: the effect's input and its outcome. */
+function formatEffect({ 0: input, 1: outcome }: Fields): string {
+  const { run, job } = asFields(input)
+  const subject = run && job ? joinWords('run', run, 'of', job) : flatten(input)
+
+  const { status, result } = asFields(outcome)
+  const hasFailed = asFields(result)['ok'] === false
+  return joinWords(subject, labelled('→', hasFailed ? 'failed' : status))
+}
+
+/** The store represents a key as a string with one character per byte. */
+function formatKey(key: unknown): string {
+  const bytes = Uint8Array.from(flatten(key), (character) => character.charCodeAt(0))
+  return new TextDecoder().decode(bytes)
+}
+
+/** Previews a stored value, whose bytes `untag` has turned into a string of the form `0x…`. */
+function formatValue(value: unknown): string {
+  const encoded = flatten(value)
+  if (!encoded.startsWith('0x')) return encoded
+
+  const bytes = Uint8Array.from(encoded.match(/[\da-f]{2}/g) ?? [], (hex) => Number.parseInt(hex, 16))
   const text = new TextDecoder().decode(bytes)
-  const start = text.slice(0, valueLengthMax)
-  if (start.includes('\ufffd') || isBinary({ value: start })) return formatHex(bytes, 8)
-  return start === text ? text || '""' : `${start}…`
+  if (text === '') return '""'
+
+  const preview = text.slice(0, textLengthMax)
+  const isText = !preview.includes(replacementCharacter) && !isBinary({ value: preview })
+  if (!isText) return formatHex(bytes, hexBytesMax)
+  return preview === text ? text : `${preview}…`
 }
 
-const showPut = ({ key, value }: Fields): string => join(showKey(key), label('=', showValue(value)))
-
-function showRange(range: unknown): string {
-  const { from, below } = read(range)
-  return showKey(from) + (below === `${show(from)}\0` ? '' : '…')
+function formatPut({ key, value }: Fields): string {
+  return joinWords(formatKey(key), labelled('=', formatValue(value)))
 }
 
-/** Shows the first branch that has operations. */
-function showTransaction({ comparisons, success, failure }: Fields): string {
-  const operations = list(list(success).length > 0 ? success : failure).map((each) => {
-    const { type, range } = each
-    if (type === 'transaction') return showTransaction(each)
-    return type === 'put'
-      ? `put ${showPut(each)}`
-      : join(type === 'range' ? 'get' : type, type && showRange(range))
+function formatRange(range: unknown): string {
+  const { from, below } = asFields(range)
+  const isSingleKey = below === `${flatten(from)}\0`
+  return isSingleKey ? formatKey(from) : `${formatKey(from)}…`
+}
+
+/** Formats the first branch that has any operations. */
+function formatTransaction({ comparisons, success, failure }: Fields): string {
+  const branch = asList(success).length > 0 ? success : failure
+  const operations = asList(branch).map(formatOperation).filter(Boolean)
+  const isConditional = asList(comparisons).length > 0
+  return joinWords(operations.join(', '), isConditional && '(conditional)')
+}
+
+function formatOperation(operation: Fields): string {
+  const { type, range } = operation
+  if (!type) return ''
+  if (type === 'transaction') return formatTransaction(operation)
+  if (type === 'put') return `put ${formatPut(operation)}`
+
+  const verb = type === 'range' ? 'get' : type
+  return joinWords(verb, formatRange(range))
+}
+
+/** Clients choose long random IDs, whose first digits are enough to tell sessions apart. */
+function formatSession(id: unknown): string {
+  return flatten(id).replace(/([\da-f]{4})[\da-f-]{12,}$/, '$1…')
+}
+
+function formatAcquire({ wants, session }: Fields): string {
+  const locks = asList(wants).map(({ lock, mode }) => {
+    const modeSuffix = mode && mode !== 'exclusive' ? `(${flatten(mode)})` : ''
+    return joinWords(lock, modeSuffix)
   })
-  return join(operations.filter(Boolean).join(', '), list(comparisons).length > 0 && '(conditional)')
+  return joinWords(locks, labelled('by', formatSession(session)))
 }
 
-/** Clients choose long random ids. Their first digits tell sessions apart. */
-const showSession = (id: unknown): string => show(id).replace(/([\da-f]{4})[\da-f-]{12,}$/, '$1…')
-const showRequest = ({ id, session }: Fields): string =>
-  join(label('request', id), label('of', showSession(session)))
-const showJob = (input: Fields): string => join(input['name'], showAuthor(input))
+function formatRequest({ id, session }: Fields): string {
+  return joinWords(labelled('request', id), labelled('of', formatSession(session)))
+}
 
-/** @param whole the input itself, for commands that take no object */
-type Format = (input: Fields, whole: unknown) => string
+function formatJob(input: Fields): string {
+  return joinWords(input['name'], formatAuthor(input))
+}
 
-/** By service and name, or by kind. All other records show their fields. */
-const formats = new Map<string, Format>(
-  Object.entries({
-    membership: ({ joined, left, members }) =>
-      [
-        label('joined:', showNodes(joined)),
-        label('left:', showNodes(left)),
-        label('members:', showNodes(members)),
-      ]
-        .filter(Boolean)
-        .join('; '),
-    effect({ 0: input, 1: outcome }) {
-      const { run, job } = read(input)
-      const { status, result } = read(outcome)
-      const subject = run && job ? join('run', run, 'of', job) : show(input)
-      return join(subject, label('→', read(result)['ok'] === false ? 'failed' : status))
-    },
-    'store put': (input) => join(showPut(input), showTtl(input['ttlMs']), showAuthor(input)),
-    'store delete': (input) => join(showKey(input['key']), showAuthor(input)),
-    'store renew': (input) => join(showKey(input['key']), showTtl(input['ttlMs']), showAuthor(input)),
-    'store transact': (input) => join(showTransaction(input), showAuthor(input)),
-    'store deleteFirst': (input) => join(showRange(input['range']), showAuthor(input)),
-    'store grant': (input) => join('lease', input['id'], showTtl(input['ttlMs']), showAuthor(input)),
-    'store keepAlive': (input) => join('lease', input['id'], showAuthor(input)),
-    'store revoke': (input) => join('lease', input['id'], showAuthor(input)),
-    'store import': (input) => join(label('keys of revision', input['revision']), showAuthor(input)),
-    'locks openSession': ({ id, ttlMs }) => join(showSession(id), showTtl(ttlMs)),
-    'locks acquire': ({ wants, session }) =>
-      join(
-        list(wants).map(({ lock, mode }) => join(lock, mode !== 'exclusive' && mode && `(${show(mode)})`)),
-        label('by', showSession(session)),
-      ),
-    'locks keepAlive': (sessions) => Object.values(sessions).map(showSession).join(', '),
-    'locks closeSession': (_, session) => showSession(session),
-    'locks release': showRequest,
-    'locks giveUp': showRequest,
-    'locks proclaim': (input) => join(input['value'], 'for', showRequest(input)),
-    'locks setValue': ({ lock, name, value }) => join(name, label('=', value), label('on', lock)),
-    'locks forceRelease': (input) => join(input['lock'], showAuthor(input)),
-    'jobs put': showJob,
-    'jobs run': showJob,
-    'jobs remove': showJob,
-    'jobs setPaused': (input) =>
-      join(input['name'], input['isPaused'] ? 'paused' : 'resumed', showAuthor(input)),
-    'jobs stopRun': (input) => join(input['run'], showAuthor(input)),
-    'jobs report': ({ begun, output }) =>
-      join(
-        label(
-          'start of run',
-          list(begun).map(({ run }) => run),
-        ),
-        label(
-          'output of run',
-          list(output).map(({ run }) => run),
-        ),
-      ),
-  } satisfies Record<string, Format>),
-)
+function formatJobReport({ begun, output }: Fields): string {
+  const startedRuns = asList(begun).map(({ run }) => run)
+  const runsWithOutput = asList(output).map(({ run }) => run)
+  return joinWords(labelled('start of run', startedRuns), labelled('output of run', runsWithOutput))
+}

@@ -1,187 +1,255 @@
-// A tree of the replicated state after an entry of the log, and the entries that changed a selected part.
+// Browses the replicated state as it was after a given log entry. The state appears as a tree whose branches
+// are loaded on demand, and selecting a part of it lists the entries that changed that part.
 
 import type { ServiceError, StatePart } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { nodes, status, useQuery } from '../../group/group.ts'
-import { linkTo, show } from '../../shared/address.ts'
-import { Changes, Problem } from '../../shared/components.tsx'
-import { brief, full, number } from '../../shared/format.ts'
+import { nodes, status } from '../../group/group.ts'
+import { useQuery } from '../../group/hooks.ts'
+import { linkTo, navigate } from '../../shared/address.ts'
+import { ErrorMessage } from '../../shared/components.tsx'
+import { formatBrief, formatFull, formatNumber } from '../../shared/format.ts'
 import { untag } from '../../shared/plain-values.ts'
 import { Rows } from '../../shared/rows.tsx'
+import { StateChanges } from '../../shared/state-changes.tsx'
 
-/** A part of the state after an entry of the log. An empty path means the whole state. */
-interface Place {
+/** A part of the state after a log entry. An empty path means the whole state. */
+interface StateLocation {
   readonly index: number
   readonly path: readonly string[]
 }
 
-export function StateAt({ index, path }: Place): JSX.Element {
+export function StateAt({ index, path }: StateLocation): JSX.Element {
   return (
     <>
-      <EntryChoice index={index} path={path} />
+      <EntrySlider index={index} path={path} />
       <StateTree index={index} path={path} />
-      {path.length > 0 && <Part key={idOf(path)} index={index} path={path} />}
+      {path.length > 0 && <PartDetails key={toPathId(path)} index={index} path={path} />}
     </>
   )
 }
 
 /** Selects the entry whose state is shown. */
-function EntryChoice({ index, path }: Place): JSX.Element {
+function EntrySlider({ index, path }: StateLocation): JSX.Element {
   const report = status.value
-  const last = report?.nodes.find(({ node }) => node === report.node)?.applied ?? index
-  const first = report?.first ?? index
-  const go = (to: number): void => {
-    if (to >= first && to <= last) show(linkTo('log', to, ...path), true)
+  const lastIndex = report?.nodes.find(({ node }) => node === report.node)?.applied ?? index
+  const firstIndex = report?.first ?? index
+
+  const goTo = (target: number): void => {
+    if (target >= firstIndex && target <= lastIndex) {
+      navigate(linkTo('log', target, ...path), { replace: true })
+    }
   }
+
   return (
     <div class="timeline">
       <h3>State after this entry</h3>
-      <button type="button" aria-label="Entry before" disabled={index <= first} onClick={() => go(index - 1)}>
+      <button
+        type="button"
+        aria-label="Entry before"
+        disabled={index <= firstIndex}
+        onClick={() => goTo(index - 1)}
+      >
         ‹
       </button>
       <input
         type="range"
         aria-label="Entry"
-        min={first}
-        max={last}
+        min={firstIndex}
+        max={lastIndex}
         value={index}
         aria-valuetext={`Entry ${index}`}
-        onInput={({ currentTarget }) => go(Number(currentTarget.value))}
+        onInput={({ currentTarget }) => goTo(Number(currentTarget.value))}
       />
-      <button type="button" aria-label="Entry after" disabled={index >= last} onClick={() => go(index + 1)}>
+      <button
+        type="button"
+        aria-label="Entry after"
+        disabled={index >= lastIndex}
+        onClick={() => goTo(index + 1)}
+      >
         ›
       </button>
     </div>
   )
 }
 
-type StateEntry = NonNullable<StatePart['entries']>[number]
+type StateChild = NonNullable<StatePart['entries']>[number]
 
-interface StateRow extends StateEntry {
+interface StateRow extends StateChild {
   readonly path: readonly string[]
   readonly isOpen: boolean
 }
 
 const pageSize = 200
 
-/** Cached responses by input. They stay valid, because the state after an entry never changes. */
-const loaded = new Map<string, Promise<StatePart>>()
-const loadedMax = 500
+const showMoreLabel = 'Show more …'
 
-/** Clears the cache. Must be called when the log may have been replaced by a different one. */
-export const forgetStates = (): void => loaded.clear()
+/** Responses by their input. They stay valid because the state after an entry never changes. */
+const cache = new Map<string, Promise<StatePart>>()
+const cacheSizeMax = 500
 
-function partAt(index: number, path: readonly string[], after: string | null): Promise<StatePart> {
-  const input = { index, path, limit: pageSize, after: after ?? undefined }
-  const key = JSON.stringify(input)
-  const part = loaded.get(key) ?? nodes.query(({ admin }) => admin.query.logState, input)
-  loaded.set(key, part)
-  part.catch(() => loaded.delete(key))
-  if (loaded.size > loadedMax) loaded.delete(loaded.keys().next().value as string)
-  return part
+/** Must be called whenever the log may have been replaced by a different one. */
+export function clearStateCache(): void {
+  cache.clear()
 }
 
-const idOf = (path: readonly string[]): string => JSON.stringify(path)
+function fetchPage({ index, path }: StateLocation, after: string | null): Promise<StatePart> {
+  const input = { index, path, limit: pageSize, after: after ?? undefined }
+  const cacheKey = JSON.stringify(input)
 
-/** Number of pages to show of each open branch. The keys come from `idOf`. */
-type Open = ReadonlyMap<string, number>
+  const response = cache.get(cacheKey) ?? nodes.query(({ admin }) => admin.query.logState, input)
+  cache.set(cacheKey, response)
+  response.catch(() => cache.delete(cacheKey))
+
+  if (cache.size > cacheSizeMax) {
+    const oldestKey = cache.keys().next().value as string
+    cache.delete(oldestKey)
+  }
+
+  return response
+}
+
+const toPathId = (path: readonly string[]): string => JSON.stringify(path)
+
+/** The number of pages to show for each open branch, by path ID. */
+type OpenBranches = ReadonlyMap<string, number>
 
 /**
- * Returns the rows below `path` and in its open branches. An incomplete branch ends with the row “Show more
- * …”.
+ * Loads the rows below `path`, including those of open branches. An incomplete branch ends with a row of the
+ * kind `none`, which offers to show more.
  */
-async function rowsAt(index: number, path: readonly string[], open: Open): Promise<StateRow[]> {
+async function loadRows({ index, path }: StateLocation, openBranches: OpenBranches): Promise<StateRow[]> {
+  const pageCount = openBranches.get(toPathId(path)) ?? 1
   const rows: StateRow[] = []
   let after: string | null = null
-  for (let page = open.get(idOf(path)) ?? 1; page > 0; page--) {
-    const part: StatePart = await partAt(index, path, after)
-    for (const entry of part.entries ?? []) {
-      const own = [...path, entry.key]
-      const isOpen = entry.kind !== 'value' && open.has(idOf(own))
-      rows.push({ ...entry, path: own, isOpen })
-      if (isOpen) rows.push(...(await rowsAt(index, own, open)))
+
+  for (let pageIndex = 0; pageIndex < pageCount; pageIndex++) {
+    const page: StatePart = await fetchPage({ index, path }, after)
+    for (const child of page.entries ?? []) {
+      const childPath = [...path, child.key]
+      const isOpen = child.kind !== 'value' && openBranches.has(toPathId(childPath))
+      rows.push({ ...child, path: childPath, isOpen })
+
+      if (isOpen) {
+        const descendants = await loadRows({ index, path: childPath }, openBranches)
+        rows.push(...descendants)
+      }
     }
-    after = part.after
+
+    after = page.after
     if (after === null) return rows
   }
-  return [
-    ...rows,
-    { key: moreKey, kind: 'none', size: null, preview: '', path: [...path, moreKey], isOpen: false },
-  ]
+
+  rows.push({
+    key: showMoreLabel,
+    kind: 'none',
+    size: null,
+    preview: '',
+    path: [...path, showMoreLabel],
+    isOpen: false,
+  })
+  return rows
 }
 
-const moreKey = 'Show more …'
-
-interface Shown {
+interface LoadedTree {
   readonly index: number
   readonly rows: readonly StateRow[]
-  /** Ids (see `idOf`) of the rows that changed since the previously shown entry. */
+
+  /** Path IDs of the rows that changed since the previously shown entry. */
   readonly changed: ReadonlySet<string>
+
   readonly error?: ServiceError
 }
 
-function differing(before: readonly StateRow[], rows: readonly StateRow[]): ReadonlySet<string> {
-  if (before.length === 0) return new Set()
-  const previews = new Map(before.map(({ path, preview }) => [idOf(path), preview]))
-  return new Set(
-    rows.filter(({ path, preview }) => previews.get(idOf(path)) !== preview).map(({ path }) => idOf(path)),
-  )
+function findChangedRows(oldRows: readonly StateRow[], newRows: readonly StateRow[]): ReadonlySet<string> {
+  if (oldRows.length === 0) return new Set()
+
+  const oldPreviews = new Map(oldRows.map(({ path, preview }) => [toPathId(path), preview]))
+  const changedRows = newRows.filter(({ path, preview }) => oldPreviews.get(toPathId(path)) !== preview)
+  return new Set(changedRows.map(({ path }) => toPathId(path)))
 }
 
-function StateTree({ index, path }: Place): JSX.Element {
-  const [open, setOpen] = useState<Open>(
-    () => new Map(path.map((_, length) => [idOf(path.slice(0, length)), 1])),
-  )
-  const [shown, setShown] = useState<Shown>({ index, rows: [], changed: new Set() })
+/** Loads the tree after entry `index`. The previous tree stays on screen until the new one is complete. */
+function useLoadedTree(index: number, openBranches: OpenBranches): LoadedTree {
+  const [tree, setTree] = useState<LoadedTree>({ index, rows: [], changed: new Set() })
+
   useEffect(() => {
-    let isOver = false
-    const update = (next: Pick<Shown, 'rows' | 'error'>): void =>
-      setShown((before) => {
-        if (isOver) return before
-        return {
-          ...next,
-          index,
-          changed: before.index === index ? before.changed : differing(before.rows, next.rows),
-        }
+    let isCancelled = false
+
+    const update = (result: Pick<LoadedTree, 'rows' | 'error'>): void => {
+      setTree((previous) => {
+        if (isCancelled) return previous
+
+        const isSameEntry = previous.index === index
+        const changed = isSameEntry ? previous.changed : findChangedRows(previous.rows, result.rows)
+        return { ...result, index, changed }
       })
-    rowsAt(index, [], open).then(
+    }
+
+    loadRows({ index, path: [] }, openBranches).then(
       (rows) => update({ rows }),
       (error) => update({ rows: [], error }),
     )
+
     return () => {
-      isOver = true
+      isCancelled = true
     }
-  }, [index, open])
-  const select = ({ path: own, kind }: StateRow): void => {
-    const parent = idOf(own.slice(0, -1))
-    if (kind === 'none') setOpen(new Map(open).set(parent, (open.get(parent) ?? 1) + 1))
-    else show(linkTo('log', index, ...own), true)
+  }, [index, openBranches])
+
+  return tree
+}
+
+/** Returns the branches that lead to `path`, with one page each. */
+function branchesLeadingTo(path: readonly string[]): OpenBranches {
+  const ancestors = path.map((_, depth) => path.slice(0, depth))
+  return new Map(ancestors.map((ancestor) => [toPathId(ancestor), 1]))
+}
+
+function StateTree({ index, path }: StateLocation): JSX.Element {
+  const [openBranches, setOpenBranches] = useState(() => branchesLeadingTo(path))
+  const tree = useLoadedTree(index, openBranches)
+
+  const select = (row: StateRow): void => {
+    if (row.kind === 'none') {
+      const parentId = toPathId(row.path.slice(0, -1))
+      const pageCount = openBranches.get(parentId) ?? 1
+      setOpenBranches(new Map(openBranches).set(parentId, pageCount + 1))
+    } else {
+      navigate(linkTo('log', index, ...row.path), { replace: true })
+    }
   }
-  const toggle = ({ path: own }: StateRow): void => {
-    const next = new Map(open)
-    if (!next.delete(idOf(own))) next.set(idOf(own), 1)
-    setOpen(next)
+
+  const toggle = (row: StateRow): void => {
+    const id = toPathId(row.path)
+    const branches = new Map(openBranches)
+    if (branches.has(id)) {
+      branches.delete(id)
+    } else {
+      branches.set(id, 1)
+    }
+
+    setOpenBranches(branches)
   }
+
   return (
     <>
-      <Problem error={shown.error} />
-      {shown.rows.length > 0 && (
+      <ErrorMessage error={tree.error} />
+      {tree.rows.length > 0 && (
         <Rows
           label="State"
           empty=""
-          items={shown.rows}
-          keyOf={(row) => idOf(row.path)}
-          selected={path.length === 0 ? null : idOf(path)}
-          branchOf={({ path: own, kind, isOpen }) => ({
-            level: own.length,
+          items={tree.rows}
+          keyOf={(row) => toPathId(row.path)}
+          selected={path.length === 0 ? null : toPathId(path)}
+          branchOf={({ path: rowPath, kind, isOpen }) => ({
+            level: rowPath.length,
             isOpen: kind === 'value' || kind === 'none' ? null : isOpen,
           })}
           onSelect={select}
           onToggle={toggle}
         >
           {(row) => (
-            <span class={shown.changed.has(idOf(row.path)) ? 'state-row changed' : 'state-row'}>
+            <span class={tree.changed.has(toPathId(row.path)) ? 'state-row changed' : 'state-row'}>
               <span class="name">{row.key}</span>
               <span class="value">{describeRow(row)}</span>
             </span>
@@ -193,21 +261,22 @@ function StateTree({ index, path }: Place): JSX.Element {
 }
 
 function describeRow({ kind, size, preview, isOpen }: StateRow): string {
-  if (kind === 'table') return size === 1 ? '1 row' : `${number(size ?? 0)} rows`
-  if (isOpen) return number(size ?? 0)
-  return kind === 'none' ? '' : brief(untag(JSON.parse(preview)))
+  if (kind === 'table') return size === 1 ? '1 row' : `${formatNumber(size ?? 0)} rows`
+  if (isOpen) return formatNumber(size ?? 0)
+  return kind === 'none' ? '' : formatBrief(untag(JSON.parse(preview)))
 }
 
 /** One part of the state, and the entries that changed it. */
-function Part({ index, path }: Place): JSX.Element {
+function PartDetails({ index, path }: StateLocation): JSX.Element {
   const { data, error } = useQuery(({ admin }) => admin.query.logState, { index, path })
+
   return (
     <section class="part">
       <h3>{path.at(-1)}</h3>
-      <Problem error={error} />
-      {data?.kind === 'value' && <pre>{full(untag(data.value))}</pre>}
+      <ErrorMessage error={error} />
+      {data?.kind === 'value' && <pre>{formatFull(untag(data.value))}</pre>}
       <h4>Changed by</h4>
-      <Changes path={path} before={index + 1} revision={index} />
+      <StateChanges path={path} before={index + 1} revision={index} />
     </section>
   )
 }

@@ -1,41 +1,99 @@
-// The table of the nodes: the state and load of each.
+// The table on the overview that shows each node's state and load, and lets an operator drain the node.
 
 import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { isRestricted, status, useCommand } from '../../group/group.ts'
+import { isRestricted, status } from '../../group/group.ts'
+import { useCommand } from '../../group/hooks.ts'
 import { route } from '../../shared/address.ts'
-import { Confirm, Problem, RoleButton, Since } from '../../shared/components.tsx'
-import { bytes, latency, number } from '../../shared/format.ts'
+import { ConfirmDialog, ErrorMessage, RoleButton } from '../../shared/components.tsx'
+import { formatBytes, formatLatency, formatNumber, secondMs } from '../../shared/format.ts'
+import { ElapsedTime } from '../../shared/times.tsx'
 
-const columns = [
-  ['Node', 'Node id and host name'],
-  ['State', 'What the node can do at present'],
-  ['Applied', 'Index of the last entry of the log that the node has applied'],
-  ['Stored', 'Index of the last entry that is on the disk of the node'],
-  ['Commits/s', 'Commands applied in the last second'],
-  ['p50', 'Half of the commands submitted at the node took at most this long'],
-  ['p99', '99 of 100 commands submitted at the node took at most this long'],
-  ['Open', 'Commands submitted at the node that have no response yet'],
-  ['Memory', 'Memory of the process'],
-  ['Up', 'Time since the start of the node'],
-  ['Version', 'Version of the build, and of the replicated machine'],
-] as const
+/** The indexes of the oldest and the newest log entry. */
+interface LogRange {
+  readonly first: number
+  readonly newest: number
+}
+
+interface Column {
+  readonly name: string
+  readonly meaning: string
+  render(report: NodeReport, log: LogRange): JSX.Element | string
+}
+
+const noValue = '–'
+
+const nodeColumn = { name: 'Node', meaning: 'Node id and host name' }
+const stateColumn: Column = { name: 'State', meaning: 'What the node can do at present', render: renderState }
+
+const dataColumns: readonly Column[] = [
+  stateColumn,
+  {
+    name: 'Applied',
+    meaning: 'Index of the last entry of the log that the node has applied',
+    render: ({ applied }, log) => <Progress index={applied} log={log} />,
+  },
+  {
+    name: 'Stored',
+    meaning: 'Index of the last entry that is on the disk of the node',
+    render: ({ stored }, log) => (stored === null ? 'not stored' : <Progress index={stored} log={log} />),
+  },
+  {
+    name: 'Commits/s',
+    meaning: 'Commands applied in the last second',
+    render: ({ commitsPerSecond }) => formatNumber(commitsPerSecond),
+  },
+  {
+    name: 'p50',
+    meaning: 'Half of the commands submitted at the node took at most this long',
+    render: ({ latencyMs }) => (latencyMs === null ? noValue : formatLatency(latencyMs.p50)),
+  },
+  {
+    name: 'p99',
+    meaning: '99 of 100 commands submitted at the node took at most this long',
+    render: ({ latencyMs }) => (latencyMs === null ? noValue : formatLatency(latencyMs.p99)),
+  },
+  {
+    name: 'Open',
+    meaning: 'Commands submitted at the node that have no response yet',
+    render: ({ openCommands }) => formatNumber(openCommands),
+  },
+  {
+    name: 'Memory',
+    meaning: 'Memory of the process',
+    render: ({ memoryBytes }) => formatBytes(memoryBytes),
+  },
+  {
+    name: 'Up',
+    meaning: 'Time since the start of the node',
+    render: ({ startedMs }) => <ElapsedTime ms={startedMs} />,
+  },
+  {
+    name: 'Version',
+    meaning: 'Version of the build, and of the replicated machine',
+    render: ({ version, machineVersion }) =>
+      version === null ? `${machineVersion}` : `${version} / ${machineVersion}`,
+  },
+]
 
 export function NodeList({ status: { first, nodes, leader } }: { readonly status: Status }): JSX.Element {
-  const newest = Math.max(...nodes.map(({ applied }) => applied))
-  // A link names one node, or all of them.
-  const [, linked] = route.value
+  const log = { first, newest: Math.max(...nodes.map(({ applied }) => applied)) }
+
+  // The address may point to a single node or to the whole table.
+  const linkTarget = route.value[1]
   const table = useRef<HTMLTableElement>(null)
+
   useEffect(() => {
-    const target = table.current?.querySelector('[aria-current]') ?? table.current
-    if (linked !== undefined) target?.scrollIntoView({ block: 'nearest' })
-  }, [linked])
+    const element = table.current?.querySelector('[aria-current]') ?? table.current
+    if (linkTarget !== undefined) element?.scrollIntoView({ block: 'nearest' })
+  }, [linkTarget])
+
   return (
     <table ref={table}>
       <thead>
         <tr>
-          {columns.map(([name, meaning]) => (
+          {[nodeColumn, ...dataColumns].map(({ name, meaning }) => (
             <th key={name} scope="col" title={meaning}>
               {name}
             </th>
@@ -43,130 +101,129 @@ export function NodeList({ status: { first, nodes, leader } }: { readonly status
         </tr>
       </thead>
       <tbody>
-        {nodes.map((node) => (
-          <Row key={node.node} node={node} first={first} newest={newest} isLeader={leader === node.node} />
+        {nodes.map((report) => (
+          <Row key={report.node} report={report} log={log} isLeader={leader === report.node} />
         ))}
       </tbody>
     </table>
   )
 }
 
-const states: Readonly<Record<NodeReport['state'], string>> = {
+const stateLabels: Readonly<Record<NodeReport['state'], string>> = {
   ready: 'ready',
   'catching-up': 'catching up',
   'no-quorum': 'no quorum',
   silent: 'silent',
 }
 
-function Row({
-  node,
-  first,
-  newest,
-  isLeader,
-}: {
-  readonly node: NodeReport
-  readonly first: number
-  readonly newest: number
-  readonly isLeader: boolean
-}): JSX.Element {
-  const { name, state, applied, stored, latencyMs, heardMs, role, version, machineVersion } = node
-  // A node without a majority cannot tell a dead node from one that works without it.
+function renderState({ state, heardMs }: NodeReport): JSX.Element {
+  // A node without a majority cannot tell a dead node from one that carries on without it.
   const isUnknown = state === 'silent' && status.value?.quorum === false
-  const cells: readonly (JSX.Element | string)[] = [
-    <span class={`state ${state}`}>
-      {isUnknown ? 'unknown' : states[state]}
-      {state === 'silent' && !isUnknown && heardMs !== null && ` for ${Math.round(heardMs / 1000)} s`}
-    </span>,
-    <Progress index={applied} first={first} newest={newest} />,
-    stored === null ? 'not stored' : <Progress index={stored} first={first} newest={newest} />,
-    number(node.commitsPerSecond),
-    latencyMs === null ? '–' : latency(latencyMs.p50),
-    latencyMs === null ? '–' : latency(latencyMs.p99),
-    number(node.openCommands),
-    bytes(node.memoryBytes),
-    <Since ms={node.startedMs} />,
-    version === null ? `${machineVersion}` : `${version} / ${machineVersion}`,
-  ]
+  const showsSilence = state === 'silent' && !isUnknown
+
   return (
-    <tr class={state} aria-current={route.value[1] === `${node.node}` ? 'true' : undefined}>
-      <th scope="row">
-        <b>{node.node}</b>{' '}
-        <span class="name" title={name ?? undefined}>
-          {name}
-        </span>
-        {isLeader && <span class="tag">leader</span>}
-        {node.drain !== null && (
-          <span class="tag" title="The node takes no new work">
-            {node.drain.effects.length > 0
-              ? `draining: ${node.drain.effects.length} left`
-              : isRestricted.value
-                ? 'draining'
-                : 'drained'}
-          </span>
-        )}
-        {role !== 'voter' && (
-          <span class="tag" title="This node has no vote">
-            {role}
-          </span>
-        )}
-        {!isRestricted.value && <DrainButton node={node} />}
-      </th>
-      {/* The last report of a silent node is no longer true. */}
-      {cells.map((cell, place) => (
-        <td key={columns[place + 1]?.[0]} data-label={columns[place + 1]?.[0]}>
-          {state === 'silent' && place > 0 ? '–' : cell}
+    <span class={`state ${state}`}>
+      {isUnknown ? 'unknown' : stateLabels[state]}
+      {showsSilence && heardMs !== null && ` for ${Math.round(heardMs / secondMs)} s`}
+    </span>
+  )
+}
+
+interface RowProps {
+  readonly report: NodeReport
+  readonly log: LogRange
+  readonly isLeader: boolean
+}
+
+function Row({ report, log, isLeader }: RowProps): JSX.Element {
+  // A silent node's last report is out of date, so only its state is shown.
+  const isOutdated = (column: Column): boolean => report.state === 'silent' && column !== stateColumn
+  const isLinked = route.value[1] === `${report.node}`
+
+  return (
+    <tr class={report.state} aria-current={isLinked ? 'true' : undefined}>
+      <NodeHeading report={report} isLeader={isLeader} />
+      {dataColumns.map((column) => (
+        <td key={column.name} data-label={column.name}>
+          {isOutdated(column) ? noValue : column.render(report, log)}
         </td>
       ))}
     </tr>
   )
 }
 
-function DrainButton({ node: { node, drain } }: { readonly node: NodeReport }): JSX.Element {
+function NodeHeading({ report, isLeader }: Pick<RowProps, 'report' | 'isLeader'>): JSX.Element {
+  const { node, name, role, drain } = report
+
+  return (
+    <th scope="row">
+      <b>{node}</b>{' '}
+      <span class="name" title={name ?? undefined}>
+        {name}
+      </span>
+      {isLeader && <span class="tag">leader</span>}
+      {drain !== null && (
+        <span class="tag" title="The node takes no new work">
+          {describeDrain(drain.effects.length)}
+        </span>
+      )}
+      {role !== 'voter' && (
+        <span class="tag" title="This node has no vote">
+          {role}
+        </span>
+      )}
+      {!isRestricted.value && <DrainButton report={report} />}
+    </th>
+  )
+}
+
+function describeDrain(remainingEffects: number): string {
+  if (remainingEffects > 0) return `draining: ${remainingEffects} left`
+  return isRestricted.value ? 'draining' : 'drained'
+}
+
+function DrainButton({ report: { node, drain } }: { readonly report: NodeReport }): JSX.Element {
   const { run, error, isRunning } = useCommand()
-  const [isAsking, setIsAsking] = useState(false)
+  const [isConfirming, setIsConfirming] = useState(false)
+
   const isDrained = drain?.until === 'resume'
   const action = isDrained ? 'Resume' : 'Drain'
   const resume = (): unknown => run(({ admin }) => admin.submit.resume({ node }), `Resumed node ${node}.`)
+
   return (
     <div class="drain">
       <RoleButton
         needs="operator"
         aria-label={`${action} node ${node}`}
         disabled={isRunning}
-        onClick={isDrained ? resume : () => setIsAsking(true)}
+        onClick={isDrained ? resume : () => setIsConfirming(true)}
       >
         {isDrained ? action : `${action} …`}
       </RoleButton>
-      <Problem error={error} />
-      {isAsking && (
-        <Confirm
+      <ErrorMessage error={error} />
+      {isConfirming && (
+        <ConfirmDialog
           title={`Drain node ${node}?`}
           action="Drain the node"
           command={({ admin }) => admin.submit.drain({ node })}
-          done={`Node ${node} takes no new work.`}
-          onClose={() => setIsAsking(false)}
+          successNotice={`Node ${node} takes no new work.`}
+          onClose={() => setIsConfirming(false)}
         >
           <p>The node finishes its current work, such as running jobs, and takes no new work.</p>
           <p>It still votes and serves requests. The drain survives restarts, until you resume the node.</p>
-        </Confirm>
+        </ConfirmDialog>
       )}
     </div>
   )
 }
 
-/** An index, and a bar that shows where it lies between the oldest and the newest entry of the log. */
-function Progress({
-  index,
-  first,
-  newest,
-}: {
-  readonly index: number
-  readonly first: number
-  readonly newest: number
-}): JSX.Element {
+/** Shows a log index, with a bar for its position between the oldest and the newest entry. */
+function Progress({ index, log }: { readonly index: number; readonly log: LogRange }): JSX.Element {
+  const { first, newest } = log
+
   return (
     <span class="progress">
-      {number(index)}
+      {formatNumber(index)}
       <meter min={first} max={Math.max(newest, first + 1)} value={index} aria-hidden="true" />
     </span>
   )

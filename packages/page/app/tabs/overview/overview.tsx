@@ -1,9 +1,10 @@
-// The first page: the connections between the nodes, the list of nodes, and charts.
+// The Overview tab: the group's problems, its nodes and their connections, a tile per service, and load
+// charts.
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { playgroundUrls, status } from '../../group/group.ts'
-import { number } from '../../shared/format.ts'
+import { formatNumber } from '../../shared/format.ts'
 import { Problems } from '../../shared/problems.tsx'
 import { Charts } from './charts.tsx'
 import { NodeGraph } from './node-graph.tsx'
@@ -13,6 +14,7 @@ import { ServiceTiles } from './service-tiles.tsx'
 export function Overview(): JSX.Element | null {
   const report = status.value
   if (report === null) return null
+
   return (
     <div class="overview">
       <Problems status={report} />
@@ -21,7 +23,7 @@ export function Overview(): JSX.Element | null {
       </section>
       <section class="panel nodes" aria-label="Nodes">
         <NodeList status={report} />
-        <Facts status={report} />
+        <GroupFacts report={report} />
         {playgroundUrls.length > 0 && (
           <p class="hint">While the tab Playground is open in slow motion, each write takes half a second.</p>
         )}
@@ -32,11 +34,9 @@ export function Overview(): JSX.Element | null {
   )
 }
 
-function Facts({
-  status: { first, leader, node, quorum, ring, voters },
-}: {
-  readonly status: Status
-}): JSX.Element {
+function GroupFacts({ report }: { readonly report: Status }): JSX.Element {
+  const { first, leader, quorum } = report
+
   return (
     <dl class="summary">
       <div>
@@ -52,16 +52,28 @@ function Facts({
       )}
       <div>
         <dt>Voters</dt>
-        <dd>{`${voters.nodeids.join(', ')} (${voters.policy})${voters.next === null ? '' : `, changing to ${voters.next.join(', ')}`}`}</dd>
+        <dd>{describeVoters(report)}</dd>
       </div>
       <div>
         <dt>Ring</dt>
-        <dd>{ring ? `${ring.nodeids.join(', ')} (${ring.id})` : `none: Corosync is down on node ${node}`}</dd>
+        <dd>{describeRing(report)}</dd>
       </div>
       <div>
         <dt>Log starts at entry</dt>
-        <dd>{number(first)}</dd>
+        <dd>{formatNumber(first)}</dd>
       </div>
     </dl>
   )
+}
+
+function describeVoters({ voters }: Status): string {
+  const current = `${voters.nodeids.join(', ')} (${voters.policy})`
+  if (voters.next === null) return current
+  return `${current}, changing to ${voters.next.join(', ')}`
+}
+
+/** The ring is Corosync's current membership, as the reporting node sees it. */
+function describeRing({ ring, node }: Status): string {
+  if (!ring) return `none: Corosync is down on node ${node}`
+  return `${ring.nodeids.join(', ')} (${ring.id})`
 }

@@ -1,4 +1,7 @@
-// The tab Playground: buttons that cause faults, and the logs and events of the three nodes side by side.
+// The Playground tab: buttons that inject faults, and the logs and events of the three nodes side by side.
+//
+// Unlike the other tabs, it talks to the playground's own server, so it keeps working while all nodes are
+// down.
 
 import { formatBytes } from '@quorate/client/internal'
 import type { JSX } from 'preact'
@@ -10,49 +13,102 @@ import type {
   PlaygroundState,
   PlaygroundStep,
 } from '../../../src/playground.ts'
-import { isShown, nodes } from '../../group/group.ts'
+import { isPageVisible, nodes } from '../../group/group.ts'
 import { formatEntryLine } from '../log/entry-line.ts'
 
-const addressOf = (path: string, query = ''): string =>
-  `playground/${path}?token=${encodeURIComponent(nodes.token.value ?? '')}${query}`
+const logRowsMax = 10
+const eventRowsMax = 4
+const uint32Max = 2 ** 32 - 1
 
-/** Sends requests to the playground's server. Keeps the error of the last one. */
+function buildUrl(path: string, extraQuery = ''): string {
+  const token = encodeURIComponent(nodes.token.value ?? '')
+  return `playground/${path}?token=${token}${extraQuery}`
+}
+
+/** Sends requests to the playground's server. `failure` renders the last request's error, if it had one. */
 function useRequest() {
   const [state, setState] = useState({ isRunning: false, error: '' })
+
   async function send(path: string, input: object = {}): Promise<void> {
     setState({ isRunning: true, error: '' })
+
     const init = {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(input),
     }
-    const error = await fetch(addressOf(path), init).then(
-      async (response) => (response.ok ? '' : (await response.json()).error.message),
-      () => 'The playground does not respond.',
-    )
+
+    const error = await fetch(buildUrl(path), init).then(readError, () => 'The playground does not respond.')
     setState({ isRunning: false, error })
   }
+
   const failure = state.error && (
     <p class="failure" role="alert">
       {state.error}
     </p>
   )
+
   return { isRunning: state.isRunning, failure, send }
 }
 
-export function Playground(): JSX.Element | null {
+/** Returns the response's error message, which is empty on success. */
+async function readError(response: Response): Promise<string> {
+  if (response.ok) return ''
+
+  const body = await response.json()
+  return body.error.message
+}
+
+/**
+ * Follows the playground's state, which is `null` until the first event and `lost` while the stream is
+ * broken.
+ */
+function usePlaygroundState() {
   const [state, setState] = useState<PlaygroundState | 'lost' | null>(null)
-  const [choseSlow, setIsSlow] = useState<boolean>()
+  const [prefersSlow, setIsSlow] = useState<boolean>()
+
   // Without a tour, this is a developer's service, whose requests should not be slow by default.
-  const isSlow = choseSlow ?? (state !== null && state !== 'lost' && state.tour.length > 0)
-  const address = isShown.value ? addressOf('events', `&slow=${isSlow}`) : null
+  const hasTour = state !== null && state !== 'lost' && state.tour.length > 0
+  const isSlow = prefersSlow ?? hasTour
+  const url = isPageVisible.value ? buildUrl('events', `&slow=${isSlow}`) : null
+
   useEffect(() => {
-    if (address === null) return undefined
-    const events = new EventSource(address)
+    if (url === null) return undefined
+
+    const events = new EventSource(url)
     events.onmessage = ({ data }) => setState(JSON.parse(data))
     events.onerror = () => setState('lost')
     return () => events.close()
-  }, [address])
+  }, [url])
+
+  return { state, isSlow, setIsSlow }
+}
+
+/** Facts about the whole group that every node's column needs. */
+interface GroupSummary extends Pick<PlaygroundState, 'agreement'> {
+  /** Index of the last entry in the longest log. */
+  readonly lastIndex: number
+
+  /** The entries to list, newest first. All columns list the same entries, so that their rows line up. */
+  readonly rowIndexes: readonly number[]
+
+  readonly hasMajority: boolean
+}
+
+function summarizeGroup(state: PlaygroundState): GroupSummary {
+  const logs = state.nodes.map(({ report }) => report?.entries ?? [])
+  const lastIndex = Math.max(0, ...logs.map((log) => log.at(-1)?.index ?? 0))
+  const longestLog = logs.find((log) => log.at(-1)?.index === lastIndex) ?? []
+
+  const listedEntries = longestLog.filter(({ isHousekeeping }) => !isHousekeeping).slice(-logRowsMax)
+  const rowIndexes = listedEntries.map(({ index }) => index).reverse()
+
+  const connectedNodes = state.nodes.filter(({ report, isIsolated }) => report && !isIsolated)
+  return { lastIndex, rowIndexes, hasMajority: connectedNodes.length > 1, agreement: state.agreement }
+}
+
+export function Playground(): JSX.Element | null {
+  const { state, isSlow, setIsSlow } = usePlaygroundState()
   if (state === null) return null
   if (state === 'lost') {
     return (
@@ -62,13 +118,9 @@ export function Playground(): JSX.Element | null {
       </p>
     )
   }
-  const last = Math.max(0, ...state.nodes.map(({ report }) => report?.entries.at(-1)?.index ?? 0))
-  const longest = state.nodes.find(({ report }) => report?.entries.at(-1)?.index === last)
-  const indexes = (longest?.report?.entries ?? [])
-    .flatMap(({ index, isHousekeeping }) => (isHousekeeping ? [] : [index]))
-    .slice(-rowsMax)
-    .reverse()
-  const hasMajority = state.nodes.filter(({ report, isIsolated }) => report && !isIsolated).length > 1
+
+  const group = summarizeGroup(state)
+
   return (
     <div class="playground">
       {state.tour.length > 0 && <Tour steps={state.tour} />}
@@ -78,7 +130,7 @@ export function Playground(): JSX.Element | null {
         </p>
       )}
       <div class="caption">
-        <h2>One log on three nodes, {places[state.stage]}</h2>
+        <h2>One log on three nodes, {stageLabels[state.stage]}</h2>
         <span>
           <i class="delivered" /> delivered <i class="committed" /> committed
         </span>
@@ -87,15 +139,8 @@ export function Playground(): JSX.Element | null {
         </label>
       </div>
       <div class="columns">
-        {state.nodes.map((each) => (
-          <NodeColumn
-            key={each.node}
-            {...each}
-            last={last}
-            indexes={indexes}
-            hasMajority={hasMajority}
-            agreement={state.agreement}
-          />
+        {state.nodes.map((member) => (
+          <NodeColumn key={member.node} member={member} group={group} />
         ))}
       </div>
       <p class="hint">
@@ -106,12 +151,16 @@ export function Playground(): JSX.Element | null {
   )
 }
 
-const places = { memory: 'on a model of Corosync', corosync: 'on real Corosync daemons' } as const
+const stageLabels = { memory: 'on a model of Corosync', corosync: 'on real Corosync daemons' } as const
+
+const tourIntroduction =
+  'This is a live cluster with a sample load. Take the tour, or break it yourself with the buttons below.'
 
 function Tour({ steps }: { readonly steps: readonly PlaygroundStep[] }): JSX.Element {
   const { isRunning, failure, send } = useRequest()
-  const next = steps.find(({ outcome }) => outcome === null)
-  const outcome = steps.findLast((each) => each.outcome !== null)?.outcome
+  const nextStep = steps.find(({ outcome }) => outcome === null)
+  const message = steps.findLast(({ outcome }) => outcome !== null)?.outcome ?? tourIntroduction
+
   return (
     <section class="panel tour" aria-label="Guided tour">
       <ol>
@@ -119,117 +168,125 @@ function Tour({ steps }: { readonly steps: readonly PlaygroundStep[] }): JSX.Ele
           <li
             key={step.title}
             class={step.outcome === null ? '' : 'done'}
-            aria-current={step === next && 'step'}
+            aria-current={step === nextStep && 'step'}
           >
             <span>{step.title}</span>
           </li>
         ))}
       </ol>
-      <p role="status">
-        {isRunning
-          ? 'Watch the nodes below …'
-          : (outcome ??
-            'This is a live cluster with a sample load. Take the tour, or break it yourself with the buttons below.')}
-      </p>
+      <p role="status">{isRunning ? 'Watch the nodes below …' : message}</p>
       <button type="button" class="primary" disabled={isRunning} onClick={() => send('tour')}>
-        {next === undefined ? 'Start again' : `${steps.indexOf(next) + 1}. ${next.title}`}
+        {nextStep === undefined ? 'Start again' : `${steps.indexOf(nextStep) + 1}. ${nextStep.title}`}
       </button>
       {failure}
     </section>
   )
 }
 
-function describeNode(
-  { process, isIsolated, report }: PlaygroundNode,
-  hasMajority: boolean,
-): readonly [level: string, text: string] {
-  if (report === null) {
-    return process === 'starting' ? ['warn', process] : ['bad', process === 'running' ? 'exited' : process]
-  }
-  if (isIsolated) return ['bad', 'isolated']
-  if (report.transfer !== null) return ['warn', 'catching up']
-  return report.isPrimary ? ['good', 'in the majority'] : ['warn', hasMajority ? 'in a round' : 'no majority']
+interface NodeCondition {
+  readonly level: 'good' | 'warn' | 'bad'
+  readonly text: string
 }
 
-const rowsMax = 10
+function describeNode({ process, isIsolated, report }: PlaygroundNode, group: GroupSummary): NodeCondition {
+  if (report === null) {
+    if (process === 'starting') return { level: 'warn', text: process }
+    return { level: 'bad', text: process === 'running' ? 'exited' : process }
+  }
 
-const disks: Readonly<Record<string, string>> = {
+  if (isIsolated) return { level: 'bad', text: 'isolated' }
+  if (report.transfer !== null) return { level: 'warn', text: 'catching up' }
+  if (report.isPrimary) return { level: 'good', text: 'in the majority' }
+  return { level: 'warn', text: group.hasMajority ? 'in a round' : 'no majority' }
+}
+
+const diskDescriptions: Readonly<Record<string, string>> = {
   wiped: 'Its disk is empty',
   crashed: 'Its log is on its disk',
 }
 
-/** Corosync calls a new ring a change of the totem configuration. */
-const labels: Readonly<Record<string, string>> = { ring: 'confchg', settings: 'CMAP' }
+/** Events are labelled in Corosync's terms, in which a new ring is a change of the totem configuration. */
+const eventLabels: Readonly<Record<string, string>> = { ring: 'confchg', settings: 'CMAP' }
 
-function NodeColumn({
-  last,
-  indexes,
-  agreement,
-  hasMajority,
-  ...own
-}: PlaygroundNode &
-  Pick<PlaygroundState, 'agreement'> & {
-    readonly last: number
-    readonly indexes: readonly number[]
-    readonly hasMajority: boolean
-  }): JSX.Element {
-  const { node, process, isIsolated, report } = own
-  const { isRunning, failure, send } = useRequest()
-  const [level, text] = describeNode(own, hasMajority)
-  const button = (action: string, title: string, isDisabled = false) => (
-    <button
-      type="button"
-      title={title}
-      disabled={isRunning || isDisabled}
-      onClick={() => send(`nodes/${node}/${action.toLowerCase()}`)}
-    >
-      {action}
-    </button>
-  )
-  const behind = last - (report?.entries.at(-1)?.index ?? report?.applied ?? 0)
+interface NodeColumnProps {
+  readonly member: PlaygroundNode
+  readonly group: GroupSummary
+}
+
+function NodeColumn({ member, group }: NodeColumnProps): JSX.Element {
+  const { node, report } = member
+  const { level, text } = describeNode(member, group)
+  const recentEvents = report?.events.slice(-eventRowsMax).reverse()
+
   return (
     <section class={`panel node ${level}`} aria-label={`Node ${node}`}>
       <h3>
         Node {node} <span class="condition">{text}</span>
       </h3>
-      <div class="faults">
-        {button('Crash', 'Kill the process and its Corosync daemon', process !== 'running')}
-        {isIsolated ? button('Reconnect', 'Restore its network') : button('Isolate', 'Cut its network')}
-        {button('Wipe', 'Crash it, and erase its disk', process === 'wiped')}
-        {button('Restart', 'Start it again', process === 'running')}
-        {failure}
-      </div>
+      <FaultButtons {...member} />
       <ol class="entries" aria-label="Log, newest entry first">
-        {indexes.map((index) => (
-          <Entry key={index} index={index} entry={report?.entries.find((each) => each.index === index)} />
+        {group.rowIndexes.map((index) => (
+          <Entry key={index} index={index} entry={report?.entries.find((entry) => entry.index === index)} />
         ))}
       </ol>
-      <div class="digest">
-        {report === null ? (
-          disks[process]
-        ) : report.transfer !== null ? (
-          <Transfer {...report.transfer} />
-        ) : agreement !== null ? (
-          <span title={`Digest of the whole state after entry ${agreement.index}`}>
-            digest <code>{agreement.digest}</code> <b class="equal">✓ equal</b>
-          </span>
-        ) : (
-          <span title={`Digest of the whole state after entry ${report.applied}`}>
-            digest <code>{report.digest}</code> {!report.isPrimary && behind > 0 && <b>{behind} behind</b>}
-          </span>
-        )}
-      </div>
+      <div class="digest">{renderSyncState(member, group)}</div>
       <ol class="happenings" aria-label="Events, newest first">
-        {report?.events
-          .slice(-4)
-          .reverse()
-          .map(({ id, kind, message }) => (
-            <li key={id}>
-              <span class="kind">{labels[kind] ?? kind}</span> {message}
-            </li>
-          ))}
+        {recentEvents?.map(({ id, kind, message }) => (
+          <li key={id}>
+            <span class="kind">{eventLabels[kind] ?? kind}</span> {message}
+          </li>
+        ))}
       </ol>
     </section>
+  )
+}
+
+function FaultButtons({ node, process, isIsolated }: PlaygroundNode): JSX.Element {
+  const { isRunning, failure, send } = useRequest()
+
+  const button = (action: string, title: string, { disabled = false } = {}): JSX.Element => (
+    <button
+      type="button"
+      title={title}
+      disabled={isRunning || disabled}
+      onClick={() => send(`nodes/${node}/${action.toLowerCase()}`)}
+    >
+      {action}
+    </button>
+  )
+
+  return (
+    <div class="faults">
+      {button('Crash', 'Kill the process and its Corosync daemon', { disabled: process !== 'running' })}
+      {isIsolated ? button('Reconnect', 'Restore its network') : button('Isolate', 'Cut its network')}
+      {button('Wipe', 'Crash it, and erase its disk', { disabled: process === 'wiped' })}
+      {button('Restart', 'Start it again', { disabled: process === 'running' })}
+      {failure}
+    </div>
+  )
+}
+
+/** Shows how a node's state compares with the rest of the group. */
+function renderSyncState(
+  { process, report }: PlaygroundNode,
+  { agreement, lastIndex }: GroupSummary,
+): JSX.Element | string | undefined {
+  if (report === null) return diskDescriptions[process]
+  if (report.transfer !== null) return <Transfer {...report.transfer} />
+  if (agreement !== null) {
+    return (
+      <span title={`Digest of the whole state after entry ${agreement.index}`}>
+        digest <code>{agreement.digest}</code> <b class="equal">✓ equal</b>
+      </span>
+    )
+  }
+
+  const lag = lastIndex - (report.entries.at(-1)?.index ?? report.applied)
+
+  return (
+    <span title={`Digest of the whole state after entry ${report.applied}`}>
+      digest <code>{report.digest}</code> {!report.isPrimary && lag > 0 && <b>{lag} behind</b>}
+    </span>
   )
 }
 
@@ -248,25 +305,17 @@ function Transfer({ from, to, bytes, donor }: NonNullable<PlaygroundReport['tran
   )
 }
 
-function Entry({
-  index,
-  entry,
-}: {
+interface EntryProps {
   readonly index: number
   readonly entry: PlaygroundEntry | undefined
-}): JSX.Element {
+}
+
+function Entry({ index, entry }: EntryProps): JSX.Element {
   if (entry === undefined) return <li class="missing">{index}</li>
-  const [name = '', service = null] = entry.name.split('/').reverse()
-  const record = {
-    kind: 'command',
-    service,
-    name,
-    input: entry.input,
-    outcome: 'done',
-    detail: null,
-  } as const
-  const line = `${formatEntryLine(record)}${entry.count > 1 ? ` (and ${entry.count - 1} more)` : ''}`
+
+  const line = summarizeEntry(entry)
   const condition = entry.isCommitted ? 'committed' : 'delivered'
+
   return (
     <li class={condition} title={`${condition}: ${line}`}>
       <b>{index}</b> {line}
@@ -274,13 +323,26 @@ function Entry({
   )
 }
 
-/** Sets a key in the CMAP of one node, and shows the value that each node uses. */
-function CmapForm({ nodes: all }: Pick<PlaygroundState, 'nodes'>): JSX.Element | null {
+function summarizeEntry({ name: fullName, input, count }: PlaygroundEntry): string {
+  // The full name is either `SERVICE/NAME` or just `NAME`.
+  const segments = fullName.split('/')
+  const name = segments.at(-1) ?? ''
+  const service = segments.at(-2) ?? null
+
+  const line = formatEntryLine({ kind: 'command', service, name, input, outcome: 'done', detail: null })
+  return count > 1 ? `${line} (and ${count - 1} more)` : line
+}
+
+/** Sets a key in one node's CMAP, Corosync's configuration map, and shows the value that each node uses. */
+function CmapForm({ nodes: members }: Pick<PlaygroundState, 'nodes'>): JSX.Element | null {
   const { isRunning, failure, send } = useRequest()
-  const [chosen, setChosen] = useState('quorate.locks.ttlMsMax')
-  const keys = Object.keys(all.find(({ report }) => report?.isPrimary)?.report?.settings ?? {})
-  const key = keys.includes(chosen) ? chosen : keys[0]
+  const [chosenKey, setChosenKey] = useState('quorate.locks.ttlMsMax')
+
+  const majorityReport = members.find(({ report }) => report?.isPrimary)?.report
+  const keys = Object.keys(majorityReport?.settings ?? {})
+  const key = keys.includes(chosenKey) ? chosenKey : keys[0]
   if (key === undefined) return null
+
   return (
     <form
       class="panel cmap"
@@ -293,15 +355,19 @@ function CmapForm({ nodes: all }: Pick<PlaygroundState, 'nodes'>): JSX.Element |
     >
       <h2>Change a key in the CMAP of</h2>
       <select name="node" aria-label="Node">
-        {all.map(({ node }) => (
+        {members.map(({ node }) => (
           <option key={node} value={node}>
             node {node}
           </option>
         ))}
       </select>
-      <select aria-label="Key" value={key} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
-        {keys.map((each) => (
-          <option key={each}>{each}</option>
+      <select
+        aria-label="Key"
+        value={key}
+        onChange={({ currentTarget }) => setChosenKey(currentTarget.value)}
+      >
+        {keys.map((option) => (
+          <option key={option}>{option}</option>
         ))}
       </select>
       <input
@@ -310,14 +376,14 @@ function CmapForm({ nodes: all }: Pick<PlaygroundState, 'nodes'>): JSX.Element |
         aria-label="Value"
         placeholder="new value"
         min={0}
-        max={2 ** 32 - 1}
+        max={uint32Max}
         required
       />
       <button type="submit" disabled={isRunning}>
         Set
       </button>
       <p>
-        {all.map(({ node, report }) => (
+        {members.map(({ node, report }) => (
           <span key={node}>
             node {node} uses <code key={report?.settings[key]}>{report?.settings[key] ?? '–'}</code>
           </span>

@@ -1,69 +1,84 @@
-// The tab Settings: the settings of the group, and those of the node that responds.
+// The Settings tab. A setting's scope is either the whole group or a single node, and the tab lists the node
+// settings of whichever node the page talks to.
 
 import type { Setting } from '@quorate/client'
 import { describeSource } from '@quorate/client/internal/shared'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { nodes, now, useCommand, useLast, useQuery } from '../../group/group.ts'
+import { nodes, now } from '../../group/group.ts'
+import { useCommand, useLastData, useQuery } from '../../group/hooks.ts'
 import type { Call } from '../../group/requests.ts'
-import { linkTo, route, show } from '../../shared/address.ts'
-import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from '../../shared/components.tsx'
-import { useDraft, useKept } from '../../shared/drafts.tsx'
-import { bytes, duration, number } from '../../shared/format.ts'
+import { linkTo, navigate, route } from '../../shared/address.ts'
+import { Dialog, EditorForm, ErrorMessage, RoleButton, SearchField } from '../../shared/components.tsx'
+import { useDraft, useRetainedState } from '../../shared/drafts.tsx'
+import { formatBytes, formatDuration, formatNumber, secondMs } from '../../shared/format.ts'
+import { RelativeTime } from '../../shared/times.tsx'
 
-/** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
-const refreshMs = 2_000
+/** The settings are polled, because no stream reports their changes. */
+const pollIntervalMs = 2_000
+
+const sections = [
+  { scope: 'group', isAdvanced: false },
+  { scope: 'node', isAdvanced: false },
+  { scope: 'group', isAdvanced: true },
+  { scope: 'node', isAdvanced: true },
+] as const
 
 export function Settings(): JSX.Element {
-  const [search, setSearch] = useKept('setting search', '')
-  const [isChangedOnly, setIsChangedOnly] = useKept('changed only', false)
-  const [edited, setEdited] = useState<Setting | null>(null)
-  const [saves, setSaves] = useState(0)
-  // A link names one setting.
-  const [, linked] = route.value
+  const [search, setSearch] = useRetainedState('setting search', '')
+  const [isChangedOnly, setIsChangedOnly] = useRetainedState('changed only', false)
+  const [editedSetting, setEditedSetting] = useState<Setting | null>(null)
+  const [editCount, setEditCount] = useState(0)
+
+  // A link to a single setting is turned into a search for its name.
+  const linkedName = route.value[1]
+
   useEffect(() => {
-    if (linked === undefined) return
-    setSearch(linked)
+    if (linkedName === undefined) return
+
+    setSearch(linkedName)
     setIsChangedOnly(false)
-    show('#/settings', true)
-  }, [linked])
-  const revision = `${nodes.url.value} ${saves} ${Math.floor(now.value / refreshMs)}`
-  const { data, error } = useLast(useQuery(({ admin }) => admin.query.settings, {}, revision))
-  const shown = (data ?? []).filter(
-    ({ name, description, source, rejection }) =>
-      `${name} ${description}`.toLowerCase().includes(search.trim().toLowerCase()) &&
-      (!isChangedOnly || source !== 'default' || rejection !== null),
-  )
+    navigate('#/settings', { replace: true })
+  }, [linkedName])
+
+  const refreshKey = `${nodes.url.value} ${editCount} ${Math.floor(now.value / pollIntervalMs)}`
+  const { data, error } = useLastData(useQuery(({ admin }) => admin.query.settings, {}, refreshKey))
+
+  const matchesFilter = (setting: Setting): boolean => {
+    if (isChangedOnly && !isChanged(setting)) return false
+    return `${setting.name} ${setting.description}`.toLowerCase().includes(search.trim().toLowerCase())
+  }
+
+  const matches = data?.filter(matchesFilter) ?? []
+
   return (
     <div class="settings">
       <div class="tools">
-        <Search label="Search in names and meanings" text={search} onInput={setSearch} />
+        <SearchField label="Search in names and meanings" text={search} onInput={setSearch} />
         <label>
           <input type="checkbox" checked={isChangedOnly} onChange={() => setIsChangedOnly(!isChangedOnly)} />{' '}
           Changed only
         </label>
       </div>
-      <Problem error={error} />
-      {data !== undefined && shown.length === 0 && (
+      <ErrorMessage error={error} />
+      {data !== undefined && matches.length === 0 && (
         <p class="empty">
           {search === '' ? 'All settings have their defaults.' : 'No setting matches the search.'}
         </p>
       )}
-      {[false, true].flatMap((isAdvanced) =>
-        (['group', 'node'] as const).map((scope) => (
-          <Scope
-            key={`${scope} ${isAdvanced}`}
-            settings={shown.filter((each) => each.scope === scope && each.isAdvanced === isAdvanced)}
-            onEdit={setEdited}
-          />
-        )),
-      )}
-      {edited !== null && (
+      {sections.map(({ scope, isAdvanced }) => (
+        <Section
+          key={`${scope} ${isAdvanced}`}
+          settings={matches.filter((setting) => setting.scope === scope && setting.isAdvanced === isAdvanced)}
+          onEdit={setEditedSetting}
+        />
+      ))}
+      {editedSetting !== null && (
         <Editor
-          setting={edited}
+          setting={editedSetting}
           onClose={() => {
-            setEdited(null)
-            setSaves(saves + 1)
+            setEditedSetting(null)
+            setEditCount(editCount + 1)
           }}
         />
       )}
@@ -71,20 +86,29 @@ export function Settings(): JSX.Element {
   )
 }
 
-const describeScope = ({ node }: Setting): string =>
-  node === null
-    ? 'A change applies to all nodes immediately, and survives restarts.'
-    : `A change applies to node ${node} only, until its Corosync restarts. To keep it, put it into corosync.conf.`
+/** Returns whether somebody has set a value, even one that the node rejects. */
+function isChanged({ source, rejection }: Setting): boolean {
+  return source !== 'default' || rejection !== null
+}
 
-function Scope({
-  settings,
-  onEdit,
-}: {
+function describeScope({ node }: Setting): string {
+  if (node === null) return 'A change applies to all nodes immediately, and survives restarts.'
+  return `A change applies to node ${node} only, until its Corosync restarts. To keep it, put it into corosync.conf.`
+}
+
+interface SectionProps {
   readonly settings: readonly Setting[]
   onEdit(setting: Setting): void
-}): JSX.Element | null {
+}
+
+/**
+ * All settings in a section belong to the same scope and are equally advanced, so the first determines the
+ * heading.
+ */
+function Section({ settings, onEdit }: SectionProps): JSX.Element | null {
   const [first] = settings
   if (first === undefined) return null
+
   return (
     <section class="panel">
       <h2>
@@ -122,12 +146,13 @@ function Scope({
 
 function Source({ setting }: { readonly setting: Setting }): JSX.Element {
   if (setting.source === 'default') return <span class="hint">default</span>
+
   return (
     <span class="hint">
       {describeSource(setting)}
       {setting.change !== null && (
         <>
-          , <Moment ms={setting.change.atMs} />
+          , <RelativeTime ms={setting.change.atMs} />
         </>
       )}
       {setting.default !== null && `; default: ${formatValue(setting, setting.default)}`}
@@ -135,38 +160,54 @@ function Source({ setting }: { readonly setting: Setting }): JSX.Element {
   )
 }
 
+/** A pattern stands for a family of settings. The user adds one by supplying a suffix in place of the `*`. */
 const isPattern = ({ name }: Setting): boolean => name.endsWith('.*')
 
-/** The name of a setting contains its unit. */
+/** Formats a value in the unit that the setting's name implies. */
 function formatValue({ name }: Setting, value: Setting['value']): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   if (typeof value !== 'number') return value ?? '–'
-  if (/Ms(Max|Min)?$/.test(name)) return value < 1_000 ? `${value} ms` : duration(value)
-  return /(\bb|B)ytes/.test(name) ? bytes(value) : Number.isInteger(value) ? number(value) : `${value}`
+
+  if (/Ms(Max|Min)?$/.test(name)) return value < secondMs ? `${value} ms` : formatDuration(value)
+  if (/(\bb|B)ytes/.test(name)) return formatBytes(value)
+  return Number.isInteger(value) ? formatNumber(value) : `${value}`
+}
+
+function describeDraft({ name, node }: Setting): string {
+  return node === null ? `setting ${name}` : `setting ${name} of node ${node}`
+}
+
+function describeSaved(name: string, saved: Setting): string {
+  const scope = saved.node === null ? 'all nodes' : `node ${saved.node}`
+  return `${name} is ${formatValue(saved, saved.value)} on ${scope}.`
 }
 
 function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): void }): JSX.Element {
-  const draft = useDraft<{ entry: string; value: string }>(
-    linkTo('settings', setting.name, setting.node ?? 'group'),
-    `setting ${setting.name}${setting.node === null ? '' : ` of node ${setting.node}`}`,
-  )
-  const { entry = '', value = `${setting.value ?? ''}` } = draft.edits
-  const finish = (): void => {
+  const address = linkTo('settings', setting.name, setting.node ?? 'group')
+  const draft = useDraft<{ suffix: string; value: string }>(address, describeDraft(setting))
+  const { suffix = '', value = `${setting.value ?? ''}` } = draft.edits
+  const { run, error, isRunning } = useCommand()
+
+  // A node setting must be sent to its own node, even if the page fails over while the dialog is open.
+  const [initialUrl] = useState(nodes.url.peek())
+  const pinnedUrl = setting.node === null ? undefined : initialUrl
+
+  const name = isPattern(setting) ? setting.name.slice(0, -1) + suffix : setting.name
+  const target = { name, node: setting.node ?? undefined }
+
+  const discardAndClose = (): void => {
     draft.discard()
     onClose()
   }
-  const { run, error, isRunning } = useCommand()
-  // The page may move to another node while the dialog is open.
-  const [url] = useState(nodes.url.peek())
-  const name = isPattern(setting) ? setting.name.slice(0, -1) + entry : setting.name
-  const target = { name, node: setting.node ?? undefined }
+
   const send = async (command: Call<Setting>): Promise<void> => {
-    const done = (saved: Setting): string =>
-      `${name} is ${formatValue(saved, saved.value)} on ${saved.node === null ? 'all nodes' : `node ${saved.node}`}.`
-    if (await run(command, done, setting.node === null ? undefined : url)) finish()
+    const succeeded = await run(command, (saved) => describeSaved(name, saved), pinnedUrl)
+    if (succeeded) discardAndClose()
   }
+
   const save = (): unknown => send(({ admin }) => admin.submit.setSetting({ ...target, value }))
   const unset = (): unknown => send(({ admin }) => admin.submit.unsetSetting(target))
+
   return (
     <Dialog title={setting.name} onClose={onClose}>
       <EditorForm kind="setting" onSave={save}>
@@ -176,31 +217,12 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
             Name
             <input
               required
-              value={entry}
-              onInput={({ currentTarget }) => draft.edit({ entry: currentTarget.value })}
+              value={suffix}
+              onInput={({ currentTarget }) => draft.edit({ suffix: currentTarget.value })}
             />
           </label>
         )}
-        <label for="setting-value">
-          Value
-          {setting.type === 'boolean' ? (
-            <select
-              id="setting-value"
-              value={value}
-              onChange={({ currentTarget }) => draft.edit({ value: currentTarget.value })}
-            >
-              <option value="true">yes</option>
-              <option value="false">no</option>
-            </select>
-          ) : (
-            <input
-              id="setting-value"
-              inputMode={setting.type === 'string' ? 'text' : 'decimal'}
-              value={value}
-              onInput={({ currentTarget }) => draft.edit({ value: currentTarget.value })}
-            />
-          )}
-        </label>
+        <ValueInput setting={setting} value={value} onInput={(typed) => draft.edit({ value: typed })} />
         <p class="hint">
           {setting.default !== null && `Default: ${setting.default}. `}
           {describeScope(setting)} Key in Corosync: <code>{setting.key}</code>
@@ -210,14 +232,14 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
             This value came from corosync.conf. Change it there, too, or the next reload undoes your change.
           </p>
         )}
-        <Problem error={error} />
+        <ErrorMessage error={error} />
         <footer>
-          {(setting.source !== 'default' || setting.rejection !== null) && (
+          {isChanged(setting) && (
             <button type="button" disabled={isRunning} onClick={unset}>
               {setting.default === null ? 'Delete' : 'Use the default'}
             </button>
           )}
-          <button type="button" onClick={finish}>
+          <button type="button" onClick={discardAndClose}>
             Cancel
           </button>
           <button type="submit" class="primary" disabled={isRunning}>
@@ -226,5 +248,36 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         </footer>
       </EditorForm>
     </Dialog>
+  )
+}
+
+interface ValueInputProps {
+  readonly setting: Setting
+  readonly value: string
+  onInput(value: string): void
+}
+
+function ValueInput({ setting, value, onInput }: ValueInputProps): JSX.Element {
+  return (
+    <label for="setting-value">
+      Value
+      {setting.type === 'boolean' ? (
+        <select
+          id="setting-value"
+          value={value}
+          onChange={({ currentTarget }) => onInput(currentTarget.value)}
+        >
+          <option value="true">yes</option>
+          <option value="false">no</option>
+        </select>
+      ) : (
+        <input
+          id="setting-value"
+          inputMode={setting.type === 'string' ? 'text' : 'decimal'}
+          value={value}
+          onInput={({ currentTarget }) => onInput(currentTarget.value)}
+        />
+      )}
+    </label>
   )
 }

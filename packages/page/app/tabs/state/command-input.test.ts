@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { buildInput, type JsonSchema, listFields, nameField } from './command-input.ts'
+import { buildInput, type JsonSchema, listFields, toFieldId } from './command-input.ts'
 
 const schema: JsonSchema = {
   type: 'object',
@@ -16,7 +16,7 @@ const schema: JsonSchema = {
 const build = (inputs: Record<string, string>): unknown =>
   buildInput(
     schema,
-    new Map(Object.entries(inputs).map(([path, text]) => [nameField(path.split('.')), text])),
+    new Map(Object.entries(inputs).map(([path, text]) => [toFieldId(path.split('.')), text])),
   )
 
 test('each property gets a field of its kind', () => {

@@ -1,108 +1,155 @@
-// The tab State: the current state of a user's machine, its timers and effects, and a form for each of its
-// commands.
+// The State tab: the current state of a user-defined machine, its timers and effects, and a form for each of
+// its commands.
 //
 // Addresses: `#/state/SERVICE/field/NAME[/KEY]`, `#/state/SERVICE/timers[/KEY]`, the same with `effects`, and
 // `#/command/NAME`.
 
 import type { MachineShape } from '@quorate/client'
 import type { JSX } from 'preact'
-import { denialOf, isRestricted, status, usePulse, useQuery } from '../../group/group.ts'
+import { explainDenial, isRestricted, status } from '../../group/group.ts'
+import { usePollRefreshKey, useQuery } from '../../group/hooks.ts'
 import { linkTo, route } from '../../shared/address.ts'
-import { Empty, Problem } from '../../shared/components.tsx'
-import { number } from '../../shared/format.ts'
-import { CommandForm, type ExposedCommand, useCommands } from './command-form.tsx'
+import { EmptyState, ErrorMessage } from '../../shared/components.tsx'
+import { formatNumber } from '../../shared/format.ts'
+import { CommandForm, type ExposedCommand, useExposedCommands } from './command-form.tsx'
 import { EffectList, FieldValue, TableView, TimerList } from './machine-lists.tsx'
 
 /** These services have their own tabs. */
-const builtIn = ['locks', 'store', 'jobs']
+const builtInServices = ['locks', 'store', 'jobs']
 
-/** Returns the services of the group that users have written. */
-export const listUserServices = (): readonly string[] =>
-  status.value?.services.filter((service) => !builtIn.includes(service)) ?? []
+/** Returns the group's user-defined services. */
+export function listUserServices(): readonly string[] {
+  return status.value?.services.filter((service) => !builtInServices.includes(service)) ?? []
+}
 
-/** An entry of the menu, and what it shows. */
-interface Place {
-  readonly group: string
-  /** The names in its address. */
-  readonly names: readonly string[]
+/** A link in the tab's menu, and the view that it opens. */
+interface MenuItem {
+  /** Heading of the menu section that contains the item. */
+  readonly section: string
+
+  /** The segments of the item's address. */
+  readonly segments: readonly string[]
+
   readonly title: string
+
+  /** Number of rows, if the item is a table. */
   readonly count?: number | null
+
   readonly view: JSX.Element
 }
 
 export function Machine(): JSX.Element | null {
-  const news = usePulse()
-  const denial = isRestricted.value
-    ? 'Your token may use only names with certain prefixes.'
-    : denialOf('operator')
-  const shapes = useQuery(({ admin }) => admin.query.machine, denial === null ? undefined : null, news)
-  const commands = useCommands()
-  if (commands.data === undefined || (denial === null && shapes.data === undefined)) {
-    return <Problem error={shapes.error ?? commands.error} />
+  const refreshKey = usePollRefreshKey()
+  const denial = explainStateDenial()
+  const shapes = useQuery(({ admin }) => admin.query.machine, denial === null ? undefined : null, refreshKey)
+  const commands = useExposedCommands()
+
+  // A user who may not see the state still gets the command forms.
+  const isAwaitingShapes = denial === null && shapes.data === undefined
+  if (commands.data === undefined || isAwaitingShapes) {
+    return <ErrorMessage error={shapes.error ?? commands.error} />
   }
+
   const { services = [], isCombined = false } = shapes.data ?? {}
-  const places = [
-    ...services
-      .filter(({ service }) => listUserServices().includes(service))
-      .flatMap((shape) => listPlaces(shape, isCombined, news)),
-    ...commands.data.map(placeCommand),
-  ]
-  const shown = places.find(({ names }) => names.every((name, at) => route.value[at] === name)) ?? places[0]
-  if (shown === undefined) return <Empty title="You cannot see the state of this service">{denial}</Empty>
+  const stateItems = services
+    .filter(({ service }) => listUserServices().includes(service))
+    .flatMap((shape) => listStateItems(shape, { isCombined, refreshKey }))
+
+  const items = [...stateItems, ...commands.data.map(toCommandItem)]
+
+  const activeItem = items.find(matchesRoute) ?? items[0]
+  if (activeItem === undefined) {
+    return <EmptyState title="You cannot see the state of this service">{denial}</EmptyState>
+  }
+
+  const sections = [...new Set(items.map(({ section }) => section))]
+
   return (
     <div class="machine">
       <nav class="panel" aria-label="Parts of the service">
-        {[...new Set(places.map(({ group }) => group))].map((group) => (
-          <section key={group}>
-            <h2>{group}</h2>
-            {places
-              .filter((place) => place.group === group)
-              .map((place) => (
-                <a
-                  key={linkTo(...place.names)}
-                  href={linkTo(...place.names)}
-                  aria-current={place === shown ? 'page' : undefined}
-                >
-                  <span class="name">{place.title}</span>
-                  {typeof place.count === 'number' && <span class="now">{number(place.count)}</span>}
-                </a>
-              ))}
+        {sections.map((section) => (
+          <section key={section}>
+            <h2>{section}</h2>
+            {items.filter((item) => item.section === section).map((item) => renderLink(item, activeItem))}
           </section>
         ))}
         {denial !== null && <p class="hint">The state is hidden. {denial}</p>}
       </nav>
-      <div key={linkTo(...shown.names)}>{shown.view}</div>
+      <div key={linkTo(...activeItem.segments)}>{activeItem.view}</div>
     </div>
   )
 }
 
-function listPlaces({ service, fields }: MachineShape, isCombined: boolean, news: number): Place[] {
-  const common = { service, root: isCombined ? [service] : [], news }
-  const name = (group: string): string => (isCombined ? `${group} of ${service}` : group)
-  const tables = fields.filter(({ rows }) => rows !== null)
-  const place = (group: string, title: string, View: typeof TimerList, ...more: string[]): Place => {
-    const names = ['state', service, ...more]
-    return { group: name(group), title, names, view: <View {...common} names={names} /> }
+function explainStateDenial(): string | null {
+  if (isRestricted.value) return 'Your token may use only names with certain prefixes.'
+  return explainDenial('operator')
+}
+
+function matchesRoute(item: MenuItem): boolean {
+  return item.segments.every((segment, index) => route.value[index] === segment)
+}
+
+function renderLink(item: MenuItem, activeItem: MenuItem): JSX.Element {
+  const address = linkTo(...item.segments)
+
+  return (
+    <a key={address} href={address} aria-current={item === activeItem ? 'page' : undefined}>
+      <span class="name">{item.title}</span>
+      {typeof item.count === 'number' && <span class="now">{formatNumber(item.count)}</span>}
+    </a>
+  )
+}
+
+interface StateItemOptions {
+  /** True if the machine combines several services, each with its own part of the state. */
+  readonly isCombined: boolean
+
+  readonly refreshKey: number
+}
+
+function listStateItems(
+  { service, fields }: MachineShape,
+  { isCombined, refreshKey }: StateItemOptions,
+): MenuItem[] {
+  const viewProps = { service, root: isCombined ? [service] : [], refreshKey }
+  const qualify = (section: string): string => (isCombined ? `${section} of ${service}` : section)
+
+  const createItem = (
+    section: string,
+    title: string,
+    View: typeof TimerList,
+    subpath: string[],
+  ): MenuItem => {
+    const segments = ['state', service, ...subpath]
+    return { section: qualify(section), title, segments, view: <View {...viewProps} segments={segments} /> }
   }
+
+  const tables = fields.filter(({ rows }) => rows !== null)
+  const tableItems = tables.map((table) => {
+    const segments = ['state', service, 'field', table.name]
+    const view = <TableView {...viewProps} segments={segments} table={table} />
+    return { section: qualify('Tables'), title: table.name, count: table.rows, segments, view }
+  })
+
+  const values = fields.filter(({ rows }) => rows === null)
+  const valueItems = values.map(({ name }) => createItem('Values', name, FieldValue, ['field', name]))
+
+  // A state that is not an object has no fields, so it is shown as a whole.
+  if (fields.length === 0) valueItems.push(createItem('Values', 'State', FieldValue, ['whole']))
+
   return [
-    ...tables.map((table) => {
-      const names = ['state', service, 'field', table.name]
-      const view = <TableView {...common} names={names} table={table} />
-      return { group: name('Tables'), title: table.name, count: table.rows, names, view }
-    }),
-    ...fields
-      .filter(({ rows }) => rows === null)
-      .map((field) => place('Values', field.name, FieldValue, 'field', field.name)),
-    // The state need not be an object.
-    ...(fields.length === 0 ? [place('Values', 'State', FieldValue, 'whole')] : []),
-    place('Pending work', 'Timers', TimerList, 'timers'),
-    place('Pending work', 'Effects', EffectList, 'effects'),
+    ...tableItems,
+    ...valueItems,
+    createItem('Pending work', 'Timers', TimerList, ['timers']),
+    createItem('Pending work', 'Effects', EffectList, ['effects']),
   ]
 }
 
-const placeCommand = (command: ExposedCommand): Place => ({
-  group: 'Commands',
-  names: ['command', command.name],
-  title: command.name,
-  view: <CommandForm command={command} />,
-})
+function toCommandItem(command: ExposedCommand): MenuItem {
+  return {
+    section: 'Commands',
+    segments: ['command', command.name],
+    title: command.name,
+    view: <CommandForm command={command} />,
+  }
+}
