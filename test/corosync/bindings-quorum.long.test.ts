@@ -95,11 +95,12 @@ test('votequorum_getinfo returns the data of another node, and fails for one tha
   is((await failureOf(info(9))).code, 'CS_ERR_NOT_EXIST')
 })
 
-test('quorum_trackstop stops the notifications', async () => {
+test('quorum_trackstop succeeds on a tracking connection', async () => {
   await client.call('openQuorum', 'silent')
   await client.call('track', 'silent', ['CURRENT', 'CHANGES'])
   await waitForLines(client, 'silent', ['quorum 1 2 yes'])
 
+  // The next test changes the membership, and checks that this connection is not notified.
   await client.call('untrack', 'silent')
 })
 
