@@ -18,6 +18,7 @@ function benchWith(env: NodeJS.ProcessEnv, ...arguments_: string[]) {
 
 test('an unknown bench is refused with a list of all benches', () => {
   const { status, stderr, stdout } = bench('no-such-bench')
+
   is(status, 2)
   match(stderr, 'Name one benchmark: ')
   is(stdout, '')
@@ -36,6 +37,7 @@ for (const [arguments_, message] of [
 ] as const) {
   test(`${arguments_.join(' ')} is refused before anything is measured`, () => {
     const { status, stderr, stdout } = bench(...arguments_)
+
     is(status, 2)
     match(stderr, message)
     is(stdout, '')

@@ -21,6 +21,7 @@ for (const program of ['check', 'coverage', 'simulate']) {
   for (const argument of ['--no-such-option', 'no-such-name']) {
     test(`${program} refuses ${argument}`, () => {
       const { status, stdout, stderr } = call(program, argument)
+
       is(status, 2)
       is(stdout, '')
       match(stderr, new RegExp(`^.+\\nSee npm run ${program} -- --help\\.\\n$`))
@@ -31,6 +32,7 @@ for (const program of ['check', 'coverage', 'simulate']) {
 for (const program of ['nemesis', 'simulate']) {
   test(`${program} refuses an unknown fault, and --list-faults prints the known ones`, () => {
     const { status, stderr } = call(program, '--fault=no-such-fault')
+
     is(status, 2)
     match(stderr, 'There is no fault "no-such-fault". --list-faults prints all.')
     match(call(program, '--list-faults').stdout, /^commit-on-own-delivery$/m)

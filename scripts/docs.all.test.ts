@@ -13,7 +13,9 @@ import { buildSite, findBrokenLinks, html, serveSite } from './docs/site.ts'
 test('a link to a missing page or heading is broken', () => {
   const folder = temporaryFolder('site')
   const links = ['/', '#top', './index.html#top', 'https://example.org/', '#bottom', '/gone.html']
+
   writeFileSync(join(folder, 'index.html'), `<h1 id="top">${links.map((link) => `<a href="${link}">`)}`)
+
   equal(
     findBrokenLinks(folder).map((line) => line.split(' ')[3]),
     ['#bottom,', '/gone.html,'],
@@ -24,6 +26,7 @@ test('the site is served only to this host', async () => {
   const folder = temporaryFolder('site')
   writeFileSync(join(folder, 'index.html'), 'Welcome')
   const server = await serveSite(folder)
+
   try {
     const { address, port } = server.httpServer.address() as AddressInfo
     equal(address, '127.0.0.1')
@@ -49,6 +52,7 @@ const launch = (): Promise<Browser> => chromium.launch({ executablePath, args: [
 
 async function openPage(browser: Browser, path: string): Promise<Page> {
   ok(existsSync(join(html, 'index.html')), 'the site is built')
+
   const page = await browser.newPage()
   page.setDefaultTimeout(300_000)
   await page.route('**', (route) => {

@@ -81,14 +81,18 @@ test('npm run embed installs a working replica without the server or zod', async
 
 test('the project can test and simulate its machine, and the first screen of a failure explains it', async () => {
   writeFileSync(join(project, 'sum.test.ts'), tests)
+
   const shell = (command: string) => outcomeOf('sh', ['-c', command], project)
   const runTests = 'npx tsx --test --test-reporter=spec sum.test.ts'
   const simulate = 'npx quorate-simulate sum.test.ts --seeds 2'
   match((await shell(runTests)).output, /pass 3\n/)
   match((await shell(simulate)).output, 'all well')
+
   for (const command of [runTests, simulate]) {
     const { output } = await shell(`BAD_INPUT=7 ${command}`)
+
     const screen = output.slice(output.indexOf("machine: 'add' failed")).split('\n', 30).join('\n')
+
     match(screen, /RangeError: a bug\n.*sum\.test\.ts:8:/)
     match(screen, /node \d +add\(7\) throws/)
   }

@@ -37,12 +37,15 @@ function start(command: string, cwd = folder) {
   const exit = once(child, 'close')
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text))
+
   return {
     /** Waits for the next start. */
     async started() {
       await waitUntil(() => /in a browser|Error/.test(output) || child.exitCode !== null)
+
       const [, url, page] = /Node 1 listens on (\S+).*Open (\S+)/s.exec(output) ?? []
       ok(page, output)
+
       output = ''
       return { url, page }
     },
@@ -82,6 +85,7 @@ for (const [name, manager] of Object.entries(managers)) {
       asked.push(request.url)
       response.writeHead(404).end()
     }).listen(0, '127.0.0.1')
+
     await once(scope, 'listening')
     const url = `http://127.0.0.1:${(scope.address() as AddressInfo).port}`
     const copy = temporaryFolder('manager')
@@ -91,6 +95,7 @@ for (const [name, manager] of Object.entries(managers)) {
     })
     writeFileSync(join(copy, '.npmrc'), `@quorate:registry=${url}\n`)
     const registry = (await shell('npm config get registry')).trim()
+
     // The shared cache of Yarn 1 would return an earlier tarball with the same name.
     appendFileSync(join(copy, '.yarnrc'), `registry "${registry}"\ncache-folder "${copy}/.yarn/cache"\n`)
     const lines = [
@@ -99,9 +104,11 @@ for (const [name, manager] of Object.entries(managers)) {
       `unsafeHttpWhitelist: ["*"]`,
       'enableImmutableInstalls: false',
     ]
+
     appendFileSync(join(copy, '.yarnrc.yml'), `${lines.join('\n')}\n`)
     const commands = ['install', 'run test', 'run build'].map((command) => `${manager} ${command}`)
     match(await shell(commands.join('; '), copy), /pass 3\n/)
+
     const code = readFileSync(join(copy, 'dist/tickets.mjs'), 'utf8')
     for (const cpu of ['x64', 'arm64']) ok(code.includes(`/linux_${cpu}/koffi.node\n`), cpu)
     match(await shell('dist/tickets.mjs --help', copy), 'Usage: tickets')
@@ -120,6 +127,7 @@ test('the project can import everything that the examples of the packages import
     ...pathsBelow('docs/core', '.md'),
     ...pathsBelow('docs/server', '.md'),
   ]
+
   const names = pages.flatMap(
     (page) =>
       readFileSync(join(root, page), 'utf8').match(/(?<= from )'(@quorate|quorate|zod)\b.*'$/gm) ?? [],
@@ -130,7 +138,9 @@ test('the project can import everything that the examples of the packages import
 
 test('npm run build gives one file with the native code for both kinds of hosts', async () => {
   await shell('npm run build')
+
   equal(readdirSync(join(folder, 'dist')), ['tickets.mjs'])
+
   const code = readFileSync(join(folder, 'dist/tickets.mjs'), 'utf8')
   // esbuild names each file that it includes in a comment.
   for (const cpu of ['x64', 'arm64']) ok(code.includes(`/linux_${cpu}/koffi.node\n`), cpu)
@@ -148,6 +158,7 @@ inBrowser('under npm run dev, a save keeps the data and the open playground', as
   const first = await dev.started()
   await using browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
   const page = await browser.newPage()
+
   page.setDefaultTimeout(hangLimitMs)
   await page.goto(first.page)
   const add = async (by: number, sum: number) => {
@@ -158,9 +169,11 @@ inBrowser('under npm run dev, a save keeps the data and the open playground', as
   const file = join(folder, 'src/service.ts')
   appendFileSync(file, '// saved\n')
   equal(await dev.started(), first)
+
   await add(2, 3)
   writeFileSync(file, readFileSync(file, 'utf8').replace('{ value: 0 }', '{ value: 0, more: 1 }'))
   equal(await dev.started(), first)
+
   await add(4, 7)
 })
 
@@ -251,6 +264,7 @@ test('TypeScript 5.8 finds the client and its types with the settings of tsc --i
   mkdirSync(app)
   writeFileSync(join(app, 'package.json'), '{}')
   cpSync(join(folder, 'src/service.ts'), join(app, 'service.ts'))
+
   writeFileSync(
     join(app, 'main.ts'),
     `import { connect } from '@quorate/client'
@@ -261,6 +275,7 @@ test('TypeScript 5.8 finds the client and its types with the settings of tsc --i
     const addText = () => client.submit.add('1')
     console.log(typeof client.submit.add)`,
   )
+
   match(await shell('PATH=../node_modules/.bin:$PATH; tsc --init; tsc; node main.js', app), /function\n$/)
 })
 

@@ -15,7 +15,9 @@ const listTarballs = (): string[] => readdirSync(folder).filter((name) => name.e
 
 test('a release has all tarballs, the Debian package, and a checksum of each', async () => {
   const { end, errors } = await release()
+
   is(end, 0, errors)
+
   const files = readdirSync(folder).filter((name) => name !== 'SHA256SUMS')
   is(listTarballs().length, packageFolders.length)
   is(files.filter((name) => name.endsWith('.deb')).length, 1)
@@ -45,7 +47,9 @@ for (const place of ['--no-global', '--global']) {
       ...options,
       ...listTarballs().map((name) => join(folder, name)),
     ]
+
     const { end, errors } = await outcomeOf(process.execPath, command, folder)
+
     equal({ end, errors }, { end: 0, errors: '' })
   })
 }

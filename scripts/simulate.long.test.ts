@@ -31,6 +31,7 @@ test('many seeds give one JSON object', () => {
 
 test('one seed gives one JSON object, with its trace on demand', () => {
   const { status, printed } = json('--seed', '3', '--steps', '200', '--trace')
+
   assert.is(status, 0)
   assert.is(printed['seed'], 3)
   assert.is(printed['violation'], null)
@@ -40,9 +41,11 @@ test('one seed gives one JSON object, with its trace on demand', () => {
 test('a seed that fails gives one JSON object, with a shorter run that fails in the same way', () => {
   const given = ['--fault', 'commit-on-own-delivery', '--nodes', '3', '--steps', '300']
   const { violations } = json('--seeds', '60', ...given).printed as { violations: { seed: number }[] }
+
   const { status, printed } = json('--seed', String(violations[0]?.seed), ...given)
   assert.is(status, 1)
   assert.type(printed['violation'], 'string')
+
   const shrunk = printed['shrunk'] as Shrunk
   assert.ok(shrunk.plan.steps.length < 300)
   assert.type(shrunk.violation, 'string')
@@ -51,7 +54,9 @@ test('a seed that fails gives one JSON object, with a shorter run that fails in 
 
 test('--seeded-faults, which adds bugs on purpose, gives one JSON object', () => {
   const { status, printed } = json('--seeded-faults', 'commit-on-own-delivery', '--jobs', '1')
+
   assert.is(status, 0)
+
   const [first] = printed['faults'] as Record<string, unknown>[]
   assert.is(first?.['fault'], 'commit-on-own-delivery')
   assert.is(first?.['shownBy'], 'seed')
@@ -72,7 +77,9 @@ for (const [given, advice] of [
 ] as const) {
   test(`${given.join(' ')} is refused with advice`, () => {
     const program = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...given]
+
     const { status, stderr } = spawnSync(process.execPath, program, { cwd: root, encoding: 'utf8' })
+
     assert.is(status, 2)
     assert.match(stderr, advice)
   })

@@ -49,6 +49,7 @@ const anchorsOf = (text: string): readonly string[] =>
 
 test('every link to a heading leads to an existing heading', () => {
   const anchors = new Map(pages.map(({ path, text }) => [path, anchorsOf(text)]))
+
   const broken = pages.flatMap(({ path, text }) =>
     [...text.matchAll(/\]\((?!\w+:)([^)#\s]*)#([^)\s]+)\)/g)]
       .filter(([, page, anchor = '']) => {
@@ -57,6 +58,7 @@ test('every link to a heading leads to an existing heading', () => {
       })
       .map(([, page, anchor]) => `${path} links to ${page}#${anchor}, a heading that does not exist.`),
   )
+
   equal(broken, [])
 })
 
@@ -65,9 +67,11 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 for (const page of ['SECURITY.md', 'docs/internals/advice.md']) {
   test(`each test that ${page} names exists`, () => {
     const links = [...read(page).matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
+
     const broken = links.filter(
       ([, file = '', name]) => name === undefined || !read(join(dirname(page), file)).includes(name),
     )
+
     ok(links.length > 0)
     equal(
       broken.map(([link]) => link),
@@ -87,10 +91,12 @@ test('each case in the pages has a test on booted hosts', () => {
 
 test('each page that a message or a comment names exists', () => {
   const sources = [...filesWith('.ts').map(({ path }) => path), ...pathsBelow('debian', '')]
+
   const broken = sources.flatMap((path) => {
     const named = read(path).match(/\bdocs\/[\w/-]+\.md/g) ?? []
     return named.filter((page) => !existsSync(join(root, page))).map((page) => `${path} names ${page}`)
   })
+
   equal(broken, [])
 })
 
@@ -106,11 +112,13 @@ test('each section that a message or a comment names exists', () => {
 
 test('each rule of docs/internals/calls.md that the code cites exists', () => {
   const rules = read('docs/internals/calls.md')
+
   const broken = filesWith('.ts').flatMap(({ path, text }) =>
     (text.match(/\bC\d\.\d+\b/g) ?? [])
       .filter((rule) => !rules.includes(`**${rule} `))
       .map((rule) => `${path}: ${rule}`),
   )
+
   equal(broken, [])
 })
 
@@ -137,18 +145,22 @@ test("the protocol's first page lists each rule with the page that has it", () =
   const expand = (_: string, section: string, from: string, to: string): string =>
     Array.from({ length: Number(to) - Number(from) + 1 }, (_, at) => `${section}${Number(from) + at}`).join()
   const rows = read('docs/protocol/README.md').matchAll(/^\| \[.+\]\((\w+\.md)\) \|.+\|(.*)\|$/gm)
+
   const listed = [...rows].flatMap(([, page, rules = '']) =>
     (rules.replace(/(R\d+\.)(\d+) to \1(\d+)/g, expand).match(/R[\d.]+/g) ?? []).map(
       (rule) => `${page} ${rule}`,
     ),
   )
+
   equal(listed.sort(), protocolRules.map(({ rule, page }) => `${page} ${rule}`).sort())
 })
 
 test('each seeded fault and each variant of a model that docs/internals/safety.md cites exists', () => {
   const cited = read('docs/internals/safety.md').match(/(?<=`)(?:[a-z]+(?:-[a-z]+)+|WITHOUT_\w+)(?=`)/g) ?? []
   const variants = filesWith('.pml').flatMap(({ text }) => text.match(/WITHOUT_\w+/g) ?? [])
+
   const known = new Set<string>([...seededFaultNames, ...variants])
+
   ok(cited.length > 0)
   equal(
     cited.filter((name) => !known.has(name)),
@@ -188,6 +200,7 @@ test('every TypeScript example compiles as it stands', async () => {
     typeRoots: ['./node_modules/@types'],
     noUnusedLocals: false, // An example may declare something that only the reader's code uses.
   }
+
   const project = { extends: join(root, 'tsconfig.base.json'), compilerOptions, include: ['*.ts'] }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(project))

@@ -22,6 +22,7 @@ test('each value of a public entry point appears as code in a guide or README', 
   const words = new Set(code.join().match(/\w+/g))
   for (const [entryPoint] of listEntryPoints()) {
     const values = Object.keys(await import(entryPoint))
+
     ok(values.length > 0, entryPoint)
     equal(
       values.filter((name) => !words.has(name)),

@@ -47,6 +47,7 @@ const findLayer = (path: string): number =>
 function breaksServerLayers(path: string, imported: string): boolean {
   const layer = findLayer(path)
   if (layer === -1 || /\.test(-support)?\.ts$/.test(path)) return false
+
   // The entry points export all layers, so only the top layer may import them.
   if (/^packages\/server\/src\/(index|http|internal)\.ts$/.test(imported)) return layer > 0
   if (/^(fastify|@fastify\/)/.test(imported)) return layer > serverLayers.indexOf('adapters')

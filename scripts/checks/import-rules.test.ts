@@ -115,7 +115,9 @@ function lintProbes(probes: readonly Probe[]): string[][] {
     const manifest = join(path, 'package.json')
     cpSync(join(root, manifest), join(folder, manifest), { recursive: true })
   }
+
   const paths = probes.map((probe, index) => writeProbe(folder, probe, index))
+
   // This file closes the circle with the probe that imports it.
   const circle = paths[probes.findIndex(([, line]) => line.includes('partner'))] ?? ''
   writeFileSync(join(folder, core, 'partner.ts'), `export { y as x } from './${basename(circle)}'\n`)

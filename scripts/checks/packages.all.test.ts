@@ -67,6 +67,7 @@ const importNames = (await Promise.all(tarballs.map(importNamesOf))).flat()
 
 test('every package can be built, packed, installed and imported, and its programs start', async () => {
   is(tarballs.length, packageFolders.length)
+
   await checkTarballs(tarballs)
   await load(importNames, user)
   await checkTypes(importNames, user)

@@ -12,6 +12,7 @@ import { allFaults, applyChanges } from '../simulate/faulty-bundle.ts'
 
 test('each seeded fault replaces a text that occurs once, and the result compiles', async () => {
   const folder = temporaryFolder('seeded-faults')
+
   for (const fault of seededFaultNames) {
     for (const { file } of changesOf(fault)) {
       const path = join(folder, fault, file)
@@ -19,6 +20,7 @@ test('each seeded fault replaces a text that occurs once, and the result compile
       writeFileSync(path, faultyText(fault, file))
     }
   }
+
   const config = {
     extends: join(root, 'tsconfig.json'),
     compilerOptions: {
@@ -31,6 +33,7 @@ test('each seeded fault replaces a text that occurs once, and the result compile
     },
     include: ['**/*.ts'],
   }
+
   symlinkSync(join(root, 'packages/core/node_modules'), join(folder, 'node_modules'))
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config))

@@ -130,6 +130,7 @@ test('each call with the option signal rejects other forms, and shows the right 
       [5_000, /an object/],
       [null, /an object/],
     ] as const
+
     const unclear: string[] = []
     for (const [name, call] of Object.entries(cases)) {
       for (const [options, advice] of mistakes) {
@@ -138,6 +139,7 @@ test('each call with the option signal rejects other forms, and shows the right 
         if (!advice.test(message)) unclear.push(`${name}(${options}): ${message}`)
       }
     }
+
     equal(unclear, [])
   }))
 

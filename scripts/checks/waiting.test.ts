@@ -10,6 +10,7 @@ import { equal, is } from 'uvu/assert'
 /** A `while`, or a `for` that does not count, with the lines that are indented below it. */
 const loops = /^( *)(while \(|for \((?![^;\n]*;[^;\n]*;[^\n]*(\+\+|--|\+=))[^;\n]*;).*(\n\1 .*)*/gm
 const pause = /\b(sleep|setTimeout)\(/
+
 /** The head of a loop that does not wait, but causes load until it is told to stop. */
 const untilStopped = /^.*(aborted|stopping|resting|closed|ended|isOver)\b(?!.*\) await sleep)/i
 const helpers = /^ *(export )?(async function|const) (until|waitUntil|eventually)\b(<\w+>| = async )?\(.*/gm
@@ -23,9 +24,11 @@ test('no test has its own polling loop or helper: use waitUntil', () => {
   const paths = pathsBelow('.', '.ts').filter(
     (path) => /^test\/|\.test(-support)?\.ts$/.test(path) && path !== 'test/support/wait-until.ts',
   )
+
   const found = paths.flatMap((path) =>
     findWaits(readFileSync(join(root, path), 'utf8')).map((line) => `${path}: ${line}`),
   )
+
   equal(found, [])
 })
 

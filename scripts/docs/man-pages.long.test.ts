@@ -4,7 +4,8 @@ import { equal, match, ok } from 'uvu/assert'
 import { listCommands } from './command-line.ts'
 import { createManPages } from './man-pages.ts'
 
-const [commands, pages] = [await listCommands(), await createManPages(new Date(0))]
+const commands = await listCommands()
+const pages = await createManPages(new Date(0))
 
 const squeeze = (text: string): string => text.replaceAll(/\s+/g, '')
 
@@ -18,11 +19,13 @@ test('each command has a man page', () => {
 testWithGroff('groff has no warnings, and shows all options and examples as the help does', () => {
   for (const { name, command, help } of commands) {
     const input = pages.get(`${name.replaceAll(' ', '-')}.1`) ?? ''
+
     const { stdout, stderr } = spawnSync('groff', ['-man', '-Tutf8', '-ww', '-P-cbou'], {
       input,
       encoding: 'utf8',
     })
     equal([name, stderr], [name, ''])
+
     const options = command.createHelp().visibleOptions(command)
     for (const part of [...options.map(({ flags }) => flags), help.split('\nExamples:\n')[1] ?? '']) {
       match(squeeze(stdout), squeeze(part), `${name}: ${part}`)

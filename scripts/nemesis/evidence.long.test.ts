@@ -34,8 +34,11 @@ test('a kept folder shows that a command was lost, even if no client read its va
 test('`--judge` with `--json` prints the verdict as one JSON object', () => {
   const folder = keep({ contents: { '0/a': { value: 7, applied: [7] } }, atMs: 10 })
   const program = [...process.execArgv, join(root, 'scripts/nemesis.ts'), '--judge', folder, '--json']
+
   const { stdout } = spawnSync(process.execPath, program, { cwd: root, encoding: 'utf8' })
+
   is(JSON.parse(stdout).verdict, 'ok')
+
   rmSync(folder, { recursive: true })
 })
 

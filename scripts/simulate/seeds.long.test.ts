@@ -6,7 +6,9 @@ import { addResult, playSeeds } from './seeds.ts'
 test('only the first 20 violations are printed while the seeds are played', () => {
   const total = { runs: 0, steps: 0, waiting: [], violations: [], events: {} }
   const violations = Array.from({ length: 15 }, (_, seed) => ({ seed, invariant: 'I1', text: 'I1: wrong' }))
+
   const result = { type: 'seeds', runs: 20, steps: 0, waiting: [], violations, events: {} } as const
+
   equal(
     [1, 2, 3].map(() => addResult(total, result).length),
     [15, 5, 0],
@@ -17,7 +19,9 @@ test('if a worker fails, nothing keeps the program running', async () => {
   // A function cannot be sent to a worker. If the timer for the progress remained, this file would run until
   // its limit.
   const fault = (() => {}) as never
+
   const playing = playSeeds({ seeds: 1, from: 1, jobs: 1, choice: {}, fault, replayOptions: '', json: true })
+
   await rejects(playing, /could not be cloned/)
 })
 

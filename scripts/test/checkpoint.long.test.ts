@@ -48,6 +48,7 @@ test('all files run again after a change, whether it is committed or not', async
   await run('passing', 'failing')
   writeFileSync(join(repository, 'new.ts'), '')
   equal(await run('passing', 'failing'), ['passing', 'failing'])
+
   git('add', '.')
   git('commit', '--quiet', '--message=second')
   equal(await run('passing', 'failing'), ['passing', 'failing'])
@@ -65,9 +66,11 @@ test('a second run does not hide that a file leaves a process behind', async () 
 
 test('neither does a second run after an interruption', async () => {
   const first = startRun(limitMs, 'leaves-daemon')
+
   await once(first.stdout as NodeJS.ReadableStream, 'data')
   first.kill('SIGINT')
   await once(first, 'exit')
+
   equal(await run('leaves-daemon'), ['leaves-daemon'])
 })
 

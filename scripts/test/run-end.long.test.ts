@@ -10,6 +10,7 @@ import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
 test('a file that hangs is stopped and its test is named, even if it keeps the CPU busy', async () => {
   const output = await outputOf(startRun(10_000, 'hanging', 'busy', 'open-handle'))
+
   is(output.match(/This file has reached its timeout and gets SIGTERM/g)?.length, 3)
   match(output, 'FAIL scripts/test/fixtures/hanging.ts: hangs in the test "hangs"\n')
   match(output, 'FAIL scripts/test/fixtures/busy.ts: hangs in the test "spins"\n')
@@ -36,9 +37,11 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test(`${signal} to the runner ends the tests and all processes that they have started`, async () => {
     const run = startRun(limitMs, 'starts-daemon-and-hangs')
     const mark = await untilDaemonRuns(run)
+
     run.kill(signal)
     run.stdout?.resume()
     const [code] = await once(run, 'exit')
+
     if (signal !== 'SIGKILL') is(code, 1)
     equal(await waitForExit(mark, limitMs), [])
   })

@@ -17,6 +17,7 @@ test('files share a process, but not their changes of the environment', async ()
 
 test('a failure names the files before it in its process, and the files after it still run', async () => {
   const output = await outputOf(startRun(limitMs, 'skipping', 'failing', 'passing'))
+
   match(output, /^ok .*skipping\.ts\nFAIL .*failing\.ts\n/m)
   match(output, /npm test -- \S+skipping\.ts \S+failing\.ts\n/)
   match(output, /^ok .*passing\.ts$/m)
@@ -41,7 +42,9 @@ const faulty: Readonly<Record<string, RegExp>> = {
 
 test('each of the faulty fixtures fails, and the output says why', async () => {
   const run = startRun(limitMs, ...Object.keys(faulty))
+
   const output = await outputOf(run)
+
   for (const [name, reason] of Object.entries(faulty)) {
     match(output, reason)
     if (name !== 'leaves-daemon') match(output, `FAIL scripts/test/fixtures/${name}.ts: `)

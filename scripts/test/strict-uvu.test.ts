@@ -5,7 +5,9 @@ import { is, match } from 'uvu/assert'
 
 test('a file that runs directly fails if a hook throws', () => {
   const args = ['--import', 'tsx', '--conditions=@quorate/source', 'scripts/test/fixtures/before-throws.ts']
+
   const { status, stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' })
+
   is(status, 1)
   match(stdout, 'no cluster today')
 })

@@ -43,11 +43,14 @@ test('after 60 s of faults, the history is linearizable, and the replicas are eq
 
 test('an interrupt ends the run and leaves nothing behind', async () => {
   const ran = spawnNemesis('--minutes', '5')
+
   await untilSaid(ran, /\d s {2}\S/)
   const networks = networksBelow(ran.child.pid ?? 0)
   ok(processesIn(networks).length > 0)
+
   ran.child.kill('SIGINT')
   is(await waitForExit(ran), 130)
+
   await waitUntil(
     () => processesIn(networks).length === 0,
     () => JSON.stringify(processesIn(networks)),

@@ -18,6 +18,7 @@ const folder = temporaryFolder('autopilot')
 const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 
 let cluster: CorosyncCluster
+
 /** The blocks `node { … }` of all hosts, in the order of their ids. */
 let entries: ConfSection[]
 const services = new Map<number, ServiceProcess>()
@@ -78,6 +79,7 @@ test('a group begins on three hosts', async () => {
       conf.sections('nodelist')[0]?.entries.push(...entries.slice(0, 3))
     },
   })
+
   for (const nodeid of [1, 2, 3]) startService(nodeid)
   await untilStatus(cluster.node(1), ({ standing }) => standing.ok)
 })
@@ -85,7 +87,9 @@ test('a group begins on three hosts', async () => {
 test('running nodes notice a reload with a fourth node', async () => {
   await list(1, 2, 3, 4)
   const { nodes } = await untilStatus(cluster.node(2), ({ nodes }) => nodes.length === 4)
+
   equal([nodes[3]?.role, nodes[3]?.state], ['standby', 'silent'])
+
   await startHost(4)
   await untilRoles('1,2,3,4 + ')
 })
@@ -102,7 +106,9 @@ test('a voter that was off during two changes rejoins, and a sixth node stays a 
   await client.put('missed', 'yes')
   await startHost(3)
   await using returned = connect(3)
+
   is(`${(await returned.get('missed'))?.value}`, 'yes')
+
   await list(1, 2, 3, 4, 5, 6)
   await startHost(2)
   await untilRoles('1,2,3,4,5 + ')
@@ -113,7 +119,9 @@ test('a voter that was off during two changes rejoins, and a sixth node stays a 
 test('a standby that is cut off says so, and does not recommend `force`', async () => {
   await cluster.partition([[1, 2, 3, 4, 5]])
   const { standing } = await untilStatus(cluster.node(6), ({ standing }) => standing.code === 'cut-off')
+
   not.match(standing.message, /force|has not started/)
+
   await cluster.heal()
   await untilRoles('1,2,3,4,5 + 6')
 })
@@ -124,6 +132,7 @@ test('a standby takes the place of a voter that stays away, which returns as a s
   await untilRoles('1,2,3,5,6 + ')
   await startHost(4)
   await untilRoles('1,2,3,5,6 + 4')
+
   match(log.join('\n'), /to 1, 2, 3, 5, 6, because node 4 has been away/)
   equal(crashes, [])
 })

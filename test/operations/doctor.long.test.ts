@@ -26,6 +26,7 @@ async function shell(command: string, nodeid = 1): Promise<void> {
 test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs, crypto: true })
   storage = temporaryFolder('doctor')
+
   // Only node 1 knows the user of the service.
   await shell(`cp /etc/passwd /run/passwd
     sed -i /^quorate:/d /run/passwd
@@ -33,8 +34,10 @@ test.before(async () => {
     mount --bind /run/passwd /etc/passwd
     mkdir -p /etc/corosync/uidgid.d
     printf 'uidgid {\\n  uid: quorate\\n}\\n' >/etc/corosync/uidgid.d/quorate`)
+
   await admitService(true)
 })
+
 test.after(() => cluster?.close())
 
 async function admitService(isAdmitted: boolean): Promise<void> {
@@ -50,6 +53,7 @@ interface Diagnosis {
 
 interface Way {
   readonly nodeid?: number
+
   /** A command that runs the program. */
   readonly through?: readonly string[]
 }
@@ -57,14 +61,17 @@ interface Way {
 /** Returns each finding as `RESULT: MESSAGE. FIX`, by its check. Verifies what holds for all results. */
 async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(check: string) => string> {
   const [command = '', ...args] = [...through, process.execPath, ...process.execArgv, program]
+
   const { code, stdout, stderr } = await cluster
     .node(nodeid)
     .exec(command, [...args, 'doctor', '--json', '--storage', join(storage, 'not/yet')])
   is(stderr.replace(/^Waiting for .*\n/, ''), '')
+
   const { ok, findings }: Diagnosis = JSON.parse(stdout)
   const hasFailed = findings.some(({ result }) => result === 'failed')
   equal([ok, code], [!hasFailed, hasFailed ? 1 : 0])
   for (const { result, hint } of findings) if (result === 'failed' || result === 'warning') is.not(hint, null)
+
   return (check) => {
     const found = findings.find((each) => each.check === check)
     return `${found?.result}: ${found?.message}. ${found?.hint}`
@@ -74,6 +81,7 @@ async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(c
 /** Diagnoses until a finding matches. */
 async function awaitFinding(check: string, expected: RegExp): Promise<void> {
   let found = ''
+
   await waitUntil(
     async () => {
       found = (await diagnose())(check)
@@ -81,6 +89,7 @@ async function awaitFinding(check: string, expected: RegExp): Promise<void> {
     },
     () => found,
   )
+
   match(found, expected)
 }
 
@@ -88,12 +97,14 @@ test('a healthy host passes without a service, and nothing is left behind', asyn
   await awaitFinding('links', /^ok: .*\(2\)/)
   const listShm = (): string[] => readdirSync(cluster.node(1).path('/dev/shm'))
   const finding = await diagnose()
+
   for (const check of ['corosync', 'configuration', 'encryption', 'daemon', 'access', 'shm']) {
     match(finding(check), /^ok: /, `${check}: ${finding(check)}`)
   }
   match(finding('group-clock'), /^skipped: .*--url/)
   match(finding('disk'), /^(ok|warning): (A sync in .* ms|.* is in RAM)/)
   equal(readdirSync(storage), [])
+
   await waitUntil(() => listShm().length === 2)
 })
 
@@ -101,7 +112,9 @@ test('a user who is not root learns what could not be checked', async () => {
   // The capability only lets this user read the sources, wherever they are.
   const capability = ['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search']
   const user = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', ...capability]
+
   const finding = await diagnose({ through: [...user, 'env', 'TSX_DISABLE_CACHE=1'] })
+
   match(finding('daemon'), /^ok: /)
   for (const check of ['configuration', 'access', 'links', 'latency']) {
     match(finding(check), /^skipped: .*as root$/)
@@ -116,24 +129,32 @@ test('Corosync does not admit the user of the service', async () => {
 })
 
 test('a mistake in corosync.conf, and a key that is missing or public', async () => {
-  const [confPath, keyPath] = [cluster.node(1).path(conf), cluster.node(1).path(key)]
-  const [text, secret] = [readFileSync(confPath, 'utf8'), readFileSync(keyPath)]
+  const confPath = cluster.node(1).path(conf)
+  const keyPath = cluster.node(1).path(key)
+  const text = readFileSync(confPath, 'utf8')
+  const secret = readFileSync(keyPath)
+
   writeFileSync(confPath, `${text}\ntotem {\n`)
   chmodSync(keyPath, 0o644)
   const finding = await diagnose()
   match(finding('configuration'), /^failed: .*closing brace/)
   match(finding('encryption'), /^failed: .*chmod/)
+
   rmSync(keyPath)
   match((await diagnose())('encryption'), /^failed: .*is missing/)
+
   writeFileSync(keyPath, secret, { mode: 0o400 })
   writeFileSync(confPath, text.replace(/crypto_cipher: \w+/, 'crypto_cipher: none'))
   match((await diagnose())('encryption'), /^warning: .*does not encrypt/)
+
   writeFileSync(confPath, text)
 })
 
 test("Corosync's default slows writes down, and the fix works on all hosts without a restart", async () => {
   const finding = (await diagnose())('latency')
+
   match(finding, /^warning: .* 30 /)
+
   const [, line, , reload = 'false'] = finding.split('"')
   for (const { id } of cluster.nodes) await shell(`sed -i '/^totem {/a ${line}' ${conf}`, id)
   await shell(reload, 2)
@@ -145,10 +166,12 @@ test('the clock is compared with a service that answers', async () => {
   const services = cluster.nodes.map(
     (node) => new ServiceProcess(node, { ...options, storage: temporaryFolder('doctor-storage') }),
   )
+
   try {
     await awaitFinding('group-clock', /^ok: /)
     const ahead = 'data:text/javascript,{const{now}=Date;Date.now=()=>now()+6e5}'
     const finding = await diagnose({ through: ['env', `NODE_OPTIONS=--import=${ahead}`] })
+
     match(finding('group-clock'), /^failed: The clock is \d+ s ahead of that of node 1.*NTP/)
   } finally {
     await Promise.all(services.map((each) => each.kill('SIGKILL')))
@@ -161,9 +184,12 @@ test('a blocked direct channel is a warning, and the services stay ready', async
   const services = cluster.nodes.map(
     (node) => new ServiceProcess(node, { ...options, storage: temporaryFolder('doctor-storage') }),
   )
+
   try {
     await awaitFinding('direct', /^warning: .*reach node 3, .*5405/)
+
     for (const service of services) is(await service.isReady(), true)
+
     await shell('ss -Hltn | grep -F 10.0.0.1:5405')
     await cluster.unimpair([3], 'direct')
     await awaitFinding('direct', /^ok: /)
@@ -181,6 +207,7 @@ test('a cut link is named', async () => {
 test('a hung daemon is reported, and does not hang the command', async () => {
   await cluster.node(1).daemon.kill('SIGSTOP')
   const finding = await diagnose()
+
   match(finding('daemon'), /^failed: .*has not responded/)
   match(finding('links'), /^skipped: /)
 })
@@ -190,6 +217,7 @@ test('a killed daemon is reported, and the fix deletes the files that it has lef
   const finding = await diagnose()
   match(finding('daemon'), /^failed: Corosync does not run.*systemctl start corosync/)
   match(finding('shm'), /^warning: .*leftover/)
+
   await shell(/rm -r .*/.exec(finding('shm'))?.[0] ?? 'false')
   equal(readdirSync(cluster.node(1).path('/dev/shm')), [])
 })
@@ -203,6 +231,7 @@ test('before the set-up, Corosync need not run', async () => {
   await cluster.node(2).daemon.stop()
   await shell(`rm ${conf} ${key}`, 2)
   const finding = await diagnose({ nodeid: 2 })
+
   match(finding('configuration'), /^warning: .*quorate cluster init/)
   match(finding('daemon'), /^ok: .*not run yet/)
 })

@@ -80,7 +80,9 @@ async function continueWithoutForcedHost(value: string): Promise<string> {
   await cluster.waitForRing([1])
   await untilStatus(1, /no-quorum/)
   const printed = await quorate(1, 'force', '--missing', '2,3', '--voters', '1')
+
   match(printed, 'The group continues', printed)
+
   await use(1, (client) => client.put('key', 'forced'))
   await switchOff(1)
   await Promise.all([2, 3].map(boot))
@@ -96,6 +98,7 @@ test('if the forced host returns empty, as `force` advises, the others keep thei
   moveDataAway(1)
   await boot(1)
   await untilHealthy()
+
   is((await use(1, (client) => client.get('key')))?.value, 'kept')
   match(printed, /Warning: if the group ever continues on nodes 2, 3 .* empty the data directory of node 1/)
 })
@@ -105,6 +108,7 @@ test('if it returns with its data, `status` and `doctor` report the loss, also a
   await boot(1)
   await untilStatus(1, /^1,2,3 \/ archived@2,archived@3$/)
   is((await use(2, (client) => client.get('key')))?.value, 'forced')
+
   await services.get(2)?.kill('SIGKILL')
   startService(2)
   await untilStatus(2, /^1,2,3 \/ archived@2,archived@3$/)
@@ -117,16 +121,21 @@ test('if it returns with its data, `status` and `doctor` report the loss, also a
 
 test('the hint saves the lost write, and resolves the problem', async () => {
   const hint = /"quorate (backup .*?)"/.exec(await quorate(1, 'status'))?.[1] ?? ''
+
   for (const nodeid of [2, 3]) {
     const file = join(folder, `${nodeid}.backup`)
+
     await services.get(nodeid)?.kill('SIGKILL')
     await quorate(nodeid, ...hint.replace('FILE', file).replace('DIR', storageOf(nodeid)).split(' '))
     const log = await quorate(nodeid, 'log', file)
+
     match(log, new RegExp(`replaced|${Buffer.from('replaced').toString('hex')}`), log)
+
     moveDataAway(nodeid)
     startService(nodeid)
     await untilStatus(nodeid, nodeid === 2 ? /^1,2,3 \/ archived@3$/ : /^1,2,3 \/ $/)
   }
+
   equal(crashes, [])
 })
 

@@ -82,8 +82,11 @@ const connect = (nodeid: number): StoreClient =>
 async function append(nodeid: number, word: string): Promise<string> {
   await using client = connect(nodeid)
   const words = `${(await client.get('words'))?.value ?? ''} ${word}`.trim()
+
   const revision = await client.put('words', words)
+
   ok(revision > lastRevision, `revision ${revision} follows ${lastRevision}`)
+
   lastRevision = revision
   return words
 }
@@ -91,6 +94,7 @@ async function append(nodeid: number, word: string): Promise<string> {
 /** Both hosts lose power. Host 2 is forced, and dies. Host 1 is forced, and serves. Then host 2 returns. */
 async function forceInTurn(): Promise<void> {
   await losePower(1)
+
   for (const nodeid of [2, 1]) {
     await losePower(2)
     await boot(nodeid)
@@ -98,6 +102,7 @@ async function forceInTurn(): Promise<void> {
     await succeed(nodeid, `quorate force --missing ${3 - nodeid}`)
     await append(nodeid, `only-${nodeid}`)
   }
+
   await boot(2)
   await untilStanding(2, 'siblings', false)
   await untilStanding(1, 'siblings', true)
@@ -105,8 +110,11 @@ async function forceInTurn(): Promise<void> {
 
 async function followAdvice(kept: number): Promise<void> {
   const { output } = await run(1, 'quorate status')
+
   const command = new RegExp(`To keep the data of node ${kept}, run \`(.+?)\` there`).exec(output)?.[1]
+
   ok(command, output)
+
   await succeed(kept, command)
   for (const nodeid of [1, 2]) await untilStanding(nodeid, 'ok', true)
 }
@@ -117,6 +125,7 @@ test('the live host keeps its data and serves when the abandoned host returns', 
   await untilStanding(1, 'ok', true)
   await append(1, 'both')
   await forceInTurn()
+
   is(await append(1, 'met'), 'both only-1 met')
   equal([await services.get(1)?.isReady(), await services.get(2)?.isReady()], [true, false])
 })
@@ -135,6 +144,7 @@ test('the advised command keeps the live data on both hosts', async () => {
 test('the operator can also choose the host that waits', async () => {
   await forceInTurn()
   await followAdvice(2)
+
   is(await append(1, 'again'), 'both only-1 met chosen only-2 again')
   equal(crashes, [])
 })
@@ -146,7 +156,9 @@ test('`fenced --all` reaches the node in QUORATE_OPERATOR, which no unit names',
   const { stdout, stderr } = await cluster
     .node(1)
     .exec(process.execPath, [...process.execArgv, program, 'fenced', '--all', '2'], { env })
+
   match(`${stdout}${stderr}`, /Node 2 counts as fenced.*Groups reached: quorate\./s)
+
   await append(1, 'fenced')
 })
 

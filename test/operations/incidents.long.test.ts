@@ -17,10 +17,12 @@ const test = clusterTest('incidents', promtoolProblem)
 const nodeids = [1, 2, 3]
 let cluster: CorosyncCluster
 const services = new Map<number, NodeService>()
+
 /** The messages in the log of each node, since the last incident. */
 const logs = new Map<number, string[]>(nodeids.map((nodeid) => [nodeid, []]))
 const crashes: string[] = []
 const rightClock = new Clock(join(temporaryFolder('incidents'), 'clock'))
+
 /** The clock of node 2. */
 const wrongClock = new Clock(join(temporaryFolder('incidents'), 'clock'))
 
@@ -91,20 +93,24 @@ test.before(async () => {
   })
   for (const nodeid of nodeids) startBlank(nodeid)
 })
+
 test.before.each(untilCalm)
 
 test('a dead host', async () => {
   await cluster.node(3).daemon.kill()
   await service(3).kill('SIGKILL')
+
   // Until Corosync has excluded the host, no node can know which one has died.
   await untilLogged(1, /delivered nothing for \d+ s, so a host has probably died.* Wait .* up to 8 s/)
   match(await untilReported(1, 'Node 3 has not reported', 'Start the node and its Corosync'), /^1: /)
+
   const log = await untilLogged(
     2,
     /Node 3 has left the group: its host has died.*ring \S+ of nodes 1, 2\n.*epoch \S+ of nodes 1, 2 /s,
   )
   not.match(log, /Corosync runs there|another node/)
   await assertAlerts('NodeUnreachable', 'VoterMissing')
+
   await cluster.node(3).daemon.start()
   await service(3).start()
   await untilLogged(1, /Resolved: Node 3 has not reported/)
@@ -114,7 +120,9 @@ test('a partition', async () => {
   await cluster.partition([[1, 2], [3]])
   await untilReported(1, 'Node 3 has not reported', 'restore the network')
   await untilReported(3, 'nodes 1, 2 are missing', 'restore the network')
+
   await assertAlerts('NoQuorum', 'VoterMissing')
+
   await cluster.heal()
   await untilLogged(3, /ring \S+ of nodes 1, 2, 3\n.*part of a majority/s)
 })
@@ -127,6 +135,7 @@ test('a blank node that joins', async () => {
   for (let key = 0; key < 10; key++) await request(1, `/keys/${key}`, '--upload-file', value)
   await cluster.impair({ delayMs: 50 })
   startBlank(3)
+
   // The command would take too long to start. It prints this field.
   await waitForValue(
     async () => JSON.parse(await request(1, '/queries/admin/status')).result.standing.message,
@@ -136,46 +145,59 @@ test('a blank node that joins', async () => {
   const transfer = /Node 3 has caught up: it received .* from node [12], \d+\.\d MiB in \d+ ms/
   for (const nodeid of nodeids) await untilLogged(nodeid, transfer)
   match(await quorate(2, 'events', 'transfer'), transfer)
+
   await waitForValue(() => quorate(1, 'status'), /^0: All nodes are ready\./)
   await assertAlerts()
 })
 
 test('a full store', async () => {
   match(await quorate(2, 'config', 'set', 'store.bytesMax', '1000000'), /^0: /)
+
   const status = await untilReported(1, 'The store is full, with .* of 976.6 KiB', 'quorate kv compact')
   match(status, /^0: All nodes are ready, but 1 problem needs attention/)
   await assertAlerts('StoreFull')
+
   await quorate(2, 'config', 'unset', 'store.bytesMax')
 })
 
 test('a job that keeps failing', async () => {
   await quorate(1, 'job', 'add', 'broken', '--every', '1s', '--', 'sh', '-c', 'exit 7')
+
   await untilReported(
     2,
     "The job 'broken' is failing. Run \\d+ has failed on node \\d: .*7",
     'quorate job logs',
   )
+
   await untilLogged(3, /^Run \d+ of the job 'broken' has failed on node \d/m)
+
   await assertAlerts('JobFailing')
+
   await quorate(1, 'job', 'delete', 'broken')
 })
 
 test('a job that no node can run', async () => {
   await quorate(1, 'job', 'add', 'train', '--cron', '0 0 1 1 *', '--tag', 'gpu', '--', 'true')
+
   await untilReported(
     2,
     "The job 'train' cannot run, because no present node has .*tag gpu",
     'give a node its tag',
   )
+
   await assertAlerts('JobUnrunnable')
+
   await quorate(1, 'job', 'delete', 'train')
 })
 
 test('a setting that is refused', async () => {
   const key = 'quorate.locks.ttlMsMax'
+
   await cluster.node(2).exec('corosync-cmapctl', ['-s', key, 'str', 'soon'])
   await untilReported(1, 'Node 2: .*locks.ttlMsMax: expected a whole number', 'quorate config set')
+
   await assertAlerts('SettingRejected')
+
   await cluster.node(2).exec('corosync-cmapctl', ['-d', key])
 })
 
@@ -189,7 +211,9 @@ test('a wrong clock', async () => {
   wrongClock.set(3_600_000)
   await untilReported(1, 'Node 2: The clock of this host differs', 'NTP')
   await untilLogged(2, /The clock of node 2 is 3600 s ahead/)
+
   await assertAlerts('WrongClock')
+
   wrongClock.set(0)
 })
 

@@ -47,17 +47,20 @@ const untilReady = (nodeid: number): Promise<Status> =>
 
 function start(nodeid: number, ...more: string[]): void {
   const options = [
-    ...[
-      '--host',
-      '0.0.0.0',
-      '--insecure',
-      '--storage',
-      join(folder, `${nodeid}`),
-      '--operator',
-      socketOf(nodeid),
-    ],
-    ...['--job-kinds', 'command,request,handler', '--job-tags', nodeid === 1 ? 'doomed' : 'healthy', ...more],
+    '--host',
+    '0.0.0.0',
+    '--insecure',
+    '--storage',
+    join(folder, `${nodeid}`),
+    '--operator',
+    socketOf(nodeid),
+    '--job-kinds',
+    'command,request,handler',
+    '--job-tags',
+    nodeid === 1 ? 'doomed' : 'healthy',
+    ...more,
   ]
+
   const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options])
   child.stderr.pipe(process.stderr, { end: false })
   const service = { child, log: '' }
@@ -70,9 +73,12 @@ function start(nodeid: number, ...more: string[]): void {
 /** Stops a node as systemd does. Returns its log. */
 async function stop(nodeid: number): Promise<string> {
   const service = services.get(nodeid)
+
   ok(service)
+
   service.child.kill('SIGTERM')
   equal(await once(service.child, 'close'), [0, null])
+
   return service.log
 }
 
@@ -108,8 +114,10 @@ test('three nodes start, and their leases follow the timeouts of Corosync', asyn
     tokenMs: 3_000,
     configure: (conf) => conf.set('totem.token_coefficient', 650),
   })
+
   for (const { id } of cluster.nodes) start(id)
   await untilReady(2)
+
   is((await get<Status>(2, '/queries/admin/status')).leaseMs, 27_075)
 })
 
@@ -132,20 +140,24 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node
   // first.
   for (let place = 0; place < count; place++) {
-    const [lock, job] = [`work-lock-${place}`, `work-job-${place}`]
+    const lock = `work-lock-${place}`
+    const job = `work-job-${place}`
     const args = ['lock', 'run', lock, ...urls(1 + (place % 3)), '--', 'sh', '-c', waitFor('end', lock)]
+
     // These commands run through all steps of the test, so the timeout of `exec` would kill them on a slow
     // host.
     const child = cluster.node(2 + (place % 2)).spawn(process.execPath, [...quorate, ...args])
     child.stderr.on('data', (line) => messages.push(`${lock}: ${line}`))
     commands.push(once(child, 'close'))
     const work = place % 5 === 0 ? { handler: 'handler' } : { command: waitFor('end', job) }
+
     await client.put(job, {
       ...work,
       tag: 'healthy',
       whenLost: 'fail',
       ...(place % 2 === 0 && { lock: job }),
     })
+
     await client.run(job)
     await waitUntil(() => began('work-').length === 2 * (place + 1), `${lock} and ${job} have begun`)
   }
@@ -161,14 +173,17 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   }
   const loseHost = async (): Promise<void> => {
     await cluster.partition([[2, 3]])
+
     // A command that begins now, as from cron, waits for the group.
     const late = cluster.node(3).exec(process.execPath, [...quorate, 'lock', 'run', 'late', '--', 'true'])
     const backup = ['backup', join(folder, `backup-${performance.now()}`), '--url', `unix:${socketOf(2)}`]
     const saved = cluster.node(2).exec(process.execPath, [...quorate, ...backup])
     await cluster.waitForRing([2, 3])
+
     for (const { code, stderr } of await Promise.all([late, saved])) {
       equal([code, stderr.replaceAll(/^(quorate: )?Waiting for .*\n/gm, '')], [0, ''], readLogs())
     }
+
     const { clusterTimeMs } = await get<Status>(2, '/queries/admin/status')
     await waitUntil(
       async () => (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
@@ -206,7 +221,9 @@ test('a dead host ends no work on the others, before and after a reload to a lon
 
 test('a command that asks for a short lease is warned', async () => {
   const args = ['lock', 'run', 'short', '--ttl', '20', '--', 'true']
+
   const { code, stderr } = await cluster.node(2).exec(process.execPath, [...quorate, ...args])
+
   is(code, 0)
   match(
     stderr,
@@ -224,13 +241,17 @@ test('a rolling restart loses and repeats no run', async () => {
     'roll-locked': { ...kept, every: '7s', whenLost: 'fail', lock: 'roll' },
     'roll-every': { ...kept, whenLost: 'fail', nodes: 'every' },
   } as const
+
   for (const [name, spec] of Object.entries(specs)) await client.put(name, spec)
+
   for (const { id } of cluster.nodes) {
     await waitUntil(
       async () => (await runsOf(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
       `node ${id} is at work`,
     )
+
     match(await stop(id), /stops once its work has finished: jobs\/run \d+ of roll-/)
+
     const awayMs = Date.now()
     await waitUntil(
       async () => (await runsOf((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),
@@ -239,6 +260,7 @@ test('a rolling restart loses and repeats no run', async () => {
     start(id)
     await untilReady(id)
   }
+
   // Without a schedule, the jobs begin no more runs, and those that wait still take place.
   for (const [name, { every: _, ...spec }] of Object.entries(specs)) await client.put(name, spec)
   await waitUntil(
@@ -248,6 +270,7 @@ test('a rolling restart loses and repeats no run', async () => {
   const runs = await runsOf(1, 'roll-')
   equal([...new Set(runs.map(({ status }) => status))], ['succeeded'])
   equal(began('roll-').sort(), runs.map(({ id }) => `roll-${id}`).sort())
+
   const everywhere = runs.filter(({ job }) => job === 'roll-every')
   const timesOn = (nodeid: number) =>
     everywhere.filter(({ node }) => node === nodeid).map(({ dueMs }) => dueMs)
@@ -256,7 +279,9 @@ test('a rolling restart loses and repeats no run', async () => {
 
 test('a drained node stays drained through a restart, and sends applications to other nodes', async () => {
   const run = (...args: string[]) => cluster.node(3).exec(process.execPath, [...quorate, ...args])
+
   match((await run('node', 'drain', '3')).stdout, 'Node 3 is drained')
+
   await stop(3)
   start(3)
   await waitForValue(
@@ -273,12 +298,14 @@ test('a drained node stays drained through a restart, and sends applications to 
       '{"handlers":["a"]}',
       'http://127.0.0.1:8090/watches/jobs/attempts',
     ])
+
   match(rejection.stdout, '"code":"draining"')
   is((await run('node', 'resume', '3')).stdout, 'Node 3 is resumed\n')
 })
 
 test('a node stops at the end of its drain time, or at a second signal', async () => {
   await using client = jobClient(2)
+
   await client.put('long', { command: waitFor('never', 'long'), tag: 'doomed' })
   await client.run('long')
   await waitUntil(() => began('long').length === 1, 'the run has begun')
@@ -287,10 +314,12 @@ test('a node stops at the end of its drain time, or at a second signal', async (
     () => statusOf(2),
     ({ nodes }) => nodes[0]?.drain?.until === 'restart',
   )
+
   // An earlier signal would count as a copy of the first.
   await sleep(600)
   services.get(1)?.child.kill('SIGTERM')
   match(await stopped, /a second signal has arrived\. It aborts: .* of long/)
+
   start(1, '--drain-timeout', '1')
   await waitUntil(() => began('long').length === 2, 'the run has begun again')
   match(await stop(1), /--drain-timeout is 1 s\. It aborts: .* of long/)

@@ -30,8 +30,11 @@ const serve = (node: ClusterNode, ...options: string[]): readonly string[] =>
 /** Waits for a message after the first `skipped` ones. Returns its position in the log, counted from 1. */
 async function waitForMessage(log: readonly string[], expected: RegExp, skipped = 0): Promise<number> {
   const place = (): number => log.findIndex((line, index) => index >= skipped && expected.test(line))
+
   await waitUntil(() => place() >= 0)
+
   match(log[place()] ?? log.join('\n'), expected)
+
   return place() + 1
 }
 
@@ -58,6 +61,7 @@ test('the log says where the service listens, and what to do when it has lost it
     second,
     /^This node has left its group, and tries to rejoin: .* Is corosync running on this node\?/,
   )
+
   await waitForMessage(
     first,
     /^Nothing can be committed here: node 2 is missing, .* restore the network/,
@@ -85,18 +89,24 @@ test('a node waits while nobody reads its log, the others carry on, and no line 
   // The lines of these commands are many times larger than the buffers of a pipe.
   const count = 1_000
   let confirmed = 0
+
   async function putAll(): Promise<void> {
     for (; confirmed < count; confirmed++) await first.put(`first-${confirmed}`, job)
   }
+
   const hangs = async (): Promise<boolean> =>
     confirmed > 0 &&
     (await connection.admin.query.status()).nodes.some(({ node, state }) => node === 1 && state === 'silent')
+
   async function resumeAfterHang(): Promise<void> {
     await waitUntil(async () => confirmed === count || (await hangs()))
     await second.put('second', job)
+
     ok(confirmed < count, 'the node has confirmed commands whose lines it could not write')
+
     output.resume()
   }
+
   output.pause()
   await Promise.all([putAll(), resumeAfterHang()])
   await waitUntil(() => log.filter((line) => line.startsWith('Audit:')).length >= 2 * count)

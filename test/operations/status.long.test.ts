@@ -27,11 +27,14 @@ const has =
 test('each node reports the addresses of all nodes, from corosync.conf', async () => {
   cluster = await sharedCluster(shortTokenMs)
   for (const { id } of cluster.nodes) start(id)
+
   for (const { id } of cluster.nodes) {
     // A node's first report can come before the node listens, and then has no address.
     const isComplete = (status: Status): boolean =>
       isFine(status) && status.nodes.every(({ url }) => url !== null)
+
     const { nodes, ring } = await untilStatus(cluster.node(id), isComplete)
+
     equal(
       nodes.map(({ url }) => url),
       cluster.nodes.map(({ address }) => `http://${address}:8090`),
@@ -47,27 +50,34 @@ test('each node without --storage is a problem, but not a critical one', async (
 
 test('both sides of a partition say what is wrong, until the network is back', async () => {
   await cluster.partition([[1, 2], [3]])
+
   match(
     (await untilStatus(cluster.node(1), has('silent'))).standing.message,
     /^Node 3 .* restore the network to it$/,
   )
+
   const { ring, standing } = await untilStatus(cluster.node(3), has('no-quorum'))
   equal(ring?.nodeids, [3])
   match(standing.message, 'nodes 1, 2 are missing')
+
   await cluster.heal()
   for (const nodeid of [1, 2, 3]) await untilStatus(cluster.node(nodeid), isFine)
 })
 
 test('a service that was killed is reported as silent, although its Corosync runs', async () => {
   services.get(3)?.kill('SIGKILL')
+
   match((await untilStatus(cluster.node(1), has('silent'))).standing.message, 'Corosync runs there')
+
   start(3)
   await untilStatus(cluster.node(1), isFine)
 })
 
 test('a node reports again after its daemon was restarted', async () => {
   await cluster.node(2).daemon.kill()
+
   equal((await untilStatus(cluster.node(2), has('corosync-down'))).ring, null)
+
   await untilStatus(cluster.node(1), has('silent'))
   await cluster.node(2).daemon.start()
   for (const nodeid of [1, 2, 3]) await untilStatus(cluster.node(nodeid), isFine)

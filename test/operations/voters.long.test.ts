@@ -27,6 +27,7 @@ const folder = temporaryFolder('voters')
 const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 
 let cluster: CorosyncCluster
+
 /**
  * The blocks `node { … }` of all hosts, in the order of their ids. At first, corosync.conf lists only host 1.
  */
@@ -66,6 +67,7 @@ class Load {
     const urls = [`unix:${socketOn(nodeid)}`]
     await using client = new StoreClient({ urls, responseTimeoutMs: hangLimitMs, deadlineMs: 1 })
     const random = new Random(nodeid)
+
     for (let count = 1; !this.#isStopping; count++) {
       const key = random.pick(keys)
       const input: RegisterInput<string> = random.oneIn(2)
@@ -90,6 +92,7 @@ async function startService(nodeid: number): Promise<void> {
     note: (line) => console.error(`${nodeid}: ${line}`),
     onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
   })
+
   services.set(nodeid, service)
   await waitUntil(() => service.isReady())
   loads.set(nodeid, new Load(nodeid))
@@ -118,11 +121,14 @@ async function removeHosts(...nodeids: readonly number[]): Promise<void> {
 /** Runs `quorate members` on a host, and returns the last line of its output. */
 async function members<Result>(nodeid: number, ...args: readonly (string | number)[]): Promise<Result> {
   const words = [...process.execArgv, program, 'members', ...args.map(String), '--json']
+
   const { stdout, stderr } = await cluster
     .node(nodeid)
     .exec(process.execPath, [...words, '--url', `unix:${socketOn(nodeid)}`], { timeoutMs: hangLimitMs })
+
   // On a busy host, a response can take long enough for a message about the wait.
   is(stderr.replaceAll(/^Waiting for .*\n/gm, ''), '')
+
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
 }
 
@@ -164,6 +170,7 @@ test('a group begins on one host', async () => {
       listed.length = 1
     },
   })
+
   await startService(1)
   await work()
 })
@@ -185,6 +192,7 @@ test('the group moves to three other hosts, and continues without the old ones',
   await change(7, ['replace', 2, 7], [3, 4, 5, 6, 7])
   await removeHosts(2)
   await addHosts(8)
+
   // This change takes the vote from a majority of the voters. Only the route can both add and remove several
   // nodes.
   const body = JSON.stringify({ add: [8], remove: [3, 4, 5] })
@@ -196,11 +204,13 @@ test('the group moves to three other hosts, and continues without the old ones',
     '--json',
     body,
   ]
+
   await waitUntil(async () => JSON.parse((await cluster.node(7).exec('curl', request)).stdout).result?.isDone)
   await work()
   await removeHosts(3, 4, 5)
   await work()
   const { voters, nodes } = await members<Status>(6)
+
   // The stopped hosts are still in the node list.
   const roles = [...Array(5).fill('standby'), ...Array(3).fill('voter')]
   equal([voters.nodeids, nodes.map(({ role }) => role)], [[6, 7, 8], roles])
@@ -212,8 +222,10 @@ test('the group shrinks to one voter, and its history is linearizable', async ()
   await work()
   await removeHosts(8)
   equal(crashes, [])
+
   const result = checkLinearizable(history, registerModel(''))
   ok(result.verdict === 'ok', JSON.stringify(result))
+
   console.log(`${history.length} operations; the longest took ${Math.round(longestMs)} ms`)
 })
 

@@ -19,6 +19,7 @@ test.before(async (context) => {
   context.nodes = await DevGroup.open(service, { insecure: false, log: null, limits: { deadlineMs: 60_000 } })
   context.socket = await openOperatorSocket(context.nodes.node(1).app, path)
 })
+
 test.after(async ({ nodes, socket }) => {
   await socket[Symbol.asyncDispose]()
   await nodes.close()
@@ -28,7 +29,9 @@ const asRoot = (...args: string[]) => finish(...args, '--url', `unix:${path}`)
 
 test('root creates a token, lists it and revokes it. Other users are refused', async ({ nodes }) => {
   const put = (...options: string[]) => finish('kv', 'put', 'shop/a', '1', '--url', nodes.url(2), ...options)
+
   match((await put()).problems.join(), /^This request needs an access token\. Give .*--token-file.* as root/)
+
   const options = [
     '--role',
     'client',
@@ -41,14 +44,18 @@ test('root creates a token, lists it and revokes it. Other users are refused', a
     '--expires',
     '90d',
   ]
+
   const [token = ''] = (await asRoot('token', 'create', 'shop', ...options)).out
   is((await put('--token', token)).code, 0)
+
   const [, row] = (await asRoot('token', 'ls')).out.join().split('\n')
   match(row ?? '', /^shop +\w{12} +token +client +keys all\/ shop\/, locks \* +\S+Z by operator +\S+Z$/)
+
   const [{ credentials }] = JSON.parse((await asRoot('token', 'ls', '--json')).out.join())
   is(Math.round((credentials[0].expiresAtMs - credentials[0].createdAtMs) / 86_400_000), 90)
   is((await finish('token', 'ls', '--url', nodes.url(2), '--token', token)).code, 1)
   is((await asRoot('token', 'revoke', 'shop')).code, 0)
+
   await nodes.node(2).service.barrier()
   match((await put('--token', token)).problems.join(), /^The token is unknown, or was revoked/)
   is((await asRoot('token', 'revoke', 'shop')).code, 3)
@@ -65,20 +72,26 @@ test("the audit shows an operator's changes and runs of a job without its variab
   const ask = async (name: 'operator' | 'client', command: string, input: object, status = 200) => {
     const authorization = `Bearer ${await nodes.createToken(`the-${name}`, { role: name })}`
     const headers = { authorization, 'content-type': typedJson.mediaType }
+
     const request = {
       method: 'POST',
       url: `/commands/jobs/${command}`,
       headers,
       payload: JSON.stringify(input),
     } as const
+
     is((await nodes.node(1).app.inject(request)).statusCode, status)
   }
+
   const spec = { command: `: ${'x'.repeat(3_000)}`, overlap: 'allow', env: { PASSWORD: 'secret' } }
+
   // This form of an object must not hide its fields.
   await ask('operator', 'put', { job: 'a', spec: { $object: Object.entries(spec) } })
+
   // An invalid request is no action.
   await ask('operator', 'put', { job: 'not valid', spec }, 400)
   for (const name of ['operator', 'client'] as const) await ask(name, 'run', { job: 'a' })
+
   const audits = lines.map((line) => JSON.parse(line).audit).filter((each) => each && !each.status)
   equal(
     audits.map(({ identity, url, body }) => [identity, url, Object.keys(body), body['spec.command']?.length]),
@@ -110,7 +123,9 @@ test('the link of quorate page works at all nodes, and without a majority at its
 }) => {
   const statusAt = async (nodeid: number): Promise<number> => {
     const [url, token] = (await asRoot('page')).out.join().split('/#token=')
+
     is(url, nodes.url(1))
+
     return (
       await fetch(`${nodes.url(nodeid)}/queries/admin/log`, {
         method: 'POST',
@@ -118,7 +133,9 @@ test('the link of quorate page works at all nodes, and without a majority at its
       })
     ).status
   }
+
   is(await statusAt(3), 200)
+
   nodes.network.partition([[1], [2, 3]])
   await waitUntil(() => !nodes.node(1).replica.status.primary)
   equal([await statusAt(1), await statusAt(3)], [200, 401])

@@ -59,13 +59,16 @@ async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promi
       .map(([, code]) => code)
       .sort()
       .join(' ')
+
   const read = async (codes: string | null, at: number): Promise<string | null> =>
     codes === null ? null : (await nodes.node(at + 1).app.inject('/metrics')).body
   await waitUntil(async () => {
     scrapes = await Promise.all(expected.map(read))
     return `${scrapes.map(listCodes)}` === `${expected}`
   })
+
   equal(scrapes.map(listCodes), expected)
+
   responses.push(...scrapes.filter((text) => text !== null))
   return scrapes
 }
@@ -93,8 +96,10 @@ function testIncident(
     await using nodes = await openNodes()
     await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
     const before = await scrapeAll(nodes)
+
     await cause(nodes, jobs)
     const during = await (typeof codes === 'string' ? scrapeAll(nodes, codes) : scrape(nodes, codes))
+
     await expectAlerts([hold(before, 5), hold(during)], alerts)
   })
 }
@@ -192,8 +197,10 @@ test('a setting that is refused: QuorateSettingRejected', async () => {
     optionsOf: (node) => ({ map: createMap(node) }),
     prefix: 'quorate.',
   })
+
   const before = hold(await scrapeAll(nodes), 5)
   createMap(2).change({ 'quorate.locks.ttlMsMax': 'soon' })
+
   await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-rejected'))], ['QuorateSettingRejected'])
 })
 
@@ -276,9 +283,11 @@ testIncident(
 test('a rolling restart causes no alert, although each node is away for four minutes', async () => {
   await using nodes = await openNodes()
   const phases = [hold(await scrapeAll(nodes), 5)]
+
   // Prometheus never sees all nodes at once.
   for (const nodeid of [1, 2, 3]) {
     await nodes.crash(nodeid)
+
     phases.push(
       hold(
         await scrape(
@@ -288,18 +297,22 @@ test('a rolling restart causes no alert, although each node is away for four min
         4,
       ),
     )
+
     await nodes.restart(nodeid)
     await scrapeAll(nodes)
   }
+
   await expectAlerts([...phases, hold(await scrapeAll(nodes))], [])
 })
 
 test('a blank node that joins causes no alert, unless its transfer takes over an hour', async () => {
   await using nodes = await openNodes(withoutDisks)
   const before = hold(await scrapeAll(nodes), 5)
+
   await nodes.crash(3)
   await nodes.restart(3)
   await expectAlerts([before, hold(await scrapeAll(nodes))], [])
+
   const catchingUp = { from: 0, to: 1000, bytes: 1, donor: 1 } as ReplicaStatus['catchingUp']
   overrideStatus(nodes, 3, { primary: false, catchingUp })
   const fetching = await scrapeAll(nodes, 'catching-up')
@@ -309,6 +322,7 @@ test('a blank node that joins causes no alert, unless its transfer takes over an
 
 test('counters cause alerts when they grow: lost and missed runs, new rings, and slow syncs', async () => {
   await using nodes = await openNodes()
+
   const calm = await scrapeAll(nodes)
   for (const series of [
     /quorate_jobs_runs_total\{status="lost"\}/,
@@ -316,6 +330,7 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
   ]) {
     await expectAlerts([hold(calm, 5), hold(withValue(calm, series, 1))], ['QuorateRunsUnfinished'])
   }
+
   const rings = /quorate_ring_changes_total/
   await expectAlerts(grow(calm, rings, 2), ['QuorateRingUnstable'])
   // All three hosts reboot.
@@ -330,6 +345,7 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
 
 test('each rule has fired, and has a severity, a summary, a fix, and a place in docs/operations/deploy.md', () => {
   equal([...fired].sort(), rules.map(({ alert }) => alert).sort())
+
   const page = readFileSync(new URL('../../docs/operations/deploy.md', import.meta.url), 'utf8')
   for (const { alert, labels, annotations } of rules) {
     ok(['warning', 'critical'].includes(labels.severity), alert)
@@ -342,6 +358,7 @@ test('a node has exported each metric and each label value that a rule names', (
   const exported = [...readScrapes(responses).keys()]
   const isExported = (name: string, label: string): boolean =>
     exported.some((series) => series.startsWith(`${name}{`) && series.includes(label))
+
   const unknown = rules.flatMap(({ expr }) =>
     [...expr.matchAll(/(quorate_\w+)(?:\{(.*?)\})?/gs)].flatMap(([, name = '', matchers = '']) => {
       const labels = [...matchers.matchAll(/(\w+)[=!~]+"(.*?)"/g)].flatMap(([, label, values = '']) =>
@@ -350,15 +367,18 @@ test('a node has exported each metric and each label value that a rule names', (
       return ['', ...labels].filter((label) => !isExported(name, label)).map((label) => `${name}${label}`)
     }),
   )
+
   equal(unknown, [])
 })
 
 test("all metrics begin with quorate_, and follow Prometheus' conventions", async () => {
   await using nodes = await openNodes()
   await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
+
   await jobs.put('shop/report', { command: 'true' })
   await nodes.node(1).service.barrier()
   const ofJobs = (await nodes.node(1).app.inject('/metrics/jobs')).body
+
   for (const text of [
     ofJobs,
     responses.at(-1) as string,

@@ -12,6 +12,7 @@ test('the shell shows, changes and completes the settings of all services', asyn
     const { code, out } = await finish('config', ...args, '--url', nodes.url(nodeid))
     return { code, out: out.join('\n') }
   }
+
   const all: Setting[] = JSON.parse((await config(1, 'ls', '--json')).out)
   equal([...new Set(all.map(({ name, scope }) => `${name.split('.')[0]} ${scope}`))].sort(), [
     'http node',
@@ -34,12 +35,14 @@ test('the shell shows, changes and completes the settings of all services', asyn
   )
   is((await config(3, 'unset', 'jobs.jobsMax')).out, 'jobs.jobsMax is 20000 (the default) on all nodes')
   match((await config(2, 'set', 'jobs.tags.a/b', 'ssd')).out, /^jobs\.tags\.a\/b is ssd on node 2 only/)
+
   const both = ['--url', nodes.url(1), '--url', nodes.url(2)]
   is((await finish('config', 'set', 'jobs.tags.disk', 'ssd', ...both)).code, 2)
   is((await finish('config', 'unset', 'jobs.jobsMax', ...both)).code, 0)
   is((await config(2, 'set', 'jobs.jobsMax', 'many')).code, 2)
   is((await config(2, 'get', 'jobsMax')).code, 3)
   is((await config(2, 'ls', 'lcks')).code, 3)
+
   const { out } = await finish('complete', '--', 'config', 'set', '--url', nodes.url(1), 'locks.ttl')
   equal(out, ['locks.ttlMsMax', 'locks.ttlMsMin'])
 })
@@ -53,6 +56,7 @@ inBrowser(
   async (context) => {
     const ttlMsMax = (): number => context.group.node(1).replica.state.locks.settings.ttlMsMax
     const page = await context.show('settings')
+
     await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByLabel('Value').fill('1000')
     await page.getByRole('button', { name: 'Save' }).click()
@@ -61,6 +65,7 @@ inBrowser(
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText(/on node 1, .*default: 5 min/).waitFor()
     is(ttlMsMax(), 600_000)
+
     const advanced = page.locator('section', { hasText: 'Advanced settings of the group' })
     await advanced.getByRole('button', { name: 'Change locks.auditMax' }).waitFor()
     await page.getByLabel('Changed only').check()

@@ -39,12 +39,15 @@ test.after(async () => {
 
 test('a backup fails if its reader has closed the pipe', async () => {
   const child = spawn('env', [...cli, 'backup', '-', ...url])
+
   child.stdout.destroy()
+
   equal(await once(child, 'close'), [141, null])
 })
 
 test('a command fails if only the start of its last output fits into the file', async () => {
   is((await finish('kv', 'put', 'long', 'x'.repeat(1_000_000), ...url)).code, 0)
+
   const script = `ulimit -f 1000; exec "$@" >${join(folder, 'value')}`
   const child = spawn('sh', ['-c', script, 'sh', ...cli, 'kv', 'get', 'long', ...url])
   const [problems, end] = await Promise.all([text(child.stderr), once(child, 'close')])
@@ -68,9 +71,11 @@ test('doctor fails if it cannot use the node that --url names', async () => {
 test('status and doctor fail while the certificate of the nodes, or another in its chain, has expired', async () => {
   const listsProblem = async (): Promise<boolean> =>
     /Node 1: .*--tls-cert/.test((await finish('status', ...url)).out.join())
+
   await waitUntil(listsProblem)
   is((await finish('status', ...url)).code, 1)
   match(await diagnose('problems', ...url), /^failed: /)
+
   writeFileSync(paths.cert, valid)
   tls.reload()
   await waitUntil(async () => (await finish('status', ...url)).code === 0)

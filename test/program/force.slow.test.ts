@@ -18,6 +18,7 @@ test.before(async (context) => {
   context.nodes = await openNodes()
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-force-'))
 })
+
 test.after(async ({ nodes, folder }) => {
   await nodes.close()
   rmSync(folder, { recursive: true })
@@ -27,11 +28,13 @@ test('if `quorate force` is refused, the error suggests a command that works', a
   const { replica, app } = nodes.node(1)
   const path = join(folder, 'operator of node 1')
   await using _ = await openOperatorSocket(app, path)
+
   await Promise.all([nodes.crash(2), nodes.crash(3)])
   await waitUntil(() => replica.status.obstacle?.reason === 'no-quorum')
   const refused = await finish('force', '--operator', path, '--missing', '2')
   is(refused.code, 1)
   match(refused.problems[0] ?? '', /not listed: 3/)
+
   const [, command = ''] = /\n {2}quorate (.+)$/.exec(refused.problems[0] ?? '') ?? []
   const words = execFileSync('sh', ['-c', `printf '%s\\n' ${command}`], { encoding: 'utf8' })
   const { code, out } = await finish(...words.trim().split('\n'))
@@ -49,9 +52,12 @@ test('Ctrl-C ends the command while the node does not answer', async ({ folder }
   const path = join(folder, 'hung')
   const server = createServer().listen(path)
   const { code, problems, interrupt } = start(['force', '--operator', path, '--missing', '2'])
+
   await once(server, 'request')
   interrupt()
+
   equal([await code, problems], [130, []])
+
   server.close()
 })
 

@@ -19,6 +19,7 @@ test.before(async (context) => {
   process.env['QUORATE_URL'] = urlsOf(context.nodes)[0] ?? ''
   process.env['QUORATE_TOKEN'] = token
 })
+
 test.after(({ nodes }) => nodes.close())
 
 const votersIn = (nodes: Nodes): readonly number[] => nodes.node(1).replica.status.voters.nodeids
@@ -39,10 +40,13 @@ test('a dry run shows the change, and changes nothing', async ({ nodes }) => {
 
 test('remove, replace and add change the voters, and can be repeated', async ({ nodes }) => {
   const response = JSON.parse(await succeeds('remove', '2', '3', '--json'))
+
   equal(response, { from: [1, 2, 3], to: [1], waitingFor: [], isDone: true })
+
   await waitUntil(async () => /\n3 +\S+ +standby/.test((await finish('members')).out.join()))
   match(await succeeds('replace', '1', '2'), /now 2 \(before: 1\)/)
   match(await succeeds('replace', '1', '2'), /^Nothing to change/)
+
   const typo = await finish('members', 'replace', '7', '3')
   equal([typo.code, votersIn(nodes)], [2, [2]])
   match(await succeeds('add', '1', '3'), /now 1, 2, 3 .* survives the loss of 1/)
@@ -54,20 +58,24 @@ test('a change that would lose the majority is refused with the reason', async (
   const { code, problems } = await finish('members', 'remove', '2')
   is(code, 1)
   match(problems[0] ?? '', /would lose its majority.* without node 3/)
+
   await succeeds('remove', '3')
   match((await finish('members', 'add', '3')).problems[0] ?? '', /node 3 is not a member/)
   equal(votersIn(nodes), [1, 2])
+
   await nodes.restart(3)
 })
 
 test('add shows for which node it waits', async ({ nodes }) => {
   const { replica } = nodes.node(1)
+
   await waitUntil(() => replica.status.upToDate.length === 3)
   const { changeVoters } = replica.admin
   replica.admin.changeVoters = async () => ({ from: [1, 2], to: [1, 2, 3], waitingFor: [3] })
   const { out, code } = start(['members', 'add', '3'])
   await waitUntil(() => out.length > 0)
   replica.admin.changeVoters = changeVoters
+
   is(await code, 0)
   match(out[0] ?? '', /^Waiting for node 3/)
   equal(votersIn(nodes), [1, 2, 3])
@@ -79,12 +87,14 @@ test('only an operator without prefixes may change the voters', async ({ nodes }
     restricted: { role: 'operator', prefixes: { keys: ['a/'] } },
   } as const)) {
     const authorization = `Bearer ${await nodes.createToken(name, permissions)}`
+
     const request = {
       method: 'POST',
       url: '/commands/admin/changeVoters',
       headers: { authorization },
       body: { remove: [3] },
     } as const
+
     is((await nodes.node(1).app.inject(request)).statusCode, 403)
   }
   equal(votersIn(nodes), [1, 2, 3])

@@ -31,9 +31,11 @@ test.before(async (context) => {
   context.client = new JobClient({ urls: urlsOf(context.nodes), token, ...timeouts })
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-node-'))
 })
+
 test.after.each(async ({ nodes }) => {
   for (const { replica } of nodes.nodes) await replica.admin.resume()
 })
+
 test.after(async ({ nodes, client, folder }) => {
   await client.close()
   await nodes.close()
@@ -70,12 +72,15 @@ test('drain shows the runs that it waits for, and new runs go to other nodes', a
 
 test('the run of a job for every node waits until the node is resumed', async (context) => {
   const { client } = context
+
   is((await finish('node', 'drain', '2')).code, 0)
+
   await client.put('everywhere', { command: 'true', nodes: 'every' })
   const [first = 0, second = 0, third = 0] = await client.run('everywhere')
   for (const run of [first, third]) await untilRunIs(context, run, 'succeeded')
   is((await client.getRun(second))?.status, 'waiting')
   equal(await finish('node', 'resume', '2'), { code: 0, out: ['Node 2 is resumed'], problems: [] })
+
   await untilRunIs(context, second, 'succeeded')
 })
 
@@ -83,11 +88,14 @@ test('a run that waits for its lock does not delay a drain', async (context) => 
   const { client, nodes } = context
   const { service } = nodes.node(1)
   const held = await lockHolder(service.replica.part('locks'), 300_000)('busy', 'test')
+
   await client.put('locked', { command: 'true', lock: 'busy', whenLost: 'fail' })
   const [run = 0] = await client.run('locked')
   await waitUntil(() => service.state.locks.waiting === 1)
+
   for (const node of ['1', '2', '3']) is((await finish('node', 'drain', node)).code, 0)
   match((await finish('status')).out.join('\n'), 'All nodes are drained')
+
   await finish('node', 'resume', '3')
   held.release()
   await untilRunIs(context, run, 'succeeded')

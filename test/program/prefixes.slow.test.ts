@@ -10,6 +10,7 @@ import { service } from '../../services/quorate/src/serve.ts'
 
 const test = suite('identities with prefixes')
 let group: Nodes
+
 /** `ann` and `twin` have the prefix `app/`, and `root` has no restrictions. */
 const tokens = { ann: '', twin: '', root: '' }
 type Person = keyof typeof tokens
@@ -21,6 +22,7 @@ test.before(async () => {
     tokens[name] = await group.createToken(name, { role: 'operator', prefixes })
   }
 })
+
 test.after(() => group.close())
 
 /** Writes the slash of `app/NAME` as a path needs it. */
@@ -44,6 +46,7 @@ test('the report of a deadlock leaves out foreign locks', async () => {
       id: lock,
       wants: [{ mode: 'exclusive', lock }],
     })
+
   const open = (person: Person, id: string) =>
     ask(person, 'POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
   await Promise.all([open('ann', 's'), open('root', 's'), open('root', 'second')])
@@ -52,6 +55,7 @@ test('the report of a deadlock leaves out foreign locks', async () => {
   await acquire('root', 'secret')
   await second('app/a')
   const { error } = (await acquire('ann', 'app/b')).body
+
   equal(
     [error.code, error.data.cycle.map(({ lock }: { lock: string }) => lock)],
     ['deadlock', ['app/b', 'app/a']],
@@ -64,9 +68,12 @@ test('a watch of locks reports neither foreign locks nor their release', async (
   await using root = open('root')
   await using ann = open('ann')
   const foreign = await root.acquire('alien')
+
   await root.acquire('app/0')
+
   const watch = ann.watch('')
   is((await watch.next()).value.lock, 'app/0')
+
   await foreign.release()
   await root.acquire('app/last')
   for await (const { lock } of watch) {
@@ -82,6 +89,7 @@ test('the report of a cycle of jobs leaves out foreign jobs', async () => {
   await putJob('root', 'secret', { handler: 'h', after: 'app/first' })
   await putJob('root', 'app/last', { handler: 'h', after: 'secret' })
   const { body, text } = await putJob('ann', 'app/first', { handler: 'app/h', after: 'app/last' })
+
   is(body.error.code, 'cycle')
   not.match(text, 'secret')
 })
@@ -96,9 +104,11 @@ test('only an operator without prefixes may create a job that runs a command or 
 test('a client may start a job, but neither change it nor read the log', async () => {
   const authorization = `Bearer ${await group.createToken('starter', { role: 'client' })}`
   const job = 'started'
+
   await putJob('root', job, { handler: 'none' })
   const statusOf = async (url: string, payload: object): Promise<number> =>
     (await group.node(1).app.inject({ method: 'POST', url, headers: { authorization }, payload })).statusCode
+
   is(await statusOf('/commands/jobs/run', { job }), 200)
   for (const name of ['put', 'delete', 'pause']) {
     is(await statusOf(`/commands/jobs/${name}`, { job }), 403, name)
@@ -121,6 +131,7 @@ test('an attempt goes only to an identity that may see its job, and then belongs
   const foreign = await start('foreign')
   const show = async (run: number): Promise<RunInfo> =>
     (await ask('root', 'POST', '/queries/jobs/getRun', { run })).body.result
+
   await waitUntil(async () => (await show(foreign)).attempt > 1)
   await start('app/own')
   let text = ''
@@ -128,10 +139,12 @@ test('an attempt goes only to an identity that may see its job, and then belongs
     text += part
     if (/event: item\n.*\n\n/.test(text)) break
   }
+
   const { job, run, token, node }: HandlerRun = JSON.parse(
     /event: item\ndata: (.*)/.exec(text)?.[1] ?? '',
   ).run
   is(job, 'app/own')
+
   const statuses = []
   for (const person of ['twin', 'root', 'ann'] as const) {
     statuses.push((await ask(person, 'POST', '/commands/jobs/renewAttempt', { run, token, node })).status)
@@ -139,6 +152,7 @@ test('an attempt goes only to an identity that may see its job, and then belongs
       (await ask(person, 'POST', '/commands/jobs/endAttempt', { run, token, node, ok: true })).status,
     )
   }
+
   equal(statuses, [410, 410, 410, 410, 200, 200])
 })
 
@@ -148,7 +162,9 @@ test('one identity cannot take all handlers of a node', async () => {
       handlers: Array.from({ length: count }, (_, at) => `app/${name}${at}`),
     })
   const responses = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
+
   await Promise.all(responses.map(({ body }) => body?.cancel()))
+
   equal(
     responses.map(({ status }) => status),
     [200, 503, 200],
@@ -161,6 +177,7 @@ test('keys, jobs and runs count to the share of their client', async () => {
   await putJob('root', 'app/free', { handler: 'app/none' })
   await ask('twin', 'POST', '/commands/jobs/run', { job: 'app/free' })
   const { store, jobs } = await group.node(1).replica.read((state) => state)
+
   const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
   equal([store.accounts.has('twin'), count, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])
   not.match((await ask('twin', 'POST', '/queries/store/list', {})).text, 'account')

@@ -37,7 +37,9 @@ test('the command line takes precedence over the environment', async () => {
     response.setHeader('content-type', 'application/json').end('{"result": {"items": []}}')
   })
   const url = `http://127.0.0.1:${await listen(server, 0)}`
-  const [first, second] = [file('first', 'one\n'), file('second', 'two\n')]
+  const first = file('first', 'one\n')
+  const second = file('second', 'two\n')
+
   const calls: [environment: Record<string, string>, args: string[], token: string | undefined][] = [
     [{ QUORATE_URL: ` ${url} ` }, [], undefined],
     [{ QUORATE_URL: 'http://127.0.0.1:1', QUORATE_TOKEN: 'three' }, ['--url', url], 'three'],
@@ -46,11 +48,13 @@ test('the command line takes precedence over the environment', async () => {
     [{ QUORATE_URL: url, QUORATE_TOKEN: 'three' }, ['--token-file', second], 'two'],
     [{ QUORATE_URL: url, QUORATE_TOKEN: '', QUORATE_CA: '' }, [], undefined],
   ]
+
   for (const [environment, args, token] of calls) {
     equal(await runWithEnv(environment, 'kv', 'ls', ...args), { code: 0, out: [], problems: [] })
     is(seen.pop()?.authorization, token && `Bearer ${token}`)
   }
   is(seen.length, 0)
+
   server.closeAllConnections()
   server.close()
 })
@@ -84,7 +88,9 @@ test('serve also reads its options from environment variables', async () => {
 
 test('serve does not start a node if a signal arrives while its code is being loaded', async () => {
   const { code, interrupt } = start(['serve', '--dev', '--port', '0'])
+
   interrupt()
+
   is(await code, 128 + 2)
 })
 
@@ -92,8 +98,11 @@ test('a user who can open the socket of the node on this host needs no token', a
   const nodes = await openNodes()
   const path = join(folder, 'operator')
   await using _ = await openOperatorSocket(nodes.node(1).app, path)
+
   const { code } = await runWithEnv({ QUORATE_OPERATOR: path }, 'job', 'add', 'x', '--', 'true')
+
   is(code, 0)
+
   await nodes.close()
 })
 
@@ -105,15 +114,19 @@ test('a signal ends the program while it reads the standard input', async () => 
   const putting = spawn(process.execPath, [...program, 'kv', 'put', 'x'], {
     stdio: ['pipe', 'ignore', 'inherit'],
   })
+
   // A pipe cannot hold a megabyte, so this write ends only after the program has begun to read.
   await new Promise((resolve) => putting.stdin.write(Buffer.alloc(2 ** 20), resolve))
   putting.kill('SIGTERM')
+
   equal(await once(putting, 'exit'), [143, null])
 })
 
 test('if no node answers, the message has the addresses, and says how to start a node', async () => {
   const urls = ['--url', 'http://localhost:1', '--url', 'http://127.0.0.1:2']
+
   const { code, problems } = await finish('lock', 'ls', ...urls)
+
   is(code, 1)
   match(
     problems[0] ?? '',
@@ -123,7 +136,9 @@ test('if no node answers, the message has the addresses, and says how to start a
 
 test('each command has examples, and its help shows them', async () => {
   const { out } = await finish('complete', '')
+
   ok(out.length > 8)
+
   for (const name of out) {
     const { out: inner } = ['lock', 'kv', 'job'].includes(name)
       ? await finish('complete', name, '')
@@ -138,24 +153,30 @@ test('each command has examples, and its help shows them', async () => {
 
 test('the arguments in all examples are valid', async () => {
   const lines = Object.values(examples).flat()
+
   ok(lines.length > 30)
+
   for (const line of lines) {
     const [, args = ''] = /\bquorate ((?:'[^']*'|[^'|<>)])+)/.exec(line) ?? []
+
     // `serve` would start a node.
     if (args.startsWith('serve')) continue
     const words = [...args.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word)
     const { code, problems, interrupt } = start(words, { input: 'text' })
     interrupt()
+
     ok((await code) !== 2, `${line}: ${problems.join(' ')}`)
   }
 })
 
 test('completion offers commands, options, choices and names, and leaves file names to the shell', async () => {
   const nodes = await openNodes()
+
   const environment = { QUORATE_URL: urlsOf(nodes)[0] ?? '' }
   for (const key of ['app/size', 'app/$(reboot)', 'db:main', 'other']) {
     is((await runWithEnv(environment, 'kv', 'put', key, '1')).code, 0)
   }
+
   const add = ['job', 'add', 'backup', '--', 'true']
   is((await runWithEnv({ ...environment, QUORATE_TOKEN: token }, ...add)).code, 0)
   for (const [words, candidates] of [
@@ -183,14 +204,17 @@ test('completion offers commands, options, choices and names, and leaves file na
   ] as const) {
     equal((await runWithEnv(environment, 'complete', '--', ...words)).out, candidates, words.join(' '))
   }
+
   await nodes.close()
 })
 
 test('bash completion works with arguments that contain @ or =, although bash splits words there', async () => {
   const { out } = await finish('completion', 'bash')
+
   // This fake `quorate` prints one candidate: its last argument, followed by the number of its arguments.
   const quorate = `quorate() { echo "\${@: -1}$#"; }`
   const script = [quorate, ...out, `_quorate quorate "$1"; echo "\${COMPREPLY[@]}"`].join('\n')
+
   for (const [line, replaced, reply] of [
     ['quorate lock release ann@h', '@h', '@h5'],
     ['quorate lock release --url=http://x ', '', '6'],

@@ -28,6 +28,7 @@ async function open(options: DevOptions) {
   const { app, replica, service: node } = group.node(1)
   const opened = await openOperatorSocket(app, socket)
   await waitUntil(() => options.advertise === null || node.status.nodes.every(({ url }) => url !== null))
+
   return {
     group,
     async isolate() {
@@ -57,7 +58,9 @@ async function force(...more: string[]): Promise<string> {
 
 test('a certificate that cannot be verified stops `force`, unless the operator overrides this', async () => {
   await using nodes = await open({ tls: new Tls(paths) })
+
   await nodes.isolate()
+
   match(await force(), /^1: .*cannot be verified.*--split/)
   is(nodes.group.node(1).replica.status.primary, false)
   match(await force('--split'), /^0/)
@@ -65,8 +68,11 @@ test('a certificate that cannot be verified stops `force`, unless the operator o
 
 test('`force` continues only if each node that responds says that it has no majority', async () => {
   await using nodes = await open({})
+
   await nodes.isolate()
+
   match(await force(), /^1: Nothing is forced/)
+
   await Promise.all([2, 3].map((nodeid) => nodes.group.crash(nodeid)))
   const failing =
     (status: number, code: string, blockedNode?: number): RequestListener =>
@@ -74,6 +80,7 @@ test('`force` continues only if each node that responds says that it has no majo
       response
         .writeHead(status, { 'quorate-node': 1 })
         .end(JSON.stringify({ error: { code, message: code, blockedNode } }))
+
   const cases: readonly (readonly [RequestListener, RegExp])[] = [
     [failing(503, 'no-response'), /^1: /],
     [failing(503, 'catching-up'), /^1: /],
@@ -87,6 +94,7 @@ test('`force` continues only if each node that responds says that it has no majo
       /^0: Warning: node 2 still runs.*node 3 could not be asked .*ECONNREFUSED/,
     ],
   ]
+
   for (const [listener, expected] of cases) {
     await using server = createServer(listener).listen(Number(new URL(nodes.group.url(2)).port), '127.0.0.1')
     await once(server, 'listening')
@@ -98,23 +106,29 @@ test('`force` warns of a missing node that still runs', async () => {
   await using nodes = await open({
     optionsOf: (nodeid) => (nodeid === 2 ? { limits: { deadlineMs: 100 } } : {}),
   })
+
   await nodes.isolate()
   await nodes.group.crash(3)
   await waitUntil(() => nodes.group.node(2).replica.status.obstacle !== null)
+
   match(await force(), /^0: Warning: node 2 still runs/)
 })
 
 test('`force` says so if it could ask nobody', async () => {
   await using nodes = await open({ advertise: null })
+
   await nodes.isolate()
+
   match(await force(), /^0: Warning: node 2 could not be asked .*node 3 could not be asked/)
 })
 
 test("root's `lock run` warns if it cannot use any other node", async () => {
   await using nodes = await open({ tls: new Tls(paths) })
+
   const lockRun = (...more: string[]) =>
     finish('lock', 'run', 'db', `--url=unix:${socket}`, ...more, '--', 'true')
   match(`${(await lockRun()).problems}`, /cannot fail over.*certificate/)
+
   await nodes.group.crash(3)
   const { code, problems } = await lockRun('--ca', paths.cert)
   // On a loaded host, the probe may time out.

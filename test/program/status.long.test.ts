@@ -18,6 +18,7 @@ test.before(async (context) => {
   context.nodes = await openNodes({ optionsOf: () => ({ storage: undefined }) })
   process.env['QUORATE_URL'] = urlsOf(context.nodes)[0] ?? ''
 })
+
 test.after(({ nodes }) => nodes.close())
 
 test('status and members show all nodes, and succeed if the group works', async ({ nodes }) => {
@@ -27,19 +28,23 @@ test('status and members show all nodes, and succeed if the group works', async 
     status,
     /^All nodes are ready.*\n\nNODE {2}STATE {2}APPLIED .*\n1 .*\n2 .*\n3 {5}ready .* \d+ MiB +20\S+Z$/,
   )
+
   const [members = ''] = (await finish('members')).out
   match(members, new RegExp(`\n3 .* ready +1 2 3 +${version} +${nodes.url(3)}$`))
+
   const { out } = await finish('members', '--json')
   equal(JSON.parse(out[0] ?? '').services, ['locks', 'store', 'jobs'])
 })
 
 test('events shows the kept events, and with --follow new ones', async ({ nodes }) => {
   match((await finish('events')).out.join('\n'), /^20\S+Z {4}round +Node \d has finished a round/m)
+
   const following = start(['events', 'stock', '--follow', '--json'])
   for (const message of ['first', 'second']) {
     nodes.node(1).service.record({ kind: 'stock', level: 'info', message })
     await waitUntil(() => following.out.at(-1)?.includes(message) === true)
   }
+
   following.interrupt()
   equal([await following.code, following.out.length], [130, 2])
 })
@@ -61,10 +66,12 @@ test('status fails if something is wrong, and says what to do', async ({ nodes }
   await nodes.crash(3)
   const status = async (): Promise<string> => (await finish('status')).out.join('\n')
   await waitUntil(async () => /^3 +silent/m.test(await status()))
+
   match(await status(), /^Node 3 .*[Ss]tart/)
   match(await status(), /^3 +silent for \d+ s( +-){5}$/m)
   match((await finish('members')).out.join('\n'), /^3 .* silent for \d+ s +- /m)
   is((await finish('status')).code, 1)
+
   // After its restart, node 1 receives no report from node 3, which is still down. Without disks, the
   // majority is lost.
   await nodes.crash(1)

@@ -21,6 +21,7 @@ test.before(async () => {
   await nodes.createToken('ann', { role: 'operator', token })
   url = nodes.url(1).replace('http:', 'https:')
 })
+
 test.after(() => nodes.close())
 
 const asOperator = (...args: string[]) => finish(...args, '--url', nodes.url(1), '--token', token)
@@ -38,19 +39,25 @@ test('a certificate that is refused leaves no files', async () => {
     '--out',
     file('shop'),
   )
+
   equal([code, readdirSync(folder)], [1, []])
   match(problems.join(), /tls enable/)
 })
 
 test('the commands that `tls enable` prints fetch the authority, and notice another one', async () => {
   const { out } = await asOperator('tls', 'enable')
+
   equal((await asOperator('tls', 'enable')).out, out)
+
   const [fetch = '', check = ''] = out.join().match(/^ {2}.*/gm) ?? []
   is(await shell(`${fetch}\n${check}`), 'ca.pem: OK\n')
+
   const ca = readFileSync(file('ca.pem'), 'utf8')
   is(`${(await finish('tls', 'ca', '--url', nodes.url(1))).out}\n`, ca)
+
   writeFileSync(file('ca.pem'), ca + ca)
   is(await shell(`${check} || true`), 'ca.pem: FAILED\n')
+
   writeFileSync(file('ca.pem'), ca)
 })
 

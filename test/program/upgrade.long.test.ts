@@ -36,6 +36,7 @@ test('a group gets a new service while clients use the old one', async () => {
   await using session = await client.openSession({ ttlMs: 60_000 })
   await using held = await session.acquire('held')
   let isOver = false
+
   /** Uses the lock service as often as possible until the upgrade is over. */
   async function work(): Promise<number> {
     let last = 0
@@ -44,8 +45,10 @@ test('a group gets a new service while clients use the old one', async () => {
       is(lock.token > last, true)
       last = lock.token
     }
+
     return last
   }
+
   const works = work()
 
   const putAt = async (url: string): Promise<readonly [number, string]> => {
@@ -60,6 +63,7 @@ test('a group gets a new service while clients use the old one', async () => {
     await next.replica.ready()
     if (place === 2) break
     const [status, text] = await putAt(urls[place] as string)
+
     is(status, 503)
     match(text, /"version-too-old".*does not run this part yet/)
   }

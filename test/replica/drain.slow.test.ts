@@ -107,6 +107,7 @@ test(
     await group.submit('run', 'a')
     await group.pass(60_000)
     equal([group.places, await group.replica(1).submit.draining()], [[], [2]])
+
     await group.replica(2).admin.resume()
     await group.pass()
     equal(group.places, ['a@2'])
@@ -148,6 +149,7 @@ test(
     )
     await group.pass()
     equal([busy?.outcome, leading?.outcome], ['pending', 'done'])
+
     await group.pass(15_000)
     is(busy?.outcome, 'done')
   }),
@@ -164,6 +166,7 @@ test(
     await group.pass()
     group.running.get('a@2')?.()
     await group.pass(11_000)
+
     is(drain.outcome, 'done')
   }),
 )
@@ -189,6 +192,7 @@ test(
       calls.map(({ outcome }) => outcome),
       ['DeadlineExceeded', 'Aborted', 'done', 'Aborted', 'Closed'],
     )
+
     const wrong = [
       { nodeid: 9 },
       { nodeid: '2' },
@@ -197,6 +201,7 @@ test(
       { wait: 0 },
       { node: 2 },
     ]
+
     const refused = wrong.map((each) => drain(1, each))
     await group.pass()
     for (const { outcome } of refused) is(outcome, 'BadOption')
@@ -207,19 +212,25 @@ test(
   'the default lease follows the longest failure detection time of the present voters',
   onGroup(async (group) => {
     const { network } = group.cluster
+
     const leaseMs = async (): Promise<number> => {
       await group.pass(1_000)
       for (const { status } of group.replicas) is(status.leaseMs, group.replica(1).status.leaseMs)
       return group.replica(1).submit.leaseMs()
     }
+
     is(await leaseMs(), 15_000)
+
     network.setFailureDetection(1, 8_000)
     network.setFailureDetection(3, 24_000)
     is(await leaseMs(), 67_000)
+
     group.cluster.kill(3)
     is(await leaseMs(), 27_000)
+
     await group.cluster.repair()
     is(await leaseMs(), 67_000)
+
     network.setFailureDetection(3, 4_000)
     is(await leaseMs(), 27_000)
   }),
@@ -242,6 +253,7 @@ for (const detectionMs of [8_030, 23_430]) {
       await group.submit('run', 'a')
       const { leader } = group.replica(1).status
       group.cluster.network.setFailureDetection(3, detectionMs)
+
       for (let afterMs = 100; afterMs < detectionMs; afterMs += detectionMs / 7) {
         await group.pass(afterMs)
         await stall(group, 1.25 * detectionMs)

@@ -87,6 +87,7 @@ const onGroup = (play: Play) => () => new Group().run(play)
 /** Tests a rule of docs/protocol: `play` must succeed, but fail on replicas with the seeded fault. */
 function testRule(name: string, fault: SeededFault, play: Play): void {
   test(name, onGroup(play))
+
   test(`… which fails with the seeded fault '${fault}'`, async () => {
     const { openReplica } = await importFaulty(fault, 'replica/open/open-replica.ts')
     await assertNoticed(fault, () => new Group(openReplica).run(play))
@@ -97,14 +98,17 @@ test(
   'an effect runs on a replica that offers to perform it, and every replica gets the result',
   onGroup(async (group) => {
     const tokens: number[] = []
+
     group.replica(2).perform({
       run: async (job, { token, attempt }) => {
         tokens.push(token)
         return `${job} ${attempt}`
       },
     })
+
     for (const job of ['a', 'b']) await group.submit('run', job)
     await group.cluster.clock.advance(10)
+
     for (const { state } of group.replicas) equal(state.outcomes, { a: 'a 1', b: 'b 1' })
     ok((tokens[0] as number) < (tokens[1] as number))
   }),
@@ -114,15 +118,18 @@ test(
   'an attempt that throws is repeated after a pause, until the attempts are used up',
   onGroup(async (group) => {
     let attempts = 0
+
     group.replica(2).perform({
       run: () => {
         attempts += 1
         throw new Error('no')
       },
     })
+
     await group.submit('run', 'a')
     await group.cluster.clock.advance(400)
     equal([attempts, group.outcomes], [1, {}])
+
     await group.cluster.clock.advance(200)
     equal([attempts, group.outcomes], [2, { a: 'failed' }])
   }),
@@ -133,9 +140,11 @@ test(
   onGroup(async (group) => {
     const thrown = new TypeError('fetch failed', { cause: new AggregateError([new Error('refused')]) })
     const failed = group.replica(2).once('effect-failed')
+
     group.replica(2).perform({ run: () => Promise.reject(thrown) })
     await group.submit('run', 'a')
     const { error, cause } = await failed
+
     is(error, 'fetch failed: refused')
     is(cause, thrown)
   }),
@@ -145,12 +154,14 @@ test(
   'only a handler that ignores its signal causes a warning',
   onGroup(async (group) => {
     const ignored: unknown[] = []
+
     group.replica(2).on('warning', (each) => ignored.push(each.notice === 'signal-ignored' && each.key))
     const run = (job: string, { signal }: EffectAttempt) =>
       once(signal, job === 'deaf' ? 'never' : 'abort').then(String)
     group.replica(2).perform({ run }, { concurrency: 2 })
     for (const job of ['deaf', 'obedient']) await group.submit('run', job)
     await group.cluster.clock.advance(140_000)
+
     equal(ignored, ['deaf', 'deaf'])
   }),
 )
@@ -159,11 +170,13 @@ test(
   'a function of whileLeading that ignores its signal causes a warning',
   onGroup(async (group) => {
     const ignored: unknown[] = []
+
     group.replica(2).on('warning', (each) => ignored.push(each.notice === 'signal-ignored' && each.key))
     const stop = group.replica(2).whileLeading(() => new Promise(() => {}))
     await group.cluster.clock.advance(1000)
     void stop()
     await group.cluster.clock.advance(10_000)
+
     equal(ignored, [null])
   }),
 )
@@ -172,14 +185,17 @@ test(
   'an attempt that throws a Rejection is the last',
   onGroup(async (group) => {
     let attempts = 0
+
     group.replica(2).perform({
       run: () => {
         attempts += 1
         throw new Rejection('gone')
       },
     })
+
     await group.submit('run', 'a')
     await group.cluster.clock.advance(10_000)
+
     equal([attempts, group.outcomes], [1, { a: 'failed' }])
   }),
 )
@@ -189,6 +205,7 @@ testRule(
   'unfit-result-reported-for-ever',
   async (group) => {
     let deep: unknown = null
+
     for (let level = 0; level < 499; level++) deep = [deep]
     const unfit = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep, response: new Response() }
     const calls: string[] = []
@@ -199,10 +216,12 @@ testRule(
     }
     group.replica(2).on('effect-failed', ({ key }) => failures.push(key))
     group.replica(2).perform({ run }, { concurrency: 4 })
+
     // @ts-expect-error: no result of this type can be stored
     group.replica(2).perform({ tidy: async () => new Response() })
     for (const job of Object.keys(unfit)) await group.submit('run', job)
     await group.cluster.clock.advance(1000)
+
     equal(group.outcomes, { symbol: 'failed', long: 'failed', deep: 'failed', response: 'failed' })
     equal([calls, failures.sort()], [Object.keys(unfit), Object.keys(unfit).sort()])
   },
@@ -216,9 +235,11 @@ test(
     await group.submit('run', 'a')
     await group.cluster.clock.advance(59_000)
     equal([...group.running.keys()], ['a@2'])
+
     await group.cluster.clock.advance(2000)
     equal([...group.running.keys()], ['a@3'])
     is(group.running.get('a@3')?.attempt, 2)
+
     await group.cluster.clock.advance(60_000)
     equal([group.running.size, group.outcomes], [0, { a: 'timed-out' }])
   }),
@@ -233,17 +254,21 @@ testRule(
     await group.submit('run', 'a')
     const first = group.running.get('a@2') as EffectAttempt
     ok(first.lease.expiresAtNs() > process.hrtime.bigint())
+
     group.cluster.network.partition([[1, 3], [2]])
     for (let ms = 0; ms < 15_000; ms += 100) {
       await group.cluster.clock.advance(100)
       ok(group.running.size <= 1, [...group.running.keys()].join())
     }
+
     equal([...group.running.keys()], ['a@3'])
     is(first.lease.expiresAtNs(), 0n)
     ok((group.running.get('a@3') as EffectAttempt).token > first.token)
+
     group.cluster.network.heal()
     await group.cluster.clock.advance(10_000)
     equal([...group.running.keys()], ['a@3'])
+
     await group.submit('run', 'b')
     ok(group.running.has('b@2'), 'the replica offers to perform effects again when it is back')
   },
@@ -258,6 +283,7 @@ testRule(
     await group.submit('run', 'a')
     group.cluster.network.partition([[1, 3], [2]])
     await group.cluster.clock.advance(100)
+
     // The longest leap that the group accepts (R11.9). An entry spreads it before a round can correct it
     // (R11.13).
     group.cluster.leapClock(3, 4900)
@@ -266,6 +292,7 @@ testRule(
       await group.cluster.clock.advance(100)
       ok(group.running.size <= 1, [...group.running.keys()].join())
     }
+
     equal([...group.running.keys()], ['a@3'])
   },
 )
@@ -281,6 +308,7 @@ test(
     await group.submit('run', 'b ssd')
     await group.cluster.clock.advance(30_000)
     equal([...group.running.keys()], ['a ssd@3'])
+
     group.replica(2).setLabels(['ssd'])
     await group.cluster.clock.advance(10)
     equal([...group.running.keys()], ['a ssd@3', 'b ssd@2'])
@@ -295,7 +323,9 @@ test(
     await group.submit('run', 'a')
     const closing = group.replica(2).close()
     await group.cluster.clock.advance(10)
+
     equal([...group.running.keys()], ['a@3'])
+
     await closing
   }),
 )
@@ -304,11 +334,13 @@ test(
   'a replica can stop performing effects, and a handler that hangs delays this only by some seconds',
   onGroup(async (group) => {
     const stop = group.performUntilAborted(2)
+
     await group.submit('run', 'a')
     const stopped = stop()
     await group.cluster.clock.advance(10)
     await stopped
     equal([...group.running.keys()], [])
+
     const stopHanging = group.replica(3).perform({ run: () => new Promise(() => {}) })
     await group.cluster.clock.advance(10)
     const stoppedHanging = stopHanging()
@@ -327,6 +359,7 @@ test(
     await group.submit('run', 'a')
     await group.submit('stop', 'a')
     await group.cluster.clock.advance(10)
+
     equal([group.running.size, group.outcomes], [0, { a: 'stopped' }])
   }),
 )
@@ -337,6 +370,7 @@ testRule(
   async (group) => {
     const script = 'trap "sleep 0.3; exit 7" TERM; echo; while :; do sleep 0.01; done'
     let child = {} as ChildProcess
+
     group.replica(2).perform({
       run: async (_, { lease, signal }) => {
         child = spawnLeased('sh', ['-c', script], { lease })
@@ -345,6 +379,7 @@ testRule(
         return 'ended'
       },
     })
+
     await group.submit('run', 'a')
     const ended = once(child, 'exit')
     await once(child.stdout as Readable, 'data')
@@ -352,6 +387,7 @@ testRule(
     await group.submit('run', 'a')
     equal(group.outcomes, {})
     equal(await ended, [7, null])
+
     await group.cluster.clock.advance(10)
     equal(group.outcomes, { a: 'stopped' })
   },
@@ -381,6 +417,7 @@ test(
   'a shorter default does not shorten the lease of a worker',
   onGroup(async (group) => {
     const { network, clock } = group.cluster
+
     network.setFailureDetection(3, 24_000)
     group.performUntilAborted(2)
     await clock.advance(1_000)
@@ -389,9 +426,11 @@ test(
     await clock.advance(100)
     group.performUntilAborted(1)
     network.partition([[1, 3], [2]])
+
     // Node 2 may have missed the renewal. It then relies on the 67 s that it was granted before.
     await clock.advance(50_000)
     equal([...group.running.keys()], ['a@2'])
+
     await clock.advance(20_000)
     equal([...group.running.keys()], ['a@1'])
   }),

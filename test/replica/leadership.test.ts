@@ -41,19 +41,24 @@ test(
   'all replicas know the leader, which still leads after another member has left and returned',
   onGroup(async (group) => {
     const events: (Leader | null)[] = []
+
     group.replica(1).on('leader', ({ leader }) => events.push(leader))
     equal(group.leaders(), [undefined, undefined, undefined])
+
     group.stand(2)
     await group.cluster.clock.advance(10)
     group.stand(1)
     await group.cluster.clock.advance(60_000)
     equal([...group.leading.keys()], [2])
     equal(group.leaders(), [2, 2, 2])
+
     const { token, signal } = group.leading.get(2) as Term
     equal(events, [{ nodeid: 2, token, self: false }])
+
     group.cluster.network.partition([[1, 2], [3]])
     await group.cluster.clock.advance(5000)
     equal(group.leaders(), [2, 2, undefined])
+
     group.cluster.network.heal()
     await group.cluster.clock.advance(60_000)
     ok(!signal.aborted)
@@ -72,6 +77,7 @@ test(
       await group.cluster.clock.advance(100)
       ok(group.leading.size <= 1)
     }
+
     const [[second, later]] = [...group.leading] as [[number, Term]]
     ok(second !== first && later.token > token)
   }),
@@ -81,6 +87,7 @@ test(
   'a leader that is closed or no longer wants to lead is replaced at once',
   onGroup(async (group) => {
     const stops = [1, 2, 3].map((nodeid) => group.stand(nodeid))
+
     await group.cluster.clock.advance(10)
     const [first] = group.leading.keys() as unknown as [number]
     const stopped = stops[first - 1]?.()
@@ -88,6 +95,7 @@ test(
     await stopped
     const [second] = group.leading.keys() as unknown as [number]
     ok(second !== first)
+
     const closed = group.replica(second).close()
     await group.cluster.clock.advance(10)
     await closed
@@ -100,6 +108,7 @@ test(
   'a replica whose function fails gives up the leadership, and reports the failure',
   onGroup(async (group) => {
     const warnings: Warning[] = []
+
     group.replica(1).on('warning', (warning) => warnings.push(warning))
     group.replica(1).whileLeading(() => {
       throw new Error('no')
@@ -108,9 +117,11 @@ test(
     await group.cluster.clock.advance(10)
     equal([group.leading.size, warnings.length], [0, 1])
     ok(warnings[0]?.notice === 'leading-failed')
+
     group.stand(2)
     await group.cluster.clock.advance(2000)
     equal([...group.leading.keys()], [2])
+
     await ended()
   }),
 )
@@ -127,13 +138,16 @@ test(
       })
       group.leading.delete(1)
     })
+
     await clock.advance(10)
     group.stand(2)
     const stopped = stop()
     await clock.advance(1900)
     equal([...group.leading.keys()], [1])
+
     await clock.advance(200)
     equal([...group.leading.keys()], [2])
+
     await stopped
   }),
 )
@@ -148,6 +162,7 @@ test(
       throw new Error('no')
     })
     await group.cluster.clock.advance(7000)
+
     equal(group.leaders(), [2, 2, 2])
   }),
 )
@@ -156,6 +171,7 @@ test(
   'all functions of the leader run, and ending one does not end the others',
   onGroup(async (group) => {
     const end = group.stand(1)
+
     await group.cluster.clock.advance(10)
     const calls: string[] = []
     group.replica(1).whileLeading(({ signal }) => {
@@ -163,6 +179,7 @@ test(
       signal.addEventListener('abort', () => calls.push('ends'))
     })
     equal(calls, [])
+
     await group.cluster.clock.advance(10)
     await end()
     await group.cluster.clock.advance(60_000)
@@ -182,6 +199,7 @@ test(
       return new Promise(() => {})
     })
     await end()
+
     is(calls, 0)
   }),
 )
@@ -200,13 +218,17 @@ test(
         })
         ended.push(name)
       })
-    const [stopA, stopB] = [standSlowly('a'), standSlowly('b')]
+
+    const stopA = standSlowly('a')
+    const stopB = standSlowly('b')
+
     group.stand(1)
     await clock.advance(10)
     void stopA()
     void stopA().then(() => ended.push('a stopped'))
     await clock.advance(2010)
     equal(ended, ['a', 'a stopped'])
+
     replica.whileLeading(() => {
       throw new Error('no')
     })

@@ -32,23 +32,29 @@ const failsWith = (code: string, message: RegExp) => (error: unknown) =>
 
 test('reducers see the defaults, and then each change, also after a snapshot', () => {
   const stage = new MachineStage(v1)
+
   is(stage.submit.add(), 1)
+
   stage.submit.$settings({ low: 5, label: ' five ' })
   stage.restart()
   is(stage.submit.add(), 6)
+
   stage.submit.$settings({ low: undefined })
   equal(stage.state.settings, { ...defaults, label: 'five' })
 })
 
 test('onSettings runs only if a value changes, and can reject the change', () => {
   const stage = new MachineStage(v1)
+
   for (const low of [1, 2, 2]) stage.submit.$settings({ low })
+
   throws(() => stage.submit.$settings({ low: 3, label: 'veto' }), failsWith('vetoed', /./))
   equal([stage.takeEvents(), stage.state.settings.low], [[[1, 2]], 2])
 })
 
 test('the command validates the merged values, and changes all or nothing', () => {
   const stage = new MachineStage(v1)
+
   for (const [changes, message] of [
     [{ low: 101 }, /low must be at most high/],
     [{ high: 50, low: -1 }, /^low: /],
@@ -66,13 +72,16 @@ test('the command validates the merged values, and changes all or nothing', () =
     )
   }
   equal(stage.state.settings, defaults)
+
   stage.submit.$settings({ low: 101, high: 102 })
 })
 
 test('a setting can change while the memory is full, also in a part', () => {
   const stage = new MachineStage(combine({ name: 'pair', version: 1, parts: { left: v1, right: v1 } }))
+
   stage.setMemoryFull(true)
   stage.submit['left/$settings']({ label: 'x'.repeat(100) })
+
   equal([stage.state.left.settings.label.length, stage.state.right.settings], [100, defaults])
 })
 
@@ -102,8 +111,10 @@ for (const [verb, attack] of Object.entries(attacks)) {
       onMembership: (state, { members }) => (members.length > 1 ? run(state) : undefined),
       onSettings: run,
     })
+
     const stage = new MachineStage(machine)
     stage.submit.prepare()
+
     for (const act of [
       () => stage.submit.run(),
       () => stage.submit.$settings({ low: 2 }),
@@ -175,6 +186,7 @@ test('a definition that cannot have settings says why', () => {
 
 test('the digest depends neither on the order of the settings, nor on a JSON Schema', () => {
   const size = mini._default(mini.int(), 1)
+
   const [one, other] = [z.object({ a: shape.low, b: shape.low }), mini.object({ b: size, a: size })].map(
     (settings) => {
       const stage = new MachineStage(
@@ -184,6 +196,7 @@ test('the digest depends neither on the order of the settings, nor on a JSON Sch
       return stage.digest()
     },
   )
+
   is(one, other)
 })
 
@@ -198,6 +211,7 @@ function upgrade(settings: z.ZodType | undefined, more: object = {}): { readonly
     reducers: {},
     ...({ settings, ...more } as object),
   })
+
   const stage = new MachineStage(v2, { version: 1 })
   stage.previous.submit.$settings({ low: 50, label: 'mine' })
   stage.upgrade()
@@ -215,6 +229,7 @@ for (const [title, more] of Object.entries({
       high: z.int().default(7),
       isNew: z.boolean().default(true),
     })
+
     equal(upgrade(next, more).settings, { high: 100, isNew: true, low: 2 })
     equal(Object.keys(upgrade(undefined, more)), ['sum', 'rows'])
   })
@@ -232,8 +247,10 @@ test('a version that adds a setting reuses the reducers, and its readers see the
     previous: v1,
     settings: z.object({ ...shape, isNew: z.boolean().default(true) }),
   })
+
   const stage = new MachineStage(v2, { version: 1 })
   stage.submit.$settings({ low: 3 })
+
   const { settings } = stage.state
   equal(settings, { ...defaults, low: 3, isNew: true })
   is(stage.submit.add(), 3)
@@ -242,13 +259,17 @@ test('a version that adds a setting reuses the reducers, and its readers see the
 
 test('before the switch, readers see the value in force, even if their version rejects it', () => {
   const settings = z.object({ ...shape, high: z.int().max(9).default(2) })
+
   const v2 = defineMachine({ ...v1.definition, version: 2, previous: v1, settings })
+
   is(new MachineStage(v2, { version: 1 }).state.settings.high, 100)
 })
 
 test('changes that conflict are left out together, even if the schema blames one', () => {
   const settings = z.object(shape).refine(isOrdered, { path: ['low'] })
+
   const { settings: schema } = defineMachine({ ...v1.definition, version: 1, settings })
+
   equal(schema?.merge(defaults, { low: 50, high: 6 }).values, defaults)
 })
 

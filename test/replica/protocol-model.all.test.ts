@@ -57,6 +57,7 @@ for (const [model, harm] of Object.entries(harms)) {
 
   test(`no schedule of ${model} ${harm}`, async () => {
     const report = await verify(model, [], ['-safety', '-O2', '-m10000000'])
+
     match(report, 'errors: 0')
     // Spin also reports no errors if it has left out states.
     not.match(report, /Search not completed|search depth too small/)

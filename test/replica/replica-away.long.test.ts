@@ -14,6 +14,7 @@ const test = clusterTest('a node that was away')
 const folder = temporaryFolder('replica-away')
 
 const retainedEntriesMax = 60
+
 /**
  * The log is so small that replicas store snapshots during the test. They retain `retainedEntriesMax`
  * entries.
@@ -21,6 +22,7 @@ const retainedEntriesMax = 60
 const limits = { retainedEntriesMax, logBytesMax: 1024 }
 
 let cluster: CorosyncCluster
+
 /** Replicas in the order of their nodes: node 1 has the index 0. */
 const replicas: ReplicaProcess[] = []
 let lastId = 0
@@ -51,7 +53,9 @@ async function snapshotAfter(entries: number, meanwhile?: () => Promise<void>): 
   await cluster.node(3).daemon.start()
   start(3)
   await allUpToDate(replicas)
+
   is((await digests(replicas)).length, 1)
+
   const { text } = await replica(3).waitForReport('current')
   return JSON.parse(text).snapshot
 }

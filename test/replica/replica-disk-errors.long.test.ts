@@ -14,9 +14,11 @@ const test = clusterTest('replicas whose disks fail')
 const folder = temporaryFolder('disk-errors')
 
 let cluster: CorosyncCluster
+
 /** Replicas in the order of their nodes: node 1 has the index 0. */
 const replicas: ReplicaProcess[] = []
 const disks = new Map<number, FailingDisk>()
+
 /** Writers of all tests so far. Later tests check their writes again. */
 const writers: Writer[] = []
 
@@ -51,6 +53,7 @@ async function stopsWhen(nodeid: number, said: RegExp): Promise<void> {
   const { text } = await replica(nodeid).waitForReport('stopped')
   match(text, said)
   match(text, /All confirmed writes are on disk/)
+
   const { ended, primary } = await replica(nodeid).waitForStatus('ended', (status) => status.ended !== null)
   is(primary, false)
   match(String(ended), said)
@@ -81,11 +84,13 @@ for (const [nodeid, what, said] of [
   ],
 ] as const) {
   const name = `${what}: the replica leaves and says what to do, the others go on, and the replica returns with all its data`
+
   if (nodeid === 2 && cannotBreak !== null) {
     console.log(`"${name}" is skipped. ${cannotBreak}`)
     test.skip(name)
     continue
   }
+
   test(name, async () => {
     await stopsWhen(nodeid, said)
     await write(1).confirms(20)

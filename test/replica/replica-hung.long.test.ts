@@ -12,6 +12,7 @@ import { hangLimitMs } from '../support/wait-until.ts'
 const test = clusterTest('a process that hangs')
 
 let cluster: CorosyncCluster
+
 /** Replicas of the nodes 1, 2 and 3, which vote. */
 let replicas: ReplicaProcess[]
 let lastId = 0
@@ -22,8 +23,11 @@ const replica = (nodeid: number): ReplicaProcess => replicas[nodeid - 1] as Repl
 async function assertWorking(nodeids: readonly number[]): Promise<void> {
   for (const nodeid of nodeids) {
     const id = ++lastId
+
     const written = await replica(nodeid).perform({ type: 'write', key: 'a/x', id }, hangLimitMs)
+
     is(written.became, 'ok', `node ${nodeid}: ${written.code}`)
+
     for (const reader of nodeids) {
       const { value } = await replica(reader).perform({ type: 'read', key: 'a/x' }, hangLimitMs)
       is(value, id)
@@ -34,6 +38,7 @@ async function assertWorking(nodeids: readonly number[]): Promise<void> {
 /** Continues a hung process, and checks that it catches up. */
 async function resume(nodeid: number): Promise<void> {
   ok(replica(nodeid).alive)
+
   await replica(nodeid).kill('SIGCONT')
   await allUpToDate(replicas)
   is((await digests(replicas)).length, 1)
@@ -51,23 +56,30 @@ for (const hanging of [1, 3]) {
 
   test(`a hung process on node ${hanging} does not stop the others while a learner joins and leaves`, async () => {
     await replica(hanging).kill('SIGSTOP')
+
     await assertWorking(others)
+
     const learner = startReplica(cluster, 4)
     await learner.waitForStatus('up to date', ({ primary }) => primary)
     await assertWorking(others)
+
     await learner.kill()
     await replica(2).waitForStatus('without the learner', ({ members }) => !members.includes(4))
     await assertWorking(others)
+
     await resume(hanging)
   })
 
   test(`a hung process on node ${hanging} does not stop the others while the ring breaks and forms again`, async () => {
     const [first = 0, second = 0] = others
+
     await replica(hanging).kill('SIGSTOP')
     await cluster.node(second).daemon.kill()
     await replica(second).waitForStatus('alone', ({ members }) => members.length === 0)
     await cluster.node(second).daemon.start()
+
     await assertWorking([first, second])
+
     await resume(hanging)
   })
 }

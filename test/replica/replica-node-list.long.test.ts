@@ -15,6 +15,7 @@ let cluster: CorosyncCluster
 let first: DiskReplica
 let second: DiskReplica
 let added: DiskReplica
+
 /** Block `node { … }` of node 3 in corosync.conf. The second test adds it on nodes 1 and 2. */
 let entry: ConfSection
 
@@ -38,6 +39,7 @@ test('the voters of a new group are the nodes that corosync.conf lists', async (
   })
   ;[first, second] = await Promise.all([start(1), start(2)])
   await first.add('two')
+
   equal((await second.status()).voters, [1, 2])
   equal(await configuredNodes(first), [1, 2])
   is(await second.read(), 'two')
@@ -47,8 +49,10 @@ test('the group continues when a reload adds a node whose daemon is not running 
   for (const nodeid of [1, 2]) {
     cluster.node(nodeid).configure((conf) => conf.sections('nodelist')[0]?.entries.push(entry))
   }
+
   await cluster.node(1).reload()
   equal(await configuredNodes(first), [1, 2, 3])
+
   await first.add('more')
   equal((await first.status()).voters, [1, 2])
   equal(first.remote.events, [])
@@ -59,8 +63,10 @@ test('the new node learns from the group that it does not vote, and warns', asyn
   added = await start(3)
   await added.waitForGroup([1, 2, 3])
   const { role, voters } = await added.status()
+
   equal([role, voters], ['standby', [1, 2]])
   is(await added.read(), 'two more')
+
   await warned(added)
 })
 
@@ -69,16 +75,22 @@ test('a rolling restart does not change the voters, and every node warns', async
     await replica.crash()
     await replica.open()
     const { role, voters } = await replica.waitForGroup([1, 2, 3])
+
     equal([role, voters], ['voter', [1, 2]])
+
     await warned(replica)
   }
+
   await added.add('still')
+
   is(await first.read(), 'two more still')
 })
 
 test('opening a replica without a daemon fails with CS_ERR_LIBRARY', async () => {
   await first.powerOff()
+
   is((await failureOf(first.open())).code, 'CS_ERR_LIBRARY')
+
   await first.powerOn()
   await first.waitForGroup([1, 2, 3])
 })

@@ -14,8 +14,10 @@ const test = clusterTest('replicas whose processes are killed')
 const folder = temporaryFolder('replica-restart')
 
 let cluster: CorosyncCluster
+
 /** Replicas in the order of their nodes: node 1 has the index 0. */
 const replicas: ReplicaProcess[] = []
+
 /** Writers of all tests so far. Later tests check their writes again. */
 const writers: Writer[] = []
 
@@ -40,7 +42,9 @@ function write(nodeids: readonly number[]): Writer[] {
 async function nothingIsLost(): Promise<void> {
   await allUpToDate(replicas)
   await Promise.all(writers.map((writer) => writer.end()))
+
   is((await digests(replicas)).length, 1)
+
   for (const writer of writers) await writer.assertKept(replica(1))
 }
 
@@ -75,6 +79,7 @@ test('a voter that has lost its disk catches up, and then counts towards commits
   start(3)
   await client.confirms(20)
   await nothingIsLost()
+
   // Without node 1, no write can be committed unless node 3 acks it.
   await replica(1).kill()
   const [other] = write([2]) as [Writer]

@@ -17,21 +17,26 @@ import { hangLimitMs } from '../support/wait-until.ts'
 const test = clusterTest('a paused corosync')
 
 const program = fileURLToPath(new URL('../support/programs/witness.ts', import.meta.url))
+
 /**
  * Several attempts are needed, because chance decides what the daemon handles first when it continues. If
  * messages of the new ring come before the token of its old ring, it delivers no commands that others lack.
  */
 const attemptsMax = 30
+
 /**
  * Token timeout of the daemon that is paused. It is so long that the daemon still uses its old ring when it
  * continues. With the short timeout of the other daemons, three of four attempts showed nothing, because the
  * daemon left its ring at once.
  */
 const patientTokenMs = 20_000
+
 /** Commands that node 3 sends to its paused daemon, whose socket has room for about seventy messages. */
 const commandsPaused = 60
+
 /** One command per message, so that many messages are in flight when the daemon is paused. */
 const limits = { batchCommandsMax: 1, proposalsInFlightMax: commandsPaused }
+
 /**
  * Commands that node 1 or 2 sends at a time. With more, the paused daemon would find many messages of the new
  * ring when it continues, and leave its old ring at once.
@@ -88,8 +93,10 @@ async function startAll(options: StartOptions): Promise<void> {
 interface Trial {
   /** Commands of node 3 that its daemon delivered in the old ring, and that no other node received there. */
   readonly deliveredAlone: readonly number[]
+
   /** Commands of `deliveredAlone` that the replica had confirmed before it knew of another ring. */
   readonly confirmedAlone: readonly number[]
+
   readonly submitted: readonly Submitted[]
 }
 
@@ -120,8 +127,11 @@ const hasLeft = (ring: string): boolean => noted(3, 'view').at(-1)?.ring !== rin
 /** Checks that every confirmed command was applied once on all replicas. */
 async function nothingIsLost(submitted: readonly Submitted[]): Promise<void> {
   await allUpToDate(replicas)
+
   is((await digests(replicas)).length, 1)
+
   const contents = await replica(3).order('contents', { deadlineMs: hangLimitMs })
+
   for (const { id, outcome } of submitted) {
     const { applied = [] } = contents[`w/${id};`] ?? {}
     if (outcome.became === 'ok') equal(applied, [id])
@@ -138,7 +148,9 @@ test('three replicas form a group', async () => {
 test('no confirmed command is lost, although a daemon that was paused delivers commands that others lack', async () => {
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { deliveredAlone, confirmedAlone, submitted } = await pauseAndContinue()
+
     equal(confirmedAlone, [])
+
     await nothingIsLost(submitted)
     if (deliveredAlone.length === 0) continue
     console.log(`A system that answers on self-delivery would have lost ${deliveredAlone.length} commands.`)
@@ -151,12 +163,17 @@ test('a protocol that confirms on self-delivery loses confirmed commands in the 
   await Promise.all(replicas.map((each) => each.order('close', null)))
   process.env[faultVariable] = 'commit-on-own-delivery' satisfies SeededFault
   await startAll({ group: 'faulty' })
+
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { deliveredAlone, confirmedAlone } = await pauseAndContinue()
+
     if (deliveredAlone.length === 0) continue
+
     ok(confirmedAlone.length > 0, 'No command was confirmed on self-delivery.')
+
     return
   }
+
   throw new Error(`In ${attemptsMax} attempts, the paused daemon delivered no command that others lack.`)
 })
 

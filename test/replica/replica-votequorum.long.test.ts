@@ -10,6 +10,7 @@ import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('policy votequorum')
 const lastManStandingWindowMs = 5000
+
 /** Error codes of a replica that refuses to write and to read. */
 const refused = ['DeadlineExceeded', 'NoQuorum']
 
@@ -47,7 +48,9 @@ test('the nodes of corosync.conf vote if the options name no voters', async () =
     tokenMs: 500,
     quorum: { twoNode: true, waitForAll: false },
   })
+
   replicas = await start([1, 2])
+
   equal(await replica(1).remote.call('configuredNodes'), [1, 2])
   equal((await replica(2).status()).voters, [1, 2])
 })
@@ -61,13 +64,16 @@ test('two_node: both nodes together commit what either of them submits', async (
 test('two_node: both nodes stay quorate in a partition, and both refuse to commit', async () => {
   await cluster.partition([[1], [2]])
   for (const nodeid of [1, 2]) await untilQuorate(cluster, nodeid, [nodeid], true)
+
   equal(await Promise.all([replica(1).refusalsIn([1]), replica(2).refusalsIn([2])]), [refused, refused])
   equal([await missingAt(1), await missingAt(2)], [[2], [1]])
 })
 
 test('two_node: a node goes on alone after the other one is reported as fenced', async () => {
   await replica(2).powerOff()
+
   equal(await replica(1).refusalsIn([1]), refused)
+
   await replica(1).reportFenced(2)
   await replica(1).waitForGroup([1])
   await replica(1).add('alone')
@@ -78,6 +84,7 @@ test('two_node: the fenced node returns with its old log, and does not commit ev
   await replica(2).powerOn()
   await untilQuorate(cluster, 2, [2], true)
   equal(await replica(2).refusalsIn([2]), refused)
+
   // The report is wrong, because node 1 runs. The restarted node 2 must not go on from its old log.
   await replica(2).reportFenced(1)
   equal(await replica(2).refusalsIn([2]), refused)
@@ -96,14 +103,18 @@ test('two_node: a fencing report about a node in the view is refused and has no 
     warnings.some((warning) => warning.notice === 'fencing-rejected' && warning.fenced === 2),
   )
   await cluster.partition([[1], [2]])
+
   equal(await replica(1).refusalsIn([1]), refused)
+
   await cluster.heal()
   await replica(1).waitForGroup([1, 2])
 })
 
 test('two_node: a fencing report about a crashed replica helps, although its node is in the ring', async () => {
   await replica(2).crash()
+
   equal(await replica(1).refusalsIn([1]), refused)
+
   await replica(1).reportFenced(2)
   await replica(1).add('again')
   await replica(2).open()
@@ -120,6 +131,7 @@ test('last_man_standing: four nodes commit', async () => {
     tokenMs: 500,
     quorum: { lastManStanding: true, lastManStandingWindowMs, waitForAll: true },
   })
+
   replicas = await start([1, 2, 3, 4])
   await replica(4).add('four')
   await agree([1, 2, 3, 4], 'four')
@@ -128,8 +140,10 @@ test('last_man_standing: four nodes commit', async () => {
 test('last_man_standing: three of four nodes are quorate, but need a fencing report for the fourth', async () => {
   await replica(4).powerOff()
   await untilQuorate(cluster, 1, [1, 2, 3], true)
+
   equal(await replica(1).refusalsIn([1, 2, 3]), refused)
   equal(await missingAt(1), [4])
+
   // The report can go to any of the three replicas.
   await replica(3).reportFenced(4)
   await Promise.all([1, 2, 3].map((nodeid) => replica(nodeid).waitForGroup([1, 2, 3])))
@@ -141,7 +155,9 @@ test('last_man_standing: two of four nodes go on after the expected votes have s
   await waitUntil(async () => (await expectedVotes(1)) === 3 && (await expectedVotes(2)) === 3)
   await replica(3).powerOff()
   await untilQuorate(cluster, 1, [1, 2], true)
+
   equal(await replica(2).refusalsIn([1, 2]), refused)
+
   await replica(2).reportFenced(3)
   await replica(1).waitForGroup([1, 2])
   await replica(2).add('two')
@@ -152,6 +168,7 @@ test('last_man_standing: the last node is not quorate, and refuses to commit eve
   await replica(2).powerOff()
   await untilQuorate(cluster, 1, [1], false)
   await replica(1).reportFenced(2)
+
   equal(await replica(1).refusalsIn([1]), refused)
 })
 
@@ -167,6 +184,7 @@ test('last_man_standing: two of four nodes are not quorate if the other two fail
   await untilQuorate(cluster, 1, [1, 2], false)
   await replica(1).reportFenced(3)
   await replica(1).reportFenced(4)
+
   equal(await replica(1).refusalsIn([1, 2]), refused)
 })
 
@@ -175,7 +193,9 @@ test('last_man_standing: after half of the nodes failed, three nodes refuse to c
   // nodes.
   await replica(3).powerOn()
   await untilQuorate(cluster, 3, [1, 2, 3], false)
+
   equal(await replica(1).refusalsIn([1, 2, 3]), refused)
+
   await replica(4).powerOn()
   await agree([1, 2, 3, 4], 'four three two all')
 })

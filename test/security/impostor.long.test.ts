@@ -39,12 +39,15 @@ let program: Remote<never>
 
 test.before(async () => {
   ok(services.length >= 4)
+
   for (const [name, content] of Object.entries(await buildImpostor())) {
     writeFileSync(join(folder, name), content)
   }
+
   cluster = await CorosyncCluster.start({ nodes: 1, daemons: [] })
   program = await Remote.start(cluster.node(1), 'handles')
 })
+
 test.after(() => cluster?.close())
 
 function startImpostor() {
@@ -70,14 +73,19 @@ test('no library connects to a free name, which an impostor could take at that m
 
 test("no library connects to another user's daemon, but that user may", async () => {
   await using impostor = startImpostor()
+
   await waitUntil(async () => (await cluster.node(1).exec('corosync-quorumtool', ['-s'])).code === 0)
+
   for (const service of services) {
     const { code, message, calls } = await open(service)
     equal([code, calls], ['CS_ERR_SECURITY', []], service)
     match(message, impostor.identity)
   }
+
   await program.call('become', impostorUid)
+
   for (const service of services) is((await open(service)).code, 'ok', service)
+
   await program.call('become', 0)
 })
 
@@ -86,6 +94,7 @@ test('a handle is not used if an impostor has taken the socket after the probe',
     await program.call('loseRace', service)
     await using impostor = startImpostor()
     const { code, message, calls, leaked } = await open(service)
+
     // The program has closed its own listener.
     equal([code, calls.length > 0, leaked], ['CS_ERR_SECURITY', true, -1], `${service}: ${message}`)
     ok(calls.every((name) => name.includes('_initialize')))

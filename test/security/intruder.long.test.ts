@@ -18,6 +18,7 @@ import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 const test = clusterTest('intruder in the group of quorate serve', needsRoot)
 
 const folder = temporaryFolder('intruder')
+
 /** A file that exists if a forbidden command was executed. */
 const trace = join(folder, 'trace')
 const operatorSocket = (nodeid: number): string => join(folder, `operator-${nodeid}`)
@@ -40,8 +41,11 @@ async function start(name: string, spec: JobSpec): Promise<number> {
 async function waitForStatus(id: number, wanted: RunInfo['status']): Promise<RunInfo> {
   return waitUntil(async () => {
     const run = (await client.getRun(id)) as RunInfo
+
     if (run.status === wanted) return run
+
     is(run.endedMs, null, `Run ${id} ended with the status '${run.status}': ${run.message}`)
+
     return false
   }, `run ${id} is ${wanted}`)
 }
@@ -52,6 +56,7 @@ async function assertWorking(): Promise<void> {
   const runs = await Promise.all(
     (await client.run('permitted')).map((run) => waitForStatus(run, 'succeeded')),
   )
+
   equal(runs.map(({ node }) => node).sort(), [1, 2, 3])
   is(await client.output(runs[0]?.id as number), 'nobody\n')
   equal(crashes, [])
@@ -64,6 +69,7 @@ test('an intruder joins three nodes that run only commands of one user', async (
   await cluster.node(1).reload()
   privileged = await servePrivileged(['nobody'])
   const options = ['--privileged', privileged.socket, '--job-kinds', 'command']
+
   services = cluster.nodes.map(
     (node) =>
       new ServiceProcess(node, {
@@ -73,15 +79,18 @@ test('an intruder joins three nodes that run only commands of one user', async (
         onCrash: (how) => crashes.push(`node ${node.id}: ${how}`),
       }),
   )
+
   await waitUntil(() => cluster.nodes.every(({ id }) => existsSync(operatorSocket(id))))
   const urls = cluster.nodes.map(({ id }) => `unix:${operatorSocket(id)}`)
   client = new JobClient({ urls, responseTimeoutMs: hangLimitMs })
   intruder = await Remote.start(cluster.node(1), 'intruder')
   await intruder.call('join')
+
   // A node takes commands once its privileged process has named the users.
   const takesCommands = async (): Promise<boolean> => (await client.get('permitted'))?.nodes.length === 3
   await client.put('permitted', { command: 'true' })
   await waitUntil(() => takesCommands())
+
   await assertWorking()
 })
 
@@ -90,6 +99,7 @@ const command = `touch ${trace}`
 test('each node runs only what its options permit, and each forbidden run says why it has not begun', async () => {
   // The intruder claims that its node permits all jobs below.
   const labels = ['command', 'request', 'user root', 'user daemon']
+
   await intruder.call('submit', 'jobs/announce', { labels })
   const forbidden: readonly [JobSpec, RegExp][] = [
     [{ command, user: 'root' }, /^Starts as soon as .* command, user root$/],
@@ -97,8 +107,10 @@ test('each node runs only what its options permit, and each forbidden run says w
     [{ request: { url: 'http://127.0.0.1:8090/' } }, /^Starts as soon as .* request$/],
     [{ command, limits: { nice: -20 } }, /^The job is not valid: /],
   ]
+
   const runs = []
   for (const [spec] of forbidden) runs.push(await start(`forbidden-${runs.length}`, spec))
+
   await assertWorking()
   is(existsSync(trace), false)
   for (const [place, run] of runs.entries()) {
@@ -110,17 +122,22 @@ test('the intruder cannot report the end of a run that a node performs', async (
   const id = await start('long', { command: 'sleep 1000' })
   const { token } = await waitForStatus(id, 'running')
   const outcome = { status: 'done', result: { ok: true } }
+
   await intruder.call('submit', '$settle', { key: `jobs/${id}`, token, outcome, retryAfterMs: null })
+
   is((await client.getRun(id))?.status, 'running')
+
   await client.stop(id)
 })
 
 test('messages that no replica would send have no effect', async () => {
   const stranger = await startCpg(cluster.node(2))
+
   await joinGroup(stranger, 'quorate')
   for (const text of ['', 'garbage', '\0'.repeat(1_000)]) await stranger.call('mcast', 'quorate', text)
   await stranger.call('flood', 'quorate', 1_000, 10_000)
   await stranger.kill()
+
   await assertWorking()
 })
 

@@ -17,6 +17,7 @@ const test = clusterTest(
 )
 
 let cluster: CorosyncCluster
+
 /** `a` creates a cluster, and `b` joins it. `c` is a cluster that its owner has configured. */
 let [a, b, c] = [] as unknown as [Host, Host, Host]
 
@@ -32,6 +33,7 @@ test.before(async () => {
   ;[a, b, c] = await Promise.all([boot(1), boot(2), boot(3)])
   await a.run('quorate cluster init --patient; quorate kv put secret hunter2')
 })
+
 test.after(() => cluster?.close())
 
 const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
@@ -54,6 +56,7 @@ async function startAttacker(script: string): Promise<AsyncDisposable & { readon
   await a.run(
     'systemd-run --collect --unit=attacker --property=KillSignal=KILL sh -e /usr/local/bin/attacker',
   )
+
   return {
     pid: await readPid(a, 'attacker'),
     async [Symbol.asyncDispose]() {
@@ -78,12 +81,16 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
   for (const [name, content] of Object.entries(await buildImpostor())) {
     a.write(`/opt/impostor/${name}`, content)
   }
+
   for (const user of ['quorate', 'nobody']) {
     a.write(`/opt/impostor/uidgid.d/${user}`, `uidgid {\n  uid: ${user}\n}\n`)
   }
+
   const service = await readPid(a, 'quorate')
+
   {
     await using impostor = await startAttacker(runImpostor('/opt/impostor'))
+
     await untilSucceeds(a, `ls /dev/shm/qb-corosync-${impostor.pid}-*`)
     await a.exec('systemctl restart corosync')
     const identity = `(uid ${impostorUid}, pid ${impostor.pid})`
@@ -92,8 +99,10 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
       a,
       `journalctl --unit=quorate | grep -F '${identity}' || ${readGroups} | grep quorate`,
     )
+
     not.match(await a.run(readGroups), 'quorate')
   }
+
   is(await readPid(a, 'quorate'), service)
 })
 
@@ -104,13 +113,17 @@ test("no command and no script of the package sends a byte to another user on Co
       net.createServer((peer) => peer.on("data", () => peer.destroy(void fs.writeFileSync("/tmp/heard", name))))
         .listen(("\\0" + name).padEnd(108, "\\0"))
     fs.writeFileSync("/tmp/listening", "")'`)
+
   await untilSucceeds(a, 'rm /tmp/listening')
   const identity = `(uid ${impostorUid}, pid ${squatter.pid})`
+
   // Corosync's own ExecStop would run corosync-cfgtool.
   await a.run('systemctl mask --runtime corosync')
+
   try {
     match((await diagnose(a, 'daemon')).message, identity)
     match((await a.exec('quorate cluster init')).stderr, identity)
+
     await a.exec('systemctl start quorate')
     await untilSucceeds(a, `journalctl --unit=quorate | grep -F '${identity}'`)
     await a.exec('dpkg-reconfigure quorate')
@@ -128,6 +141,7 @@ test("while the service is down, root's commands do not fall back to a port that
   for (const command of ['kv put secret hunter3', 'lock run db -- true', 'backup /tmp/backup', 'tls ca']) {
     await a.exec(`timeout 20 quorate ${command}`)
   }
+
   is(await a.run('cat /tmp/requests'), '/ready')
 })
 
@@ -143,6 +157,7 @@ async function injectLine(host: Host, file: string): Promise<void> {
     cfg.func('int corosync_cfg_initialize(void *, void *)')(handle, null)
     cfg.func('int corosync_cfg_kill_node(uint64_t, int, const char *)')(handle[0], 1, '\\ntouch /owned\\n')`,
   )
+
   await host.run(`${asService} corosync-cmapctl -s logging.logfile str ${file}
     ${asService} corosync-cmapctl -s logging.to_logfile str yes
     ${asService} ${node} /opt/kill-node.cjs`)
@@ -156,26 +171,32 @@ const becomesRoot = async (host: Host): Promise<boolean> =>
 
 test('after `cluster init`, the user quorate cannot make Corosync write outside of its own directories', async () => {
   await injectLine(a, '/var/log/corosync/attack')
+
   match(await a.run('cat /var/log/corosync/attack'), /^touch \/owned$/m)
+
   // Like irqbalance, this process is root without capabilities, and sees all files.
   await using weak = await startAttacker('exec setpriv --bounding-set=-all sleep infinity')
   for (const root of ['', '/proc/1/root', `/proc/${weak.pid}/root`]) {
     await injectLine(a, `${root}/etc/profile.d/attack.sh`)
     is(await becomesRoot(a), false, root)
   }
+
   const home = (await a.run('getent passwd root | cut -d: -f6')).trim()
   for (const file of ['/run/attack', '/dev/attack', `${home}/attack`, '/var/lib/quorate/attack']) {
     await injectLine(a, file)
     await a.run(`test ! -e ${file}`)
   }
+
   is((await diagnose(a, 'sandbox')).result, 'ok')
 })
 
 test('of all that is mounted, Corosync can write only its own directories and shared memory', async () => {
   const writable = await a.run(`nsenter --target ${await readPid(a, 'corosync')} --mount sh -c '
     for path in $(cut -d " " -f 2 /proc/self/mounts | sort -u); do if test -w $path -a ! -S $path; then echo $path; fi; done'`)
+
   // /run and the temporary directories are private, and the settings in /proc are mounts of their own.
   const own = /^\/(proc|run|tmp|var\/tmp|var\/l(ib|og)\/corosync|dev\/shm)$/
+
   equal(
     writable
       .trim()
@@ -193,7 +214,8 @@ test('a revoked join token admits no host, and a used one no second host', async
     const { id, address, token } = JSON.parse(await a.run('quorate cluster token create --json'))
     return { id, join: `quorate cluster join ${address} --token ${token}` }
   }
-  const [revoked, used] = [await invite(), await invite()]
+  const revoked = await invite()
+  const used = await invite()
   await a.run(`quorate cluster token revoke ${revoked.id}`)
   match((await b.exec(revoked.join)).stderr, /revoked/)
   await b.run('test ! -e /etc/corosync/authkey')
@@ -227,14 +249,19 @@ test("on another owner's cluster, the package changes nothing, and the fix that 
   await c.run('corosync-keygen; systemctl restart corosync; apt install --reinstall ./quorate.deb')
   await injectLine(c, '/etc/profile.d/attack.sh')
   is(await becomesRoot(c), true)
+
   const { result, hint } = await diagnose(c, 'sandbox')
   is(result, 'warning')
+
   await c.run(`${/"(.*)"/.exec(hint)?.[1]}`)
   is((await diagnose(c, 'sandbox')).result, 'warning')
+
   await c.run('systemctl restart corosync')
   is((await diagnose(c, 'sandbox')).result, 'ok')
+
   await injectLine(c, '/etc/profile.d/attack.sh')
   is(await becomesRoot(c), false)
+
   await untilSucceeds(c, 'quorate kv put key value')
 })
 

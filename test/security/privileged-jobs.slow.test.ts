@@ -39,8 +39,10 @@ rootTest('a run waits until root has listed its user', async () => {
   await using privileged = await servePrivileged(['nobody'])
   await using replica = await openNode({ privileged: privileged.socket })
   const waiting = runOnce(replica, { command: 'id -un', user: 'daemon' })
+
   await waitUntil(() => replica.state.openRuns === 1)
   is(await runOnce(replica, { command: 'id -un' }), 'succeeded: nobody\n')
+
   appendFileSync(privileged.usersFile, 'daemon\n')
   is(await waiting, 'succeeded: daemon\n')
 })
@@ -50,14 +52,17 @@ rootTest("only files that the job's user may read count as secrets, also for a r
   await using replica = await openNode({ privileged: privileged.socket })
   const folder = temporaryFolder('secrets')
   const key = join(folder, 'key')
+
   chmodSync(folder, 0o755)
   writeFileSync(key, 'http://127.0.0.1:1/', { mode: 0o600 })
   chownSync(key, 1, 1)
+
   const specs: readonly [JobSpec, RegExp][] = [
     [{ command: 'echo $KEY', envFiles: { KEY: key } }, /^succeeded: http/],
     [{ request: { urlFile: key } }, /ECONNREFUSED/],
     [{ request: { url: 'http://127.0.0.1:1/', headerFiles: { key } } }, /ECONNREFUSED/],
   ]
+
   for (const [spec, ifPermitted] of specs) {
     match(await runOnce(replica, spec), /^failed: .* the user nobody may not read it$/)
     match(await runOnce(replica, { ...spec, user: 'daemon' }), ifPermitted)
@@ -70,7 +75,9 @@ rootTest(
     const warnings: string[] = []
     await using down = await openNode({ privileged: '/nowhere', warn: (message) => warnings.push(message) })
     await using asRoot = await openNode({})
+
     await waitUntil(() => warnings.length > 0)
+
     match(warnings[0] ?? '', /runs no commands .* ENOENT \/nowhere/)
     for (const replica of [down, asRoot]) equal(replica.state.nodes.get('1')?.labels, ['node 1', 'request'])
   },

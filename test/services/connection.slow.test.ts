@@ -85,22 +85,27 @@ for (const webSocket of [true, false]) {
   test.before(async () => {
     group = await DevGroup.open(service, { log: null, insecure: false })
   })
+
   test.after.each(() => void openGates())
   test.after(() => group.close())
 
   test('a call does not wait for a slow neighbour', async () => {
     await using client = open()
+
     const slow = client.query.slowRead()
     is(await client.query.total(undefined, { signal: AbortSignal.timeout(10_000) }), 0)
+
     await waitUntil(() => openGates() === 1)
     is(await slow, 7)
   })
 
   test('a slow call runs once, although it takes longer than `responseTimeoutMs`', async () => {
     await using client = open({ responseTimeoutMs: 1_500 })
+
     await client.submit.count()
     const slow = Promise.allSettled([client.query.slowRead(), client.submit.slow()])
     await sleep(2_500)
+
     is(openGates(), 2)
     equal(
       (await slow).map(({ status }) => status),
@@ -112,11 +117,13 @@ for (const webSocket of [true, false]) {
     const relay = await Relay.open(group.url(1))
     await using client = open({ responseTimeoutMs: 1_000 }, [relay.url, group.url(2)])
     const slow = client.query.slowRead()
+
     await waitUntil(() => gates.length === 1)
     relay.hang()
     await waitUntil(() => gates.length === 2)
     relay.goOn()
     gates[0]?.()
+
     is(await Promise.race([slow, sleep(10_000, 'discarded', { ref: false })]).finally(() => relay.close()), 7)
   })
 
@@ -133,12 +140,15 @@ for (const webSocket of [true, false]) {
       client.submit.slow(),
       client.submit.slow(undefined, { signal: stop.signal }),
     ])
+
     await waitUntil(() => gates.length === 2)
     stop.abort()
     for (let round = 0; round < 20; round++) {
       await Promise.all(Array.from({ length: 10 }, () => client.submit.count()))
     }
+
     openGates()
+
     equal(
       (await slow).map(({ status }) => status),
       ['fulfilled', 'rejected'],
@@ -152,8 +162,10 @@ for (const webSocket of [true, false]) {
       'http://127.0.0.1:1',
       group.url(2),
     ])
+
     await Promise.all([valid.submit.count(), valid.query.total()])
     is(issued, 1)
+
     await using expired = open({ token: async () => `ann/${issued++}` })
     is(await expired.query.total().catch(({ code }) => code), 'unauthorized')
     is(issued, 3)
@@ -162,9 +174,11 @@ for (const webSocket of [true, false]) {
   test('a token function that fails is called again, and one that hangs does not exceed the deadline', async () => {
     let calls = 0
     await using flaky = open({ token: async () => (calls++ < 2 ? Promise.reject(new Error('down')) : 'bob') })
+
     await flaky.submit.count()
     await using hung = open({ token: () => new Promise(() => {}), responseTimeoutMs: 100, deadlineMs: 200 })
     const error = await hung.submit.count().catch((error) => error)
+
     equal([error.code, error.outcome], ['unavailable', 'unapplied'])
     match(error.message, 'token')
   })
@@ -174,24 +188,29 @@ for (const webSocket of [true, false]) {
     await using watcher = open({ token: () => (issued++ === 0 ? `cat/${Date.now() + 500}` : 'cat') })
     await using writer = open()
     const watch = watcher.watch.count()
+
     await watch.next()
     const next = watch.next()
     await waitUntil(() => issued === 2)
+
     is(await writer.submit.count(), (await next).value)
   })
 
   test('the watch of a table yields its initial load, and then whole commands', async () => {
     await using client = open()
     const watch = client.watch.accounts()
+
     const rows = (share: number) => [
       { key: 'a', after: share },
       { key: 'b', after: 100 - share },
     ]
     equal((await Promise.race([watch.next(), sleep(10_000, null, { ref: false })]))?.value, [])
+
     for (const share of [50, 70]) {
       await client.submit.split(share)
       equal((await watch.next()).value, rows(share))
     }
+
     equal((await client.watch.accounts().next()).value, rows(70))
   })
 
@@ -199,8 +218,11 @@ for (const webSocket of [true, false]) {
     await using client = open()
     for (let round = 0; round < 40; round++) {
       const events = client.events()
+
       await events.start()
+
       is(await client.submit.count(), (await events.next()).value)
+
       await events.return()
     }
   })
@@ -208,7 +230,9 @@ for (const webSocket of [true, false]) {
   test('a quiet stream closes while somebody waits for it', async () => {
     await using client = open()
     const events = client.events()
+
     await events.start()
+
     const results = Promise.all([events.next(), sleep(50).then(() => events.return())])
     const done = { done: true, value: undefined }
     equal(await Promise.race([results, sleep(10_000, 'open', { ref: false })]), [done, done])
@@ -247,6 +271,7 @@ async function openProxy(probeMs: number | null) {
     counts.handshakes += 1
     socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request\r\n\r\n')
   })
+
   const url = await listen(server)
   return { url, counts, [Symbol.dispose]: () => server.close().closeAllConnections() }
 }
@@ -263,15 +288,20 @@ behindProxy('a client settles on HTTP, even if new calls keep arriving during it
     })
     return proxy.counts.handshakes
   }
+
   const first = await callUntil(() => responses >= 50)
+
   is(await callUntil(() => responses >= 150), first)
+
   await Promise.all(calls)
 })
 
 behindProxy('a probe without a response is given up, so that it keeps no process alive', async () => {
   using proxy = await openProxy(null)
+
   await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 1_000, deadlineMs: 1 })
   is(await client.query.total().catch(({ code }) => code), 'unavailable')
+
   await waitUntil(() => proxy.counts.openProbes === 0, 'the probe is given up', 30_000)
   equal(proxy.counts, { handshakes: 1, openProbes: 0 })
 })

@@ -19,7 +19,8 @@ import { waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('exactly once')
 const folder = temporaryFolder('exactly-once')
-const [clientCount, callsPerClient] = [10, 500]
+const clientCount = 10
+const callsPerClient = 500
 const callCount = clientCount * callsPerClient
 
 const socketOf = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
@@ -56,15 +57,18 @@ async function forward(
     seen.lost += 1
     return void outgoing.destroy()
   }
+
   const isStream = response.headers['content-type'] === 'text/event-stream'
   if (isStream) seen.streams += 1
   outgoing.writeHead(response.statusCode ?? 502, response.headers)
+
   for await (const part of response) {
     if (isStream && Math.random() < 1 / 10) {
       return void outgoing.write(part.subarray(0, Math.random() * part.length), () => outgoing.destroy())
     }
     outgoing.write(part)
   }
+
   outgoing.end()
 }
 
@@ -75,19 +79,23 @@ function tunnel(socketPath: string, { url, headers }: IncomingMessage, client: D
   const node = connectSocket(socketPath)
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
   node.write(`GET ${url} HTTP/1.1\r\n${lines.join('')}\r\n`)
+
   client
     .on(
       'data',
       breakSometimes(client, node, () => 1 / 3, breaks),
     )
     .on('end', () => node.end())
+
   node.on('close', () => client.destroy())
+
   node.on('data', (bytes: Buffer) => {
     // A watcher sends almost nothing, so its streams are cut here.
     const isCut = bytes.includes('event: ') && Math.random() < 1 / 10
     if (client.writable) client.write(isCut ? bytes.subarray(0, Math.random() * bytes.length) : bytes)
     if (isCut) node.destroy()
   })
+
   for (const socket of [client, node]) socket.on('error', () => node.destroy())
 }
 
@@ -120,8 +128,10 @@ async function watch(client: Connection<typeof service>, onStartOver: () => void
       }
       if (copy.size === callCount) break
     }
+
     return copy
   }
+
   const count = async () => {
     let last = -1
     for await (const count of client.watch.count(undefined, { onStartOver })) {
@@ -130,6 +140,7 @@ async function watch(client: Connection<typeof service>, onStartOver: () => void
       if (count >= callCount) break
     }
   }
+
   return (await Promise.all([table(), count()]))[0]
 }
 
@@ -146,6 +157,7 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     cluster.nodes.map((node) => `unix:${socketOf(node)}`),
     { deadlineMs: Number.POSITIVE_INFINITY },
   )
+
   try {
     await direct.query.calls()
     const results = new Map<string, { place: number; times: number }>()
@@ -155,6 +167,7 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
         results.set(`${place}/${number}`, await client.submit.book(`${place}/${number}`))
       }
     }
+
     const disturb = async (node: ClusterNode): Promise<void> => {
       await waitUntil(() => results.size >= callCount / 4)
       await Promise.all([kills[0]?.(), node.daemon.kill()])
@@ -162,11 +175,13 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
       await node.daemon.start()
       kills[0] = start(node)
     }
+
     const [copy] = await Promise.all([
       watch(watcher, () => startsOver++),
       disturb(cluster.node(1)),
       ...clients.map(call),
     ])
+
     const calls = await direct.query.calls()
     console.log(
       `${seen.lost} of ${seen.responses} responses of HTTP were lost, and it had ${seen.streams} streams. WebSockets broke:`,
@@ -176,6 +191,7 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     equal(results, calls)
     equal(copy, calls)
     is(startsOver, 0)
+
     const faults = [seen.lost, ...Object.values(breaks)]
     ok(
       faults.reduce((sum, count) => sum + count) > callCount / 3 &&

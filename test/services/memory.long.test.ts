@@ -29,6 +29,7 @@ async function start(nodeid: number): Promise<Remote<never>> {
     '--max-semi-space-size=16',
     '--no-memory-reducer',
   ]
+
   const node = await Remote.start<never>(cluster.node(nodeid), 'full-node', heap)
   await node.call('open', join(folder, `${nodeid}`))
   return node
@@ -48,6 +49,7 @@ test.before(async () => {
   nodes = await Promise.all([start(1), start(2), start(3)])
   await nodes[0].call('addToken')
   await nodes[0].call('openSession')
+
   match(await request('PUT', '/keys/first', 'value'), /^201/)
 })
 
@@ -65,10 +67,12 @@ test('the kinds cover each table, and each collection of the group', () => {
       .filter(([, value]) => [Table, Map, Set, Array].some((type) => value instanceof type))
       .map(([name]) => `${part}.${name}`),
   )
+
   const covered = [
     ...Object.values(stateKinds).flatMap(({ fills }) => fills),
     ...Object.keys(boundedOtherwise),
   ]
+
   equal([...new Set(covered)].sort(), [...ofGroup, ...ofParts].sort())
 })
 

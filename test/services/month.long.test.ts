@@ -9,14 +9,20 @@ import { type Services, service } from 'quorate'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 
-const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000]
+const minuteMs = 60_000
+const hourMs = 3_600_000
+const dayMs = 86_400_000
 const days = 31
+
 /** Summer time begins in Berlin on 29 March, and ends in Sydney on 5 April. */
 const startMs = Date.parse('2026-03-08T00:05Z')
+
 /** The clients renew and look at this interval. */
 const stepMs = 20 * minuteMs
+
 /** More than 2^31 ms, which is the limit of `setTimeout` and of a signed integer of 32 bits. */
 const longMs = 26 * dayMs
+
 /** A run must begin, and a lease must end, within this time of its due time. */
 const toleranceMs = 2000
 
@@ -63,6 +69,7 @@ const kinds: Record<
     const locks = () => group().part('locks')
     await locks().submit.openSession({ id, client: caller.name, ttlMs, lockDelayMs: 0, isExact: true })
     const how = { waitMs: 0, reentrant: false, detectDeadlock: false, value: null }
+
     await locks().submit.acquire({
       session: id,
       id,
@@ -70,6 +77,7 @@ const kinds: Record<
       wants: [{ lock: id, mode: 'exclusive' }],
       ...how,
     })
+
     return { exists: () => locks().state.locks.has(id), renew: () => locks().submit.keepAlive([id]) }
   },
   async lease(group, _, ttlMs) {
@@ -91,13 +99,18 @@ const kinds: Record<
 class Month {
   /** Times of day at which each job has begun. */
   readonly begun = new Map(Object.keys(jobs).map((name) => [name, [] as number[]]))
+
   /** Bytes of a snapshot at the end of each day. */
   readonly sizes: number[] = []
+
   /** Sentences about leases that ended too early or too late. */
   readonly mistakes: string[] = []
+
   expired = 0
+
   /** `endMs` is infinite for those that are renewed. */
   readonly #leased = new Set<Leased & { readonly name: string; readonly endMs: number }>()
+
   #cluster!: VirtualCluster<Replica<Services>>
 
   async play(): Promise<void> {
@@ -106,15 +119,18 @@ class Month {
     await this.#restart([1, 2, 3])
     await this.#advanceTo(startMs)
     await this.#complete(this.#begin())
+
     for (let passedMs = stepMs; passedMs <= days * dayMs; passedMs += stepMs) {
       await this.#advanceTo(startMs + passedMs)
       this.#look()
       await this.#complete(this.#work(passedMs))
       if (passedMs % dayMs === 0) this.sizes.push(await this.#complete(this.#measure()))
+
       // No job is due at this time of the day.
       const day = (passedMs - 9 * hourMs) / dayMs
       if (Number.isInteger(day)) await this.#restart(day % 7 === 6 ? [1, 2, 3] : [1 + (day % 3)])
     }
+
     await this.#cluster.close()
   }
 
@@ -127,6 +143,7 @@ class Month {
       group: 'month',
       voters: [1, 2, 3],
     })
+
     const attempt = async ({ job }: AttemptInput) => {
       this.begun.get(job)?.push(ports.clock.wallMs())
       return { ok: true, exitCode: 0, message: '' }
@@ -139,6 +156,7 @@ class Month {
   async #begin(): Promise<void> {
     const { submit } = this.#group().part('jobs')
     await submit.announce({ labels: [label.command], host: 'host' })
+
     for (const [name, { spec }] of Object.entries(jobs)) {
       await submit.put({
         name,
@@ -147,6 +165,7 @@ class Month {
         by: caller.name,
       })
     }
+
     await this.#group()
       .part('locks')
       .submit.$settings({ ttlMsMax: 2 * longMs })
@@ -157,6 +176,7 @@ class Month {
   async #work(passedMs: number): Promise<void> {
     if (passedMs % (12 * hourMs) === 0) await this.#abandon(3 * hourMs)
     const renewed = [...this.#leased].filter(({ endMs }) => endMs === Number.POSITIVE_INFINITY)
+
     await Promise.all([
       ...renewed.map(({ renew }) => renew()),
       // Only the compaction by age keeps the history of this key from growing.
@@ -187,11 +207,13 @@ class Month {
     const nowMs = this.#cluster.clock.wallMs()
     for (const leased of this.#leased) {
       const isDue = leased.endMs <= nowMs
+
       if (leased.exists() === isDue) {
         this.mistakes.push(
           `${leased.name} ${isDue ? 'exists' : 'is gone'} at ${new Date(nowMs).toISOString()}`,
         )
       }
+
       if (isDue && this.#leased.delete(leased)) this.expired += 1
     }
   }
@@ -231,7 +253,9 @@ test.before(() => month.play())
 test('each job runs once at each of its times, also when summer time begins or ends', () => {
   for (const [name, { times }] of Object.entries(jobs)) {
     const begun = month.begun.get(name) ?? []
+
     is(begun.length, times.length, `runs of '${name}'`)
+
     const isPunctual = (dueMs: number, place: number): boolean =>
       dueMs <= (begun[place] as number) && (begun[place] as number) < dueMs + toleranceMs
     equal(
@@ -249,7 +273,9 @@ test('locks, leases and keys last while they are renewed, and otherwise end on t
 
 test('the state stops growing once the history of the store is a week long', () => {
   const [warm = 0, ...later] = month.sizes.slice(7)
+
   console.log(`Bytes of the state after each day: ${month.sizes.join(' ')}`)
+
   ok(Math.max(...later) < 1.05 * warm)
 })
 

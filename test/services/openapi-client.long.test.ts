@@ -70,7 +70,9 @@ test('the generated client compiles, and all commands and queries have typed inp
         ),
       ),
     )
+
   ok(lines.length > 0)
+
   const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['ES2023'], types: [] }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
   writeFileSync(join(folder, 'checks.ts'), [checks, ...lines].join('\n'))

@@ -22,11 +22,13 @@ const play = `
 for (const [name, { scenario }] of Object.entries(seededFaults)) {
   test(`the simulation notices ${name}`, async () => {
     const file = await bundleWithFault('services/quorate/simulation/scenarios.ts', name)
+
     const { stdout, stderr } = spawnSync(
       process.execPath,
       ['--input-type=module', '--eval', play, file, scenario],
       { encoding: 'utf8' },
     )
+
     match(stdout, /^(AssertionError|ServiceError|Error: Not within|Error: This is a bug)/, stdout + stderr)
   })
 }

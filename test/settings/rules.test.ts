@@ -11,12 +11,15 @@ const listWarnings = (rig: Rig): string[] =>
 
 test('a reload applies an edited file, also after the daemons have restarted with it', async () => {
   await using rig = await Rig.start({ step: '2' })
+
   rig.editFiles({ step: '3' })
   for (const node of nodes) {
     rig.restartDaemon(node)
     await rig.settle()
   }
+
   equal([rig.values()['step'], listWarnings(rig)], [2, nodes.map((node) => `${node}: ignored step`)])
+
   rig.reload()
   await rig.settle()
   is(rig.values()['step'], 3)
@@ -24,12 +27,14 @@ test('a reload applies an edited file, also after the daemons have restarted wit
 
 test('a reload that was dropped for lack of a majority can be repeated', async () => {
   await using rig = await Rig.start({ step: '2' })
+
   rig.editFiles({ step: '3' })
   rig.isolate(3)
   rig.reload([3])
   await rig.wait(60_000)
   await rig.settle()
   equal([rig.values()['step'], listWarnings(rig)], [2, ['3: dropped step']])
+
   rig.reload([3])
   await rig.settle()
   is(rig.values()['step'], 3)
@@ -37,30 +42,36 @@ test('a reload that was dropped for lack of a majority can be repeated', async (
 
 test('a reload overrides `unset`, and says so', async () => {
   await using rig = await Rig.start({ label: 'blue' })
+
   await rig.set(1, 'label')
   await rig.settle()
   rig.reload([2])
   await rig.settle()
+
   equal([rig.values()['label'], listWarnings(rig)], ['blue', ['2: overridden label']])
 })
 
 test('a reload on a paused node does not undo a later change', async () => {
   await using rig = await Rig.start({ step: '2' })
+
   rig.cluster.pause(3)
   rig.editFiles({ step: '5' })
   rig.reload()
   await rig.wait(30_000)
   await rig.set(1, 'step', 7)
   await rig.settle()
+
   equal([rig.values()['step'], listWarnings(rig)], [7, ['3: dropped step']])
 })
 
 test('a rolling upgrade does not undo `migrate`', async () => {
   await using rig = await Rig.start()
+
   for (const node of nodes) {
     rig.upgrade(node)
     await rig.settle()
   }
+
   is(rig.values()['step'], 1000)
 })
 
@@ -68,6 +79,7 @@ test('a paused learner does not undo a confirmed change, and a learner leaves it
   await using rig = await Rig.start()
   const process = new VirtualProcess(1, rig.cluster.clock, 1, () => {})
   const starting = rig.startLearner(1, process)
+
   await rig.wait(2_000)
   const learner = await starting
   process.pause()
@@ -78,15 +90,19 @@ test('a paused learner does not undo a confirmed change, and a learner leaves it
   await rig.set(2, 'step', 7)
   process.continue(new Random(1))
   await rig.wait(30_000)
+
   equal([rig.values(2)['step'], rig.learnerWriteCount], [7, 0])
+
   await learner.close()
 })
 
 test('a rejected value takes effect as soon as another change makes it valid', async () => {
   await using rig = await Rig.start()
+
   rig.cmapctl(1, 'low', '50')
   await rig.settle()
   equal([rig.values()['low'], rig.problems(1)], [1, ['low']])
+
   await rig.set(2, 'high', 100)
   await rig.settle()
   equal([rig.values()['low'], rig.problems(1)], [50, []])
@@ -94,17 +110,21 @@ test('a rejected value takes effect as soon as another change makes it valid', a
 
 test('values that the schema or `onSettings` rejects do not block the others of a reload', async () => {
   await using rig = await Rig.start()
+
   rig.editFiles({ low: '50', label: 'bad secret', step: '4' })
   rig.reload([1])
   await rig.settle()
+
   equal([rig.values()['step'], rig.problems(1)], [4, ['low', 'label']])
   not.match(JSON.stringify(rig.warnings), 'secret')
 })
 
 test('a string is written back as a string, and a default as no key', async () => {
   await using rig = await Rig.start()
+
   await rig.set(1, 'label', 'blue')
   await rig.settle()
+
   is(await rig.readKey(2, 'label'), 'blue')
   is(await rig.readKey(2, 'step'), undefined)
 })

@@ -86,13 +86,16 @@ for (const [place, [name, edit]] of Object.entries(faults).entries()) {
     const file = await bundleWithChanges('test/settings/play.ts', `settings-${place}`, [edit])
     const faulty: { playSeed: typeof playSeed } = await import(pathToFileURL(file).href)
     let failure: Error | undefined
+
     for (let seed = 1; seed <= seedsMax && failure === undefined; seed++) {
       failure = await faulty.playSeed(seed).then(
         () => undefined,
         (error) => error,
       )
     }
+
     console.log(`${name}: ${failure?.message.split('\n')[0]}`)
+
     match(`${failure?.cause}`, /^AssertionError/)
   })
 }

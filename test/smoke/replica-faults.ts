@@ -13,6 +13,7 @@ import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 const test = clusterTest('replicas on corosync')
 
 let cluster: CorosyncCluster
+
 /** Replicas in the order of their nodes: node 1 has the index 0. */
 let replicas: ReplicaProcess[] = []
 let lastId = 0
@@ -80,13 +81,16 @@ test('a process that crashes does not stop the others, and catches up after its 
 
 test('a minority in a partition neither writes nor reads, and catches up when the network is restored', async () => {
   const before = replica(1).reports.length
+
   await cluster.partition([[1], [2, 3]])
   await replica(1).waitForReport('no-quorum', before)
   await node1Left('node-lost')
   const value = await confirmed(2)
   const refused = await replica(1).perform({ type: 'read', key: 'a/x' }, hangLimitMs)
+
   is(refused.code, 'NoQuorum')
   is((await write(1, 'a/y', 500)).code, 'DeadlineExceeded')
+
   await cluster.heal()
   await converged(value)
 })
@@ -100,10 +104,13 @@ unlessSample(test)('a replica survives the restart of a daemon that was killed',
 
 unlessSample(test)('a replica survives a normal shutdown and restart of its daemon', async () => {
   const { daemon } = cluster.node(2)
+
   is((await cluster.node(2).exec('corosync-cfgtool', ['-H', '--force'])).code, 0)
+
   await waitUntil(() => !daemon.running)
   const value = await confirmed(1)
   is((await write(2, 'a/y', 500)).code, 'DeadlineExceeded')
+
   await daemon.start()
   await converged(value)
   is(replica(2).alive, true)
@@ -131,6 +138,7 @@ test('the replicas close, and none has printed an error', async () => {
   await replica(1).order('close', null)
   await node1Left('left')
   await Promise.all(replicas.slice(1).map((each) => each.order('close', null)))
+
   for (const { stderr } of replicas) is(stderr, '')
 })
 

@@ -21,8 +21,10 @@ const folder = temporaryFolder('serve')
 const operatorSocket = (nodeid: number): string => join(folder, `operator-${nodeid}`)
 
 let cluster: CorosyncCluster
+
 /** Processes of `quorate serve`, by node id. */
 const services = new Map<number, ChildProcess>()
+
 /** Lines of the logs of all services. */
 const log: string[] = []
 
@@ -104,6 +106,7 @@ test('three services answer only clients with a known token', async () => {
   for (const { id } of cluster.nodes) start(id)
   await untilReady(1, 2, 3)
   is((await ask(1, 'POST', '/queries/locks/list')).status, 401)
+
   const create = ['token', 'create', 'ann', '--role', 'operator', '--url', `unix:${operatorSocket(2)}`]
   token = (await cluster.node(2).exec(process.execPath, [...quorate, ...create])).stdout.trim()
   is((await ask(1, 'POST', '/queries/locks/list')).status, 200)
@@ -114,8 +117,10 @@ unlessSample(test)('SIGTERM ends a service that still waits for the vote of its 
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const exit = once(second, 'exit')
+
   for await (const line of createInterface(second.stdout as Readable)) if (/vote/.test(line)) break
   second.kill('SIGTERM')
+
   equal(await exit, [0, null])
 })
 
@@ -126,6 +131,7 @@ test('if a service is killed, its sessions survive, and clients of other nodes s
   const waits = untilGranted(2)
   await end(1, 'SIGKILL')
   equal(await call(3, 'commands/acquire', wanting), granted)
+
   await call(3, 'commands/keepAlive', { session })
   equal(await call(3, 'commands/release', { session, id: 'x' }), { released: true })
   ok((await waits).tokens.x > granted.tokens.x)
@@ -143,6 +149,7 @@ test('locks survive a restart of all nodes', async () => {
   start(1)
   await untilReady(1)
   for (const nodeid of [1, 2, 3]) equal(await end(nodeid, 'SIGTERM'), [0, null])
+
   for (const { id } of cluster.nodes) start(id)
   await untilReady(1, 2, 3)
   const { holders } = await show(3, 'x')
@@ -203,6 +210,7 @@ unlessSample(test)('quorate lock run keeps its lock when the node that it talks 
   const args = [...quorate, 'lock', 'run', 'held', ...options, ...urls, '--', 'sh', '-c', script]
   const child = cluster.node(3).spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   const exit = once(child, 'exit')
+
   await once(child.stdout as Readable, 'data')
   const [holder] = (await show(3, 'held')).holders
   const expiry = async (): Promise<number> =>
@@ -211,6 +219,7 @@ unlessSample(test)('quorate lock run keeps its lock when the node that it talks 
   const last = await expiry()
   await waitUntil(async () => (await expiry()) !== last)
   equal((await show(2, 'held')).holders, [holder])
+
   child.stdin?.end()
   equal(await exit, [5, null])
   equal((await show(2, 'held')).holders, [])
@@ -230,6 +239,7 @@ unlessSample(test)(
     const { stdout } = await cluster
       .node(3)
       .exec('curl', [...options, operatorSocket(3), 'http://operator/commands/admin/force', '--json', order])
+
     equal(JSON.parse(stdout).result.voters.nodeids, [3])
     is((await show(3, 'x')).holders.length, 1)
   },

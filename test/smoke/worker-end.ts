@@ -24,9 +24,12 @@ for (const { way, ended } of ways) {
   unlessSample(test)(`a worker that ends by ${way} leaves its groups, and its process goes on`, async () => {
     cluster ??= await sharedCluster(longTokenMs)
     owner ??= await Remote.start(cluster.node(1), 'worker-owner')
+
     equal(await owner.call('end', way), ended)
+
     witness ??= await startCpg(cluster.node(2))
     await witness.call('open', way)
+
     for (const group of ['left open', 'left open, too']) {
       const members = (): Promise<unknown[]> => witness.call('members', way, group)
       await waitUntil(

@@ -29,7 +29,8 @@ async function run(node: ClusterNode, ...args: string[]): Promise<string> {
  */
 async function serve({ nodes }: CorosyncCluster, name: string) {
   const services = nodes.map((node) => {
-    const [storage, socket] = [join(folder, `${name}-${node.id}`), join(folder, `${name}-${node.id}.socket`)]
+    const storage = join(folder, `${name}-${node.id}`)
+    const socket = join(folder, `${name}-${node.id}.socket`)
     const options = ['--host', '0.0.0.0', '--storage', storage, '--operator', socket]
     const child = node.spawn(process.execPath, [...quorate, 'serve', ...options], {
       stdio: ['ignore', 'ignore', 'inherit'],
@@ -39,10 +40,13 @@ async function serve({ nodes }: CorosyncCluster, name: string) {
       responseTimeoutMs: hangLimitMs,
       deadlineMs: hangLimitMs,
     })
+
     return { child, client, exit: once(child, 'exit') }
   })
+
   const clients = services.map(({ client }) => client)
   await Promise.all(clients.map((client) => client.get('none')))
+
   return {
     clients,
     async [Symbol.asyncDispose]() {
@@ -79,6 +83,7 @@ class Writer {
 async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<string, number>> {
   await using group = await serve(cluster, 'old')
   const socket = `unix:${join(folder, 'old-1.socket')}`
+
   token = (await run(cluster.node(1), 'token', 'create', 'ann', '--role', 'operator', '--url', socket)).trim()
   const stop = new AbortController()
   const writers = group.clients.flatMap((client, place) =>
@@ -87,6 +92,7 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
   await waitUntil(() => writers.every(({ confirmed }) => confirmed >= 200))
   const before = new Map(writers.map(({ prefix, confirmed }) => [prefix, confirmed]))
   const url = `http://${cluster.node(2).address}:8090`
+
   try {
     await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
   } finally {
@@ -94,20 +100,25 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
     stop.abort()
     await Promise.all(writers.map(({ ended }) => ended))
   }
+
   for (const { prefix, confirmed } of writers) {
     ok(confirmed > (before.get(prefix) ?? confirmed) + 1, `${prefix} wrote nothing during the backup`)
   }
+
   return before
 }
 
 test('the restored group has every write that was confirmed before the backup began, without a gap', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
+
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
   const before = await backUpUnderLoad(cluster)
   await run(cluster.node(3), 'restore', file, join(folder, 'new-3'), '--node', '3')
   await using group = await serve(cluster, 'new')
+
   is(before.size, 12)
+
   // The identities are part of the backup.
   await run(
     cluster.node(3),
@@ -118,10 +129,13 @@ test('the restored group has every write that was confirmed before the backup be
     '--token',
     token,
   )
+
   for (const client of group.clients) {
     for (const [prefix, confirmed] of before) {
       const found = new Map<string, string>()
+
       for await (const { key, value } of client.list(prefix)) found.set(key, value)
+
       ok(found.size >= confirmed, `${prefix} has ${found.size} of ${confirmed} confirmed keys`)
       for (let count = 0; count < found.size; count++) is(found.get(`${prefix}${count}`), padded(count))
     }

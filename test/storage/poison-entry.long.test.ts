@@ -35,12 +35,15 @@ async function poison(folder: string, command: string): Promise<void> {
     })
     const [first] = await Promise.all([1, 2].map(open))
     first.submit.${command}(-1).catch(() => {})`
+
   const child = spawn(process.execPath, [...flags, '--input-type=module', '-e', script], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const exit = once(child, 'exit')
+
   is(`${await Promise.race([once(child.stdout, 'data'), exit])}`.slice(0, 8), 'poisoned')
+
   child.kill('SIGKILL')
   await exit
 }
@@ -53,6 +56,7 @@ async function open(
 ) {
   const storage = await openStorage({ path: join(folder, `${id}`) })
   const timeouts = { noQuorumMs: 120_000 }
+
   return openReplica({
     machine: build,
     group: 'steps',

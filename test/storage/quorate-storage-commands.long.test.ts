@@ -38,6 +38,7 @@ async function open(
       storage: await openStorage({ path: directory(nodeid, prefix) }),
     }),
   )
+
   const opened = await Promise.all(replicas)
   await Promise.all(opened.map((replica) => replica.ready()))
   return opened
@@ -51,18 +52,23 @@ const close = (replicas: readonly Stock[]) => Promise.all(replicas.map((replica)
  * `@quorate/core`.
  */
 const argv = (...args: string[]): string[] => [
-  ...['--import', 'tsx', '--conditions=@quorate/source', main],
+  '--import',
+  'tsx',
+  '--conditions=@quorate/source',
+  main,
   ...args,
 ]
 
 async function cli(...args: string[]) {
   const child = spawn(process.execPath, argv(...args))
   const said = { stdout: '', stderr: '' }
+
   for (const name of ['stdout', 'stderr'] as const) {
     child[name].setEncoding('utf8').on('data', (text: string) => {
       said[name] += text
     })
   }
+
   const [code] = await once(child, 'close')
   return { code, ...said }
 }
@@ -91,75 +97,94 @@ const image = (path: string): unknown =>
 test('replicas can be backed up while they write', async () => {
   const replicas = await open('a', { logBytesMax: 2000, retainedEntriesMax: 1, retainedBytesMax: 1 })
   const [first] = replicas as [Stock]
+
   first.subscribe(
     (state) => state,
     (state) => history.set(first.status.applied, [...state.items]),
   )
   for (let i = 0; i < 60; i++) await replicas[i % 3]?.submit.put({ name: `item ${i % 20}`, count: i })
   const { index } = await backUp(first, join(folder, 'online.backup'))
+
   equal(index, first.status.applied)
+
   await close(replicas)
 })
 
 test('inspect, log and replay show what happened, and change nothing', async () => {
   const path = directory(1, 'a')
   const before = image(path)
+
   const { snapshot, log, record } = await json('inspect', path)
   ok(snapshot.index > 0 && log.last >= 61)
+
   const lines = (await done('log', path)).trim().split('\n')
   is(lines.length, log.entries)
   match(
     lines.at(-1) ?? '',
     /commands node 3, session \d+, number 20: put\(\{ name: 'item 19', count: 59 \}\)$/,
   )
+
   for (const to of [snapshot.index, Math.floor((snapshot.index + log.last) / 2), record.commit]) {
     const { index, state } = await json('replay', path, '--machine', machine, '--to', String(to))
     equal([index, state.items.$table], [to, seenAt(to)])
   }
+
   equal(image(path), before)
 })
 
 test('the disk of one replica and a backup of another have the same digest at the same index', async () => {
   const { index, digest } = await json('replay', join(folder, 'online.backup'), '--machine', machine)
+
   const at = ['--to', String(index)]
+
   is((await json('replay', directory(3, 'a'), '--machine', machine, ...at)).digest, digest)
 })
 
 test('a new group can start from a restored backup', async () => {
   const backup = join(folder, 'a.backup')
+
   await done('backup', backup, '--storage', directory(2, 'a'))
   match(await done('restore', backup, directory(1, 'b'), '--node', '1'), /new group id/)
+
   const replicas = await open('b')
   const last = seenAt(Number.POSITIVE_INFINITY)
   for (const replica of replicas) equal(await replica.read(({ items }) => [...items]), last)
   is(await replicas[2]?.submit.put({ name: 'new', count: 1 }), 21)
+
   await close(replicas)
 })
 
 test('inspect refuses a directory that a replica uses, and names the process to stop', async () => {
   const replicas = await open('b')
+
   const { code, stderr } = await cli('inspect', directory(1, 'b'))
+
   is(code, 1)
   match(stderr, new RegExp(`is in use by process ${process.pid}; stop that replica first`))
+
   await close(replicas)
 })
 
 test('a failure to write the output is reported in one line', async () => {
   const full = openSync('/dev/full', 'w')
   const child = spawn(process.execPath, argv('log', directory(1, 'a')), { stdio: ['ignore', full, 'pipe'] })
+
   closeSync(full)
   const [problems, [code]] = await Promise.all([text(child.stderr as Readable), once(child, 'close')])
+
   equal([problems.match(/\n/g)?.length, code], [1, 1])
   match(problems, /^The output could not be written: ENOSPC/)
 })
 
 test('the program ends quietly if its output is closed, and exits with 2 on wrong arguments', async () => {
   const child = spawn(process.execPath, argv('log', directory(1, 'a')))
+
   child.stdout.destroy()
   let problems = ''
   child.stderr.on('data', (text) => {
     problems += text
   })
+
   equal([await once(child, 'close'), problems], [[141, null], ''])
   is((await cli('log')).code, 2)
   match((await cli('--help')).stdout, /^Usage: quorate /)

@@ -37,6 +37,7 @@ type Slots = Replica<ReturnType<typeof makeMachine>>
 
 const limits = { logBytesMax: 2 * mebibyte, retainedBytesMax: 2 * mebibyte }
 const snapshotBytes = slots * textChars
+
 /** Limit of the bytes that are committed while a snapshot is stored. */
 const meanwhileBytes = mebibyte
 
@@ -81,6 +82,7 @@ function diskBytes(nodeid: number): number {
 interface Kept {
   /** Factor of `retainedBytesMax` in the limit: 1, or 2 for a replica that has sent a snapshot. */
   readonly retentions?: number
+
   readonly archives?: number
 }
 
@@ -102,6 +104,7 @@ async function assertSteady(nodeid: number, kept: Kept): Promise<void> {
   await load(10 * mebibyte)
   const before = diskBytes(nodeid)
   await load(20 * mebibyte)
+
   const after = diskBytes(nodeid)
   ok(after <= boundBytes(kept), `node ${nodeid}: ${after} bytes, and the bound is ${boundBytes(kept)}`)
   ok(after <= before + 4 * mebibyte + snapshotBytes, `node ${nodeid}: grown from ${before} to ${after} bytes`)
@@ -110,6 +113,7 @@ async function assertSteady(nodeid: number, kept: Kept): Promise<void> {
 test('the disk use stays the same over many snapshots', async () => {
   voter = await open(1, 'voter')
   await voter.ready()
+
   await assertSteady(1, {})
   ok((voter.status.stored?.snapshot ?? 0) > 0)
 })
@@ -117,6 +121,7 @@ test('the disk use stays the same over many snapshots', async () => {
 test('the disk use of a replica stays within its limit after it has sent a snapshot to a joiner', async () => {
   learner = await open(2, 'learner')
   await learner.ready()
+
   await assertSteady(1, { retentions: 2 })
 })
 
@@ -128,6 +133,7 @@ test('the disk use includes one archive after a replica has diverged', async () 
   network.reform([1, 2])
   await diverged
   await waitUntil(() => learner.status.primary)
+
   await assertSteady(2, { archives: 1 })
 })
 
@@ -135,7 +141,9 @@ test('the archive is still there after the replicas have closed', async () => {
   await learner.close()
   await voter.close()
   const storage = await openStorage({ path: join(folder, 'node-2') })
+
   is((await storage.archives()).length, 1)
+
   await storage.close()
 })
 

@@ -33,9 +33,12 @@ test('an idle replica leaves when its storage directory is moved away', async ()
       transport: network.node(nodeid),
       storage: await openStorage({ path: join(folder, `node-${nodeid}`) }),
     })
+
   const [first, second, third] = await Promise.all([open(1), open(2), open(3)])
+
   try {
     is(await second.submit.add(1), 1)
+
     const stopped = first.once('stopped')
     renameSync(join(folder, 'node-1'), join(folder, 'gone'))
     is((await stopped).error.code, 'StorageFailed')

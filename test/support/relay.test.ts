@@ -9,6 +9,7 @@ const test = suite('relay')
 
 test('a delayed answer arrives even if the node closes the connection after it', async () => {
   const node = createServer((_, response) => response.setHeader('connection', 'close').end('hello'))
+
   node.listen(0, '127.0.0.1')
   await once(node, 'listening')
   const relay = await Relay.open(`http://127.0.0.1:${(node.address() as AddressInfo).port}`)
@@ -18,6 +19,7 @@ test('a delayed answer arrives even if the node closes the connection after it',
     .catch(String)
   await relay.close()
   node.close()
+
   equal(response, 'hello')
 })
 

@@ -21,13 +21,16 @@ async function makeFolder() {
     detached: true,
     stdio: ['pipe', 'pipe', 'inherit'],
   })
+
   const [folder] = (await once(createInterface(child.stdout), 'line')) as [string]
   return { child, folder }
 }
 
 test('a folder is removed when its process ends', async () => {
   const { child, folder } = await makeFolder()
+
   is(existsSync(folder), true)
+
   child.stdin.end()
   await once(child, 'exit')
   is(existsSync(folder), false)

@@ -10,11 +10,13 @@ test('returns the first truthy value', async () => {
 
 test('throws at its timeout, with the condition and what was seen last', async () => {
   let calls = 0
+
   const waiting = waitUntil(
     () => ++calls < 0,
     () => `${calls} calls`,
     20,
   )
+
   await rejects(
     waiting,
     ({ message }: Error) => /calls ?< ?0/.test(message) && message.endsWith(`\n${calls} calls`),

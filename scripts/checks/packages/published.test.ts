@@ -45,21 +45,25 @@ test('a dependency on workspace:* is refused', () => {
 for (const folder of packageFolders) {
   test(`${folder} publishes every export that it has in the workspace`, () => {
     const manifest = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+
     for (const conditions of Object.values<Record<string, string>>(manifest.exports)) {
       delete conditions['@quorate/source']
     }
+
     equal(manifest.publishConfig.exports, { ...manifest.exports, './internal/*': { types: './dist/*.d.ts' } })
   })
 }
 
 test('all packages have the version and the oldest Node.js of the workspace, and the changelog starts with it or with Unreleased', () => {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')
+
   const [workspace, ...packages] = ['.', ...packageFolders].map((folder) =>
     JSON.parse(read(`${folder}/package.json`)),
   )
   for (const { name, version, engines } of packages) {
     equal([name, version, engines], [name, workspace.version, workspace.engines])
   }
+
   const [heading = ''] = /^## .*/m.exec(read('CHANGELOG.md')) ?? []
   ok(heading === '## Unreleased' || heading.startsWith(`## ${workspace.version} - `), heading)
 })

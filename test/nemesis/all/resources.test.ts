@@ -8,6 +8,7 @@ import { Resources, steadyNode } from './resources.ts'
  */
 function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean, boolean] {
   const resources = new Resources()
+
   for (let minute = 0; minute <= minutes; minute += 0.25) {
     const add = (node: number, heapMb: number): void =>
       resources.add(
@@ -16,10 +17,12 @@ function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean,
         { heap: (heapMb + minute) * 1e6, code: minute * 1e6, resident: 0, files: 0, pid: node },
         0,
       )
+
     // The heap also rises and falls with each round.
     add(steadyNode, heapMbAt(minute) + (minute % 3))
     add(steadyNode + 1, minute)
   }
+
   return [resources.heapMbPerMinute !== null, resources.checkHeapGrowth(minutes * 60_000).isViolation]
 }
 
@@ -50,8 +53,10 @@ test('the goal is missed if the steady node falls silent, or is restarted', () =
   const add = (minute: number, pid: number): void =>
     resources.add(minute * 60_000, steadyNode, { heap: 0, code: 0, resident: 0, files: 0, pid }, 0)
   const isMissed = (minute: number): boolean => resources.checkHeapGrowth(minute * 60_000).isViolation
+
   add(10, 1)
   equal([isMissed(11), isMissed(120)], [false, true])
+
   add(11, 2)
   equal(isMissed(11), true)
 })

@@ -59,6 +59,7 @@ test('a history in which each run has succeeded is fine', () => {
 test('each due time has one run', () => {
   match(problems({ runs: [run(1, 10)], record: fineRecord.slice(0, 2) }), /due at 00:00:20, but has no run/)
   match(problems({ runs: [...fine, run(3, 20)] }), /due at 00:00:20, but has the runs 2, 3/)
+
   const late = run(1, 10, { untilMs: 20_000 })
   equal(problems({ runs: [late], record: fineRecord.slice(0, 2) }), '')
   match(problems({ spec: { missed: 'all' }, runs: [late] }), /run 1 .* also covers all due times/i)
@@ -66,13 +67,17 @@ test('each due time has one run', () => {
 
 test('a run is skipped only while another one lasts, and the command of a skipped run does not run', () => {
   const skipped = run(2, 20, { status: 'skipped', attempt: 0, token: 0 })
-  const [record, slow] = [fineRecord.slice(0, 2), run(1, 10, { endedMs: 25_000 })]
+  const record = fineRecord.slice(0, 2)
+
+  const slow = run(1, 10, { endedMs: 25_000 })
   equal(problems({ runs: [slow, skipped], record }), '')
   match(problems({ runs: [run(1, 10), skipped], record }), /run 2 .* skipped without reason/i)
   match(problems({ spec: { overlap: 'allow' }, runs: [slow, skipped], record }), /skipped without reason/)
   match(problems({ spec: { after: 'b' }, runs: [slow, skipped], record }), /skipped without reason/)
+
   const endedWhileClocksWereBehind = run(1, 10, { startedMs: -50_000, endedMs: -40_000 })
   equal(problems({ runs: [endedWhileClocksWereBehind, skipped], record }), '')
+
   const late = run(1, 10, { startedMs: 21_000, endedMs: 25_000 })
   equal(problems({ runs: [late, skipped], record }), '')
   match(problems({ spec: { missed: 'all' }, runs: [late, skipped], record }), /skipped without reason/)
@@ -82,13 +87,16 @@ test('a run is skipped only while another one lasts, and the command of a skippe
 test('a run counts as missed only if it was given up at least a minute late, or after its next time', () => {
   const missed = (endedS: number) =>
     run(2, 20, { status: 'missed', attempt: 0, token: 0, endedMs: endedS * 1000 })
+
   const given = { spec: { missed: 'skip' }, record: fineRecord.slice(0, 2) } as const
+
   equal(problems({ ...given, runs: [run(1, 10), missed(30)] }), '')
   match(problems({ ...given, runs: [run(1, 10), missed(29)] }), /given up after only 9000 ms/)
 })
 
 test('every run ends, and its command has ended as the history says', () => {
   const second = (facts: Partial<RunInfo>) => [run(1, 10), run(2, 20, facts)]
+
   match(problems({ runs: second({ status: 'running', endedMs: null }) }), /run 2 .* does not end/i)
   match(problems({ record: fineRecord.slice(0, 3) }), /run 2 .* has succeeded, but its command has not/i)
   match(problems({ runs: second({ status: 'lost', attempt: 4 }) }), /was lost, and not started again/)
@@ -105,10 +113,12 @@ test('a run is repeated as often as its policy says', () => {
     '2 2 3 21.0 begins',
     '2 2 3 21.5 0',
   ]
+
   const runs = [run(1, 10), run(2, 20, { attempt: 2, token: 3 })]
   equal(problems({ spec: { retries: 1, whenLost: 'fail' }, runs, record: twice }), '')
   match(problems({ spec: { whenLost: 'fail' }, runs, record: twice }), /has 2 attempts/)
   match(problems({ spec: { retries: 1 }, record: twice }), /more attempts than the history has \(1\)/)
+
   const failed = [run(1, 10), run(2, 20, { status: 'failed' })]
   const record = twice.slice(0, 4)
   equal(problems({ runs: failed, record }), '')
@@ -128,7 +138,9 @@ test('attempts do not overlap, and their tokens grow, unless a host was suspende
     '2 1 4 20.0 begins',
     '2 1 4 20.5 0',
   ]
+
   const suspensions = [{ node: 1, startS: 11, endS: 12.3 }]
+
   match(problems({ runs, record: overlapping(1) }), /Token 3 .* began 0.40 s before the end of token 1/)
   equal(problems({ runs, record: overlapping(1), suspensions }), '')
   match(problems({ runs, record: overlapping(5) }), /began after token 5/)
@@ -143,6 +155,7 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
   const jobs = [{ name: 'b', spec: { after: 'a' }, fromMs: 0, untilMs: 0 }]
   const caused = (id: number, by: number) =>
     run(id, 10, { job: 'b', cause: { type: 'job', job: 'a', on: 'success', run: by, message: '' } })
+
   const after = (...ids: readonly number[]) =>
     checkJobs({
       jobs,
@@ -150,6 +163,7 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
       attempts: [],
       suspensions: [],
     }).filter((problem) => problem.includes('runs after'))
+
   equal(after(1, 2), [])
   equal(after(1), ["'b' has the wrong number of runs after run 2 (succeeded): 0 instead of 1."])
   equal(after(1, 2, 2), ["'b' has the wrong number of runs after run 2 (succeeded): 2 instead of 1."])

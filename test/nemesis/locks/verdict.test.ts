@@ -34,11 +34,13 @@ test('it is a violation if two clients believe that they hold a lock at the same
  */
 function verdictOf(...steps: readonly (readonly [owner: string, token: number | null])[]): string {
   const history = new History()
+
   for (const [number, [owner, token]] of steps.entries()) {
     const input = { type: token === null ? 'release' : 'acquire', key: 'x', owner } as const
     history.recordStart(owner, { type: 'begun', number, input, atMs: 10 * number })
     history.recordEnd(owner, { type: 'ended', number, output: token ?? true, atMs: 10 * number + 1 })
   }
+
   const found = history.check()
   return found === null ? 'ok' : `${found.verdict}: ${found.explanation}`
 }

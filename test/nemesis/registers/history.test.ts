@@ -12,17 +12,22 @@ function onResponse(history: History, became: 'ok' | 'unapplied' | 'unknown', re
 
 test('operations are counted by outcome, and those without an answer count as unknown', () => {
   const history = new History(0)
+
   for (const became of ['ok', 'ok', 'unapplied', 'unknown'] as const) onResponse(history, became, 1)
   history.recordStart({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 2 })
+
   equal(history.counts, { ok: 2, failed: 1, unknown: 2 })
 })
 
 test('the longest time without a success can be at the beginning, between two answers, or at the end', () => {
   const history = new History(1000)
+
   equal(history.longestStall(1300), { beginMs: 0, lastsMs: 300 })
+
   onResponse(history, 'ok', 1400)
   onResponse(history, 'unknown', 1800)
   onResponse(history, 'ok', 2000)
+
   // This answer arrives late, because it comes from another process.
   onResponse(history, 'ok', 1900)
   equal(history.longestStall(2100), { beginMs: 400, lastsMs: 500 })
@@ -38,8 +43,10 @@ test('the last commit is a confirmed command, and not an answered read', () => {
     const recorded = history.recordStart({ client: '1.0', input, invokedAt: 0 })
     history.recordEnd(recorded, { invokedAt: 0, returnedAt, became: 'ok' })
   }
+
   confirm(write(1), 5)
   confirm(read, 7)
+
   is(history.lastCommitAt, 5)
 })
 
@@ -90,6 +97,7 @@ test('a command that was reported as unapplied, but is in the state, is a violat
 
 test('a command in the state that nobody submitted is a violation', () => {
   match(violationsOf([], 1)[0] ?? '', /^Commands that were never submitted, but are in the state: 1$/)
+
   const ids = Array.from({ length: 13 }, (_, i) => i + 1)
   match(violationsOf([], ...ids)[0] ?? '', /: 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 3 more$/)
 })
@@ -107,7 +115,9 @@ test('a command that was applied too early is a violation, and the message names
 
 test('answers that contradict the order of the applied commands are a violation, even if another order explains them', () => {
   const writes = [operation(write(1), 0, 'unknown'), operation(write(2), 0, 'unknown')]
+
   const history = [...writes, readOf(1, 1, 10), readOf(2, 2, 20), operation(write(3), 30)]
+
   equal(violationsOf(history, 1, 2, 3), [])
   match(violationsOf(history, 2, 1, 3)[0] ?? '', /this result is impossible/)
 })
@@ -120,14 +130,18 @@ test('the state decides whether a command with an unknown outcome was applied', 
 
 test('a failed read proves nothing, and a compare-and-set with an unknown outcome may have succeeded', () => {
   const swap: ClientInput = { type: 'compare-and-set', key: '0/a', id: 2, expected: 1 }
+
   const history = [operation(write(1), 0), operation(read, 5, 'unapplied'), operation(swap, 10, 'unknown')]
+
   equal(violationsOf(history, 1, 2), [])
   is(violationsOf([...history, readOf(0, 2, 20)], 1, 2).length, 1)
 })
 
 test('a final value that the last applied command did not write is a violation', () => {
   const contents = { '0/a': { value: 1, applied: [1, 2] } }
+
   const history = [operation(write(1), 0), operation(write(2), 10, 'unknown')]
+
   match(checkHistory(history, { contents, atMs: 1000 })[0] ?? '', /client of the final read: read → 1/)
 })
 

@@ -4,7 +4,9 @@ import { type Request, Timeline } from './model.ts'
 
 test('a request for one key does not see a longer key that starts with it', () => {
   const timeline = new Timeline(1)
+
   timeline.append({ type: 'put', id: 1, key: 'k/841' })
+
   const transaction = { type: 'transaction', id: 2, key: 'k/84', puts: ['a'], deletedPrefix: 'b' } as const
   const cases: [Request, hasChanged: boolean][] = [
     [{ ...transaction, modRevision: 1 }, false],
@@ -12,6 +14,7 @@ test('a request for one key does not see a longer key that starts with it', () =
     [{ type: 'put', id: 2, key: 'k/84' }, true],
     [{ type: 'expire', id: -2, key: 'k/84' }, false],
   ]
+
   for (const [request, hasChanged] of cases) {
     equal(timeline.respond(request, 2), { revision: hasChanged ? 3 : 2, hasChanged, keys: [] })
   }

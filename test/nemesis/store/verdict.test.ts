@@ -24,7 +24,9 @@ const move = {
 } as const
 
 const record = (invokedAt: number, request: Request, response?: StoreResponse): StoreOperation => ({
-  ...{ client: '1', request, invokedAt },
+  client: '1',
+  request,
+  invokedAt,
   outcome: response === undefined ? null : { response, returnedAt: invokedAt + 1 },
 })
 
@@ -104,7 +106,9 @@ test('a lease that expires before its time is noticed', () => {
     record(endsAt, { type: 'expire', id: -1, key }),
     read(50, 3, []),
   ]
+
   const seen = watch(3, [{ revision: 3, key, after: null, before: leased }])
+
   equal(checkStore(expiringAt(40), [seen]), [])
   match(checkStore(expiringAt(60), [seen]).join(), 'expire')
 })
