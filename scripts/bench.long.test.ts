@@ -1,4 +1,4 @@
-// Calls of `npm run bench` that measure nothing.
+// Tests the command line of `npm run bench`, without running a benchmark.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -7,16 +7,20 @@ import { clusterUnavailable } from '@quorate/testkit'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 
-function bench(...arguments_: string[]) {
-  return benchWith({}, ...arguments_)
+function bench(...args: string[]) {
+  return benchWithEnv({}, ...args)
 }
 
-function benchWith(env: NodeJS.ProcessEnv, ...arguments_: string[]) {
-  const all = [...process.execArgv, join(root, 'scripts/bench.ts'), ...arguments_]
-  return spawnSync(process.execPath, all, { cwd: root, encoding: 'utf8', env: { ...process.env, ...env } })
+function benchWithEnv(env: NodeJS.ProcessEnv, ...args: string[]) {
+  const nodeArgs = [...process.execArgv, join(root, 'scripts/bench.ts'), ...args]
+  return spawnSync(process.execPath, nodeArgs, {
+    cwd: root,
+    encoding: 'utf8',
+    env: { ...process.env, ...env },
+  })
 }
 
-test('an unknown bench is refused with a list of all benches', () => {
+test('an unknown benchmark is rejected with a list of all benchmarks', () => {
   const { status, stderr, stdout } = bench('no-such-bench')
 
   is(status, 2)
@@ -24,19 +28,20 @@ test('an unknown bench is refused with a list of all benches', () => {
   is(stdout, '')
 })
 
-test('an unknown option is refused', () => {
+test('an unknown option is rejected', () => {
   const { status, stderr } = bench('--quik')
+
   is(status, 2)
   match(stderr, "unknown option '--quik'")
 })
 
-for (const [arguments_, message] of [
+for (const [args, message] of [
   [['memory', '--minutes=0'], 'It must be a number above 0.'],
   [['core', '--minutes=1'], 'The benchmark "core" measures as long as it needs'],
   [['compare', '--only', 'raed'], 'has no part "raed"'],
 ] as const) {
-  test(`${arguments_.join(' ')} is refused before anything is measured`, () => {
-    const { status, stderr, stdout } = bench(...arguments_)
+  test(`${args.join(' ')} is rejected before anything is measured`, () => {
+    const { status, stderr, stdout } = bench(...args)
 
     is(status, 2)
     match(stderr, message)
@@ -44,17 +49,19 @@ for (const [arguments_, message] of [
   })
 }
 
-// The storage bench checks for a cluster first. Without one, it would print a different error.
+// The storage benchmark checks for a cluster first. Without one, it would print a different error.
 if (clusterUnavailable() === null) {
-  test('a bench that cannot run on this host says why, without a stack trace', () => {
-    const { status, stderr } = benchWith({ TMPDIR: '/dev/shm', TSX_DISABLE_CACHE: '1' }, 'storage')
+  test('a benchmark that cannot run on this host says why, without a stack trace', () => {
+    const { status, stderr } = benchWithEnv({ TMPDIR: '/dev/shm', TSX_DISABLE_CACHE: '1' }, 'storage')
+
     is(status, 1)
     match(stderr, /^\S+ is in memory \(tmpfs\), but this benchmark measures syncs\. Set TMPDIR .+\n$/)
   })
 }
 
-test('--list describes every bench', () => {
+test('--list describes every benchmark', () => {
   const { status, stdout } = bench('--list')
+
   is(status, 0)
   for (const name of ['core', 'memory', 'replica', 'transport']) {
     match(stdout, new RegExp(`^${name}: .+`, 'm'))
@@ -63,6 +70,7 @@ test('--list describes every bench', () => {
 
 test('--help succeeds', () => {
   const { status, stdout } = bench('--help')
+
   is(status, 0)
   match(stdout, '--check')
 })

@@ -1,4 +1,4 @@
-// The scripts explain themselves, and refuse unknown arguments before they start to work.
+// The scripts print their usage, and reject unknown arguments before they do any work.
 
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -6,41 +6,42 @@ import { root } from '@quorate/test-support/workspace'
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'
 
-function call(program: string, argument: string) {
-  const all = [...process.execArgv, join(root, `scripts/${program}.ts`), argument]
-  return spawnSync(process.execPath, all, { cwd: root, encoding: 'utf8' })
+function runScript(script: string, argument: string) {
+  const nodeArgs = [...process.execArgv, join(root, `scripts/${script}.ts`), argument]
+  return spawnSync(process.execPath, nodeArgs, { cwd: root, encoding: 'utf8' })
 }
 
-for (const program of ['check', 'coverage', 'simulate']) {
-  test(`${program} --help explains the program, and does nothing else`, () => {
-    const { status, stdout } = call(program, '--help')
+for (const script of ['check', 'coverage', 'simulate']) {
+  test(`${script} --help prints the usage and does nothing else`, () => {
+    const { status, stdout } = runScript(script, '--help')
+
     is(status, 0)
-    match(stdout, `Usage: npm run ${program} --`)
+    match(stdout, `Usage: npm run ${script} --`)
   })
 
   for (const argument of ['--no-such-option', 'no-such-name']) {
-    test(`${program} refuses ${argument}`, () => {
-      const { status, stdout, stderr } = call(program, argument)
+    test(`${script} rejects ${argument}`, () => {
+      const { status, stdout, stderr } = runScript(script, argument)
 
       is(status, 2)
       is(stdout, '')
-      match(stderr, new RegExp(`^.+\\nSee npm run ${program} -- --help\\.\\n$`))
+      match(stderr, new RegExp(`^.+\\nSee npm run ${script} -- --help\\.\\n$`))
     })
   }
 }
 
-for (const program of ['nemesis', 'simulate']) {
-  test(`${program} refuses an unknown fault, and --list-faults prints the known ones`, () => {
-    const { status, stderr } = call(program, '--fault=no-such-fault')
+for (const script of ['nemesis', 'simulate']) {
+  test(`${script} rejects an unknown fault, and --list-faults prints the known ones`, () => {
+    const { status, stderr } = runScript(script, '--fault=no-such-fault')
 
     is(status, 2)
     match(stderr, 'There is no fault "no-such-fault". --list-faults prints all.')
-    match(call(program, '--list-faults').stdout, /^commit-on-own-delivery$/m)
+    match(runScript(script, '--list-faults').stdout, /^commit-on-own-delivery$/m)
   })
 }
 
 for (const argument of ['--seeds=0', '--jobs=0', '--nodes=4']) {
-  test(`simulate refuses ${argument}`, () => is(call('simulate', argument).status, 2))
+  test(`simulate rejects ${argument}`, () => is(runScript('simulate', argument).status, 2))
 }
 
 test.run()

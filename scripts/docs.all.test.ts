@@ -10,10 +10,9 @@ import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
 import { buildSite, findBrokenLinks, html, serveSite } from './docs/site.ts'
 
-test('a link to a missing page or heading is broken', () => {
+test('a link to a missing page or heading is reported as broken', () => {
   const folder = temporaryFolder('site')
   const links = ['/', '#top', './index.html#top', 'https://example.org/', '#bottom', '/gone.html']
-
   writeFileSync(join(folder, 'index.html'), `<h1 id="top">${links.map((link) => `<a href="${link}">`)}`)
 
   equal(
@@ -22,7 +21,7 @@ test('a link to a missing page or heading is broken', () => {
   )
 })
 
-test('the site is served only to this host', async () => {
+test('the site is served only on the loopback address', async () => {
   const folder = temporaryFolder('site')
   writeFileSync(join(folder, 'index.html'), 'Welcome')
   const server = await serveSite(folder)
@@ -38,6 +37,7 @@ test('the site is served only to this host', async () => {
 
 test('the site builds, with the API reference and the linked sources', async () => {
   await buildSite(() => {})
+
   match(readFileSync(join(html, 'api/core/functions/defineMachine.html'), 'utf8'), 'Parameters')
   match(readFileSync(join(html, 'examples/ipam/v2-ts.html'), 'utf8'), 'addRange')
 })
@@ -59,22 +59,26 @@ async function openPage(browser: Browser, path: string): Promise<Page> {
     const { pathname } = new URL(route.request().url())
     return route.fulfill({ path: join(html, pathname.replace(/\/$/, '/index.html')) })
   })
+
   await page.goto(`http://localhost${path}`, { waitUntil: 'networkidle' })
   return page
 }
 
-browserTest('the diagrams are drawn', async () => {
+browserTest('the diagrams render', async () => {
   await using browser = await launch()
   const page = await openPage(browser, '/docs/guides/how-it-works.html')
+
   for (const text of ['PREPARE', 'ACK']) await page.locator('.diagram svg', { hasText: text }).waitFor()
 })
 
-browserTest('the search leads to a generated page', async () => {
+browserTest('the search finds a generated page', async () => {
   await using browser = await launch()
   const page = await openPage(browser, '/')
+
   await page.getByRole('button', { name: 'Search' }).click()
   await page.getByRole('searchbox').fill('quorate_voters_present')
   await page.locator('.result[href*="/reference/metrics"]').first().click()
+
   await page.getByRole('heading', { name: 'Metrics', level: 1 }).waitFor()
 })
 

@@ -1,4 +1,4 @@
-// The README's command gives a project the packages of a bare replica, and nothing of the server.
+// `npm run embed` adds the packages for a bare replica to a project, without the server.
 
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -54,6 +54,7 @@ const project = temporaryFolder('embed')
 
 test('npm run embed installs a working replica without the server or zod', async () => {
   match(readFileSync(join(root, 'README.md'), 'utf8'), '\nnpm run embed -- ../app\n')
+
   const embed = ['run', 'embed', '--', project]
   const { errors } = await outcomeOf('npm', embed)
   const [, advice = 'false'] = /Run this there: (.*)/.exec(errors) ?? []
@@ -75,22 +76,22 @@ test('npm run embed installs a working replica without the server or zod', async
     readdirSync(modules).filter((name) => /^(zod|@?fastify|quorate)/.test(name)),
     [],
   )
+
   writeFileSync(join(project, 'app.js'), application)
   for (const count of [1, 2]) is(await run(process.execPath, ['app.js'], project), `${count}\n`)
 })
 
 test('the project can test and simulate its machine, and the first screen of a failure explains it', async () => {
   writeFileSync(join(project, 'sum.test.ts'), tests)
-
   const shell = (command: string) => outcomeOf('sh', ['-c', command], project)
   const runTests = 'npx tsx --test --test-reporter=spec sum.test.ts'
   const simulate = 'npx quorate-simulate sum.test.ts --seeds 2'
+
   match((await shell(runTests)).output, /pass 3\n/)
   match((await shell(simulate)).output, 'all well')
 
   for (const command of [runTests, simulate]) {
     const { output } = await shell(`BAD_INPUT=7 ${command}`)
-
     const screen = output.slice(output.indexOf("machine: 'add' failed")).split('\n', 30).join('\n')
 
     match(screen, /RangeError: a bug\n.*sum\.test\.ts:8:/)
@@ -107,6 +108,7 @@ test('the machines of the three main examples pass their tests in the project', 
     cpSync(join(root, 'examples', name), join(project, name), { recursive: true })
     match(await run('npx', ['tsx', `${name}/machine.test.ts`], project), /Passed: +[1-9]/)
   }
+
   match(await run('npx', ['tsx', 'config-store/main.ts', '--help'], project), 'Usage')
 })
 

@@ -24,24 +24,24 @@ test('a release has all tarballs, the Debian package, and a checksum of each', a
   is(await run('sha256sum', ['--check', 'SHA256SUMS'], folder), files.map((name) => `${name}: OK\n`).join(''))
 })
 
-test('a folder with files is refused, so that releases do not mix', async () => is((await release()).end, 2))
+test('a non-empty folder is rejected, so that releases do not mix', async () => is((await release()).end, 2))
 
-// light-my-request 6.8, which Fastify would choose, needs a `cookie` for Node.js 22. So each package that
-// depends on Fastify also depends on light-my-request 6.6. Overrides would not help: npm ignores those of
-// dependencies.
+// Fastify would choose light-my-request 6.8, whose `cookie` dependency requires Node.js 22. Each package that
+// depends on Fastify therefore also depends on light-my-request 6.6. Overrides would not help, because npm
+// ignores them in dependencies.
 //
 // The server has ranges for @peculiar/asn1-schema and asn1js. They are peers of packages whose versions we do
-// not choose, so an exact version would conflict with the next release of those.
-for (const place of ['--no-global', '--global']) {
-  test(`npm install ${place} gives no warning on the oldest supported Node.js`, async () => {
+// not choose, so an exact version would conflict with their next release.
+for (const scopeFlag of ['--no-global', '--global']) {
+  test(`npm install ${scopeFlag} prints no warning on the oldest supported Node.js`, async () => {
     // npm compares `engines` with process.version, so this test does not need that Node.js itself.
     const oldest = `v${engines.node.replace('>=', '')}.0`
-    const pretend = `data:text/javascript,Object.defineProperty(process,'version',{value:'${oldest}'})`
+    const fakeVersion = `data:text/javascript,Object.defineProperty(process,'version',{value:'${oldest}'})`
     const npm = (await run('sh', ['-c', 'realpath "$(command -v npm)"'])).trim()
-    const options = [place, '--prefix', temporaryFolder('user'), '--no-audit', '--ignore-scripts']
+    const options = [scopeFlag, '--prefix', temporaryFolder('user'), '--no-audit', '--ignore-scripts']
     const command = [
       '--import',
-      pretend,
+      fakeVersion,
       npm,
       'install',
       ...options,

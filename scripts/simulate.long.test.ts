@@ -8,12 +8,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { faultsWithoutTest } from './simulate/seeded-faults.ts'
 
-function json(...given: string[]): {
+function simulateJson(...args: string[]): {
   readonly status: number | null
   readonly printed: Record<string, unknown>
 } {
-  const program = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...given, '--json']
-  const { status, stdout } = spawnSync(process.execPath, program, { cwd: root, encoding: 'utf8' })
+  const nodeArgs = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...args, '--json']
+  const { status, stdout } = spawnSync(process.execPath, nodeArgs, { cwd: root, encoding: 'utf8' })
   return { status, printed: JSON.parse(stdout) }
 }
 
@@ -23,14 +23,15 @@ interface Shrunk {
   readonly trace: readonly string[]
 }
 
-test('many seeds give one JSON object', () => {
-  const { status, printed } = json('--seeds', '2', '--steps', '200', '--jobs', '1')
+test('--seeds prints one JSON object', () => {
+  const { status, printed } = simulateJson('--seeds', '2', '--steps', '200', '--jobs', '1')
+
   assert.is(status, 0)
   assert.is(printed['seeds'], 2)
 })
 
-test('one seed gives one JSON object, with its trace on demand', () => {
-  const { status, printed } = json('--seed', '3', '--steps', '200', '--trace')
+test('--seed prints one JSON object, which includes the trace on request', () => {
+  const { status, printed } = simulateJson('--seed', '3', '--steps', '200', '--trace')
 
   assert.is(status, 0)
   assert.is(printed['seed'], 3)
@@ -38,11 +39,11 @@ test('one seed gives one JSON object, with its trace on demand', () => {
   assert.is((printed['trace'] as string[]).length, 200)
 })
 
-test('a seed that fails gives one JSON object, with a shorter run that fails in the same way', () => {
-  const given = ['--fault', 'commit-on-own-delivery', '--nodes', '3', '--steps', '300']
-  const { violations } = json('--seeds', '60', ...given).printed as { violations: { seed: number }[] }
+test('a failing seed prints one JSON object, with a shrunk run that also fails', () => {
+  const args = ['--fault', 'commit-on-own-delivery', '--nodes', '3', '--steps', '300']
+  const { violations } = simulateJson('--seeds', '60', ...args).printed as { violations: { seed: number }[] }
 
-  const { status, printed } = json('--seed', String(violations[0]?.seed), ...given)
+  const { status, printed } = simulateJson('--seed', String(violations[0]?.seed), ...args)
   assert.is(status, 1)
   assert.type(printed['violation'], 'string')
 
@@ -52,8 +53,8 @@ test('a seed that fails gives one JSON object, with a shorter run that fails in 
   assert.equal(shrunk.trace, [])
 })
 
-test('--seeded-faults, which adds bugs on purpose, gives one JSON object', () => {
-  const { status, printed } = json('--seeded-faults', 'commit-on-own-delivery', '--jobs', '1')
+test('--seeded-faults, which adds bugs on purpose, prints one JSON object', () => {
+  const { status, printed } = simulateJson('--seeded-faults', 'commit-on-own-delivery', '--jobs', '1')
 
   assert.is(status, 0)
 
@@ -63,22 +64,22 @@ test('--seeded-faults, which adds bugs on purpose, gives one JSON object', () =>
   assert.equal(printed['missed'], [])
 })
 
-test('a seed notices each seeded fault that has no test', () => {
-  const { status, printed } = json('--seeded-faults', ...faultsWithoutTest)
+test('every seeded fault without a test is caught by a seed', () => {
+  const { status, printed } = simulateJson('--seeded-faults', ...faultsWithoutTest)
   assert.equal([status, printed['missed']], [0, []])
 })
 
-for (const [given, advice] of [
+for (const [args, advice] of [
   [['--seeds', '2', '--trace'], 'Name its seed: --seed X --trace'],
   [['--policy', 'votequorum', '--no-disks'], 'use --policy majority'],
   [['--seed', '3', '--seeds', '2'], "cannot be used with option '--seeds <n>'"],
   [['--seeded-faults', '--nodes', '3'], "cannot be used with option '--nodes <n>'"],
   [['--nodes', '4'], 'Allowed choices are 1, 2, 3, 5, 7'],
 ] as const) {
-  test(`${given.join(' ')} is refused with advice`, () => {
-    const program = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...given]
+  test(`${args.join(' ')} is rejected with a hint`, () => {
+    const nodeArgs = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...args]
 
-    const { status, stderr } = spawnSync(process.execPath, program, { cwd: root, encoding: 'utf8' })
+    const { status, stderr } = spawnSync(process.execPath, nodeArgs, { cwd: root, encoding: 'utf8' })
 
     assert.is(status, 2)
     assert.match(stderr, advice)

@@ -6,11 +6,11 @@ import { formatTable, formatValue } from './table.ts'
 const throughput: Row = { name: 'throughput', value: 0.95, unit: '×', better: 'higher' }
 const latency: Row = { name: 'latency', value: 1.15, unit: '×', better: 'lower' }
 
-test('a figure that equals its goal reaches it', () => {
+test('a result that equals its goal meets it', () => {
   equal(missedGoals([throughput, latency], { throughput: 0.95, latency: 1.15 }), [])
 })
 
-test('a figure misses its goal if it is too low or too high', () => {
+test('a result misses its goal if it is too low or too high', () => {
   equal(missedGoals([throughput], { throughput: 0.96 }), ['throughput is 0.95 ×; the goal is ≥ 0.96.'])
   equal(missedGoals([latency], { latency: 1.1 }), ['latency is 1.15 ×; the goal is ≤ 1.1.'])
 })
@@ -21,7 +21,7 @@ test('NaN misses every goal', () => {
   }
 })
 
-test('a goal without a figure, and a figure that was measured twice, are reported', () => {
+test('missing and duplicate results are reported', () => {
   match(missedGoals([latency], { throughput: 1 }).join(), 'throughput has a goal but was not measured')
   match(missedGoals([latency, latency], {}).join(), 'measured twice')
 })
@@ -30,7 +30,7 @@ test('rows without a goal stay unchanged', () => {
   equal(withGoals([throughput, latency], { latency: 2 }), [throughput, { ...latency, goal: 2 }])
 })
 
-test('bench/goals.json has goals for some benches only', () => {
+test('bench/goals.json need not have goals for every benchmark', () => {
   equal(readGoals('no such bench'), {})
   ok(Object.keys(readGoals('transport')).length > 0)
 })
@@ -41,6 +41,7 @@ test('the table is aligned and shows which rows reach their goal', () => {
     { name: 'ratio', value: 0.5, unit: '×', better: 'higher', goal: 0.95 },
     { name: 'p50', value: 1.1, unit: 'ms', better: 'lower', goal: 1.15 },
   ])
+
   equal(table.split('\n'), [
     '             value  unit   goal',
     'throughput    1235  msg/s',
@@ -49,8 +50,9 @@ test('the table is aligned and shows which rows reach their goal', () => {
   ])
 })
 
-test('the table shows the lowest and highest value of figures that were measured several times', () => {
+test('the table shows the range of repeated measurements', () => {
   const table = formatTable([{ ...latency, range: [1.1, 30] }, latency])
+
   equal(table.split('\n'), [
     '         value  unit  from … to      goal',
     'latency  1.150  ×     1.100 … 30.00',

@@ -12,33 +12,35 @@ import { seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts
 import { readCodeBlocks } from '../docs/markdown.ts'
 import { generateReference } from '../docs/reference.ts'
 
-const filesWith = (ending: string): { path: string; text: string }[] =>
-  pathsBelow('.', ending).map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
+const readFiles = (extension: string): { path: string; text: string }[] =>
+  pathsBelow('.', extension).map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 
-const pages = filesWith('.md')
+const pages = readFiles('.md')
 
-test('every link into the repository leads to a file', () => {
+test('every link within the repository points to an existing file', () => {
   const broken = pages.flatMap(({ path, text }) =>
     [...text.matchAll(/\]\((?!\w+:|#)([^)#\s]+)/g)]
       .map(([, target = '']) => target)
       .filter((target) => !existsSync(join(root, dirname(path), target)))
       .map((target) => `${path} links to ${target}, which does not exist.`),
   )
+
   equal(broken, [])
 })
 
-test('every file that the code names by a relative URL exists', () => {
-  const broken = filesWith('.ts').flatMap(({ path, text }) =>
+test('every relative URL in the code points to an existing file', () => {
+  const broken = readFiles('.ts').flatMap(({ path, text }) =>
     [...text.matchAll(/new URL\('([^']+\.\w+)', import\.meta\.url\)/g)]
       .map(([, target = '']) => target)
       .filter((target) => !existsSync(join(root, dirname(path), target)))
       .map((target) => `${path} names ${target}, which does not exist.`),
   )
+
   equal(broken, [])
 })
 
-/** Returns the anchors of a page's headings, as GitHub makes them. */
-const anchorsOf = (text: string): readonly string[] =>
+/** Returns the anchors of a page's headings, as GitHub generates them. */
+const listAnchors = (text: string): readonly string[] =>
   [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
       .toLowerCase()
@@ -47,8 +49,8 @@ const anchorsOf = (text: string): readonly string[] =>
       .replaceAll(' ', '-'),
   )
 
-test('every link to a heading leads to an existing heading', () => {
-  const anchors = new Map(pages.map(({ path, text }) => [path, anchorsOf(text)]))
+test('every link with an anchor points to an existing heading', () => {
+  const anchors = new Map(pages.map(({ path, text }) => [path, listAnchors(text)]))
 
   const broken = pages.flatMap(({ path, text }) =>
     [...text.matchAll(/\]\((?!\w+:)([^)#\s]*)#([^)\s]+)\)/g)]
@@ -65,7 +67,7 @@ test('every link to a heading leads to an existing heading', () => {
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
 for (const page of ['SECURITY.md', 'docs/internals/advice.md']) {
-  test(`each test that ${page} names exists`, () => {
+  test(`every test that ${page} cites exists`, () => {
     const links = [...read(page).matchAll(/\]\((\S+\.ts)(?: "([^"]+)")?\)/g)]
 
     const broken = links.filter(
@@ -80,7 +82,7 @@ for (const page of ['SECURITY.md', 'docs/internals/advice.md']) {
   })
 }
 
-test('each case in the pages has a test on booted hosts', () => {
+test('every documented case has a test on booted hosts', () => {
   const tests = pathsBelow('test/deploy/hosts', '.ts').map(read).join('\n')
   const tested = [...tests.matchAll(/\b(?:caseOf|runCase)\('(.+?)'\)/g)].map(([, name]) => name)
   const documented = readCases().map((block) => block.case)
@@ -89,8 +91,8 @@ test('each case in the pages has a test on booted hosts', () => {
   equal([...new Set(tested)].sort(), [...new Set(documented)].sort())
 })
 
-test('each page that a message or a comment names exists', () => {
-  const sources = [...filesWith('.ts').map(({ path }) => path), ...pathsBelow('debian', '')]
+test('every page cited in a message or a comment exists', () => {
+  const sources = [...readFiles('.ts').map(({ path }) => path), ...pathsBelow('debian', '')]
 
   const broken = sources.flatMap((path) => {
     const named = read(path).match(/\bdocs\/[\w/-]+\.md/g) ?? []
@@ -100,8 +102,8 @@ test('each page that a message or a comment names exists', () => {
   equal(broken, [])
 })
 
-test('each section that a message or a comment names exists', () => {
-  const broken = filesWith('.ts').flatMap(({ path, text }) =>
+test('every section cited in a message or a comment exists', () => {
+  const broken = readFiles('.ts').flatMap(({ path, text }) =>
     [...text.matchAll(/"([A-Z][^"\n]+)" in (docs\/[\w/-]+\.md)/g)]
       .filter(([, heading, page = '']) => !read(page).includes(`# ${heading}`))
       .map(([citation]) => `${path} names ${citation}`),
@@ -113,7 +115,7 @@ test('each section that a message or a comment names exists', () => {
 test('each rule of docs/internals/calls.md that the code cites exists', () => {
   const rules = read('docs/internals/calls.md')
 
-  const broken = filesWith('.ts').flatMap(({ path, text }) =>
+  const broken = readFiles('.ts').flatMap(({ path, text }) =>
     (text.match(/\bC\d\.\d+\b/g) ?? [])
       .filter((rule) => !rules.includes(`**${rule} `))
       .map((rule) => `${path}: ${rule}`),
@@ -132,22 +134,26 @@ const protocolRules = pages
     })),
   )
 
-test('each rule of the protocol that a page or the code cites exists exactly once', () => {
-  const broken = [...pages, ...filesWith('.ts'), ...filesWith('.pml')].flatMap(({ path, text }) =>
+test('every cited protocol rule is defined exactly once', () => {
+  const broken = [...pages, ...readFiles('.ts'), ...readFiles('.pml')].flatMap(({ path, text }) =>
     (text.match(/\bR\d+\.\d+\b/g) ?? [])
       .filter((cited) => protocolRules.filter(({ rule }) => rule === cited).length !== 1)
       .map((rule) => `${path}: ${rule}`),
   )
+
   equal(broken, [])
 })
 
-test("the protocol's first page lists each rule with the page that has it", () => {
-  const expand = (_: string, section: string, from: string, to: string): string =>
-    Array.from({ length: Number(to) - Number(from) + 1 }, (_, at) => `${section}${Number(from) + at}`).join()
+test("the protocol's index lists each rule with the page that defines it", () => {
+  const expandRange = (_: string, section: string, first: string, last: string): string =>
+    Array.from(
+      { length: Number(last) - Number(first) + 1 },
+      (_, offset) => `${section}${Number(first) + offset}`,
+    ).join()
   const rows = read('docs/protocol/README.md').matchAll(/^\| \[.+\]\((\w+\.md)\) \|.+\|(.*)\|$/gm)
 
   const listed = [...rows].flatMap(([, page, rules = '']) =>
-    (rules.replace(/(R\d+\.)(\d+) to \1(\d+)/g, expand).match(/R[\d.]+/g) ?? []).map(
+    (rules.replace(/(R\d+\.)(\d+) to \1(\d+)/g, expandRange).match(/R[\d.]+/g) ?? []).map(
       (rule) => `${page} ${rule}`,
     ),
   )
@@ -155,10 +161,9 @@ test("the protocol's first page lists each rule with the page that has it", () =
   equal(listed.sort(), protocolRules.map(({ rule, page }) => `${page} ${rule}`).sort())
 })
 
-test('each seeded fault and each variant of a model that docs/internals/safety.md cites exists', () => {
+test('every seeded fault and model variant cited in docs/internals/safety.md exists', () => {
   const cited = read('docs/internals/safety.md').match(/(?<=`)(?:[a-z]+(?:-[a-z]+)+|WITHOUT_\w+)(?=`)/g) ?? []
-  const variants = filesWith('.pml').flatMap(({ text }) => text.match(/WITHOUT_\w+/g) ?? [])
-
+  const variants = readFiles('.pml').flatMap(({ text }) => text.match(/WITHOUT_\w+/g) ?? [])
   const known = new Set<string>([...seededFaultNames, ...variants])
 
   ok(cited.length > 0)
@@ -174,10 +179,11 @@ test('the reference pages are up to date', async () => {
   }
 })
 
-test('docs/README.md, which is also the menu of the site, lists every page of docs', () => {
-  const listed = [...read('docs/README.md').matchAll(/^- \[.+?\]\((.+?)\)/gm)].map(([, to = '']) =>
-    join('docs', to),
+test("docs/README.md, which is also the site's menu, lists every page in docs", () => {
+  const listed = [...read('docs/README.md').matchAll(/^- \[.+?\]\((.+?)\)/gm)].map(([, target = '']) =>
+    join('docs', target),
   )
+
   equal(
     pathsBelow('docs', '.md').filter((path) => !listed.includes(path)),
     ['docs/README.md'],
@@ -188,23 +194,25 @@ test('README.md has at most 1,450 words', () => {
   const words = read('README.md')
     .trim()
     .split(/[\s|]+/).length
+
   ok(words <= 1450, `README.md has ${words} words. Move some to a page of docs.`)
 })
 
-test('every TypeScript example compiles as it stands', async () => {
+test('every TypeScript example compiles as written', async () => {
   const folder = temporaryFolder('examples')
   for (const name of ['node_modules', 'examples']) symlinkSync(join(root, name), join(folder, name))
+
   const compilerOptions = {
     noEmit: true,
     customConditions: ['@quorate/source'],
     typeRoots: ['./node_modules/@types'],
     noUnusedLocals: false, // An example may declare something that only the reader's code uses.
   }
-
   const project = { extends: join(root, 'tsconfig.base.json'), compilerOptions, include: ['*.ts'] }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(project))
   for (const [name, code] of Object.entries(readCodeBlocks())) writeFileSync(join(folder, name), code)
+
   await run(tool('tsc'), ['-p', '.'], folder)
 })
 

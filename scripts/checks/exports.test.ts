@@ -1,5 +1,5 @@
-// The public API must be small enough to learn. What only our own packages need belongs in an internal entry
-// point.
+// The public API must be small enough to learn. Anything that only our own packages need belongs in an
+// internal entry point.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,16 +10,17 @@ import { listEntryPoints } from '../docs/public-api.ts'
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-/** Returns the names that a main entry point lists, each type with the word `type`. */
+/** Returns the names that a package's main entry point exports. Types are prefixed with `type`. */
 const listExports = (folder: string): string[] =>
   [...read(`${folder}/src/index.ts`).matchAll(/^export (type )?\{([^}]*)\}/gm)].flatMap(
     ([, type = '', names = '']) => (names.match(/\w[\w ]*\w/g) ?? []).map((name) => type + name),
   )
 
-test('each value of a public entry point appears as code in a guide or README', async () => {
+test('every publicly exported value appears as code in a guide or README', async () => {
   const guides = pathsBelow('.', '.md').filter((path) => !/reference\/|CHANGELOG|CONTRIBUTING/.test(path))
   const code = guides.flatMap((path) => read(path).match(/^```.*?^```|`[^`\n]+`/gms) ?? [])
   const words = new Set(code.join().match(/\w+/g))
+
   for (const [entryPoint] of listEntryPoints()) {
     const values = Object.keys(await import(entryPoint))
 
@@ -32,7 +33,7 @@ test('each value of a public entry point appears as code in a guide or README', 
   }
 })
 
-test("the server's main entry point has at most 40 names", () => {
+test("the server's main entry point exports at most 40 names", () => {
   ok(listExports('packages/server').length <= 40)
 })
 

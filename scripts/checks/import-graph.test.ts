@@ -1,5 +1,5 @@
-// Checks the rules about imports that the linter cannot express briefly: the size of circles, the order of
-// the server's layers, and that packages stay independent of our scripts.
+// Checks the import rules that the linter cannot express concisely: the size of cycles, the order of the
+// server's layers, and that packages stay independent of our scripts.
 
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -11,15 +11,15 @@ import { equal } from 'uvu/assert'
 const serverLayers = ['cli', 'node', 'admin', 'adapters', 'dispatch', 'service', 'access', 'overload']
 
 /**
- * The files of a circle can only be understood together. The linter forbids circles of values, and this
- * counts types, too.
+ * The files in a cycle can only be understood together. The linter forbids cycles of value imports, and this
+ * limit also covers type imports.
  */
-const filesMax = 3
+const cycleSizeMax = 3
 
 /** The module in `import … from`, `export … from`, `import '…'` or `import('…')`. */
 const importedModules = /(?:^(?:import|export) [^'=(]*\bfrom |^import |\bimport\(\s*)'([^']+)'/gm
 
-/** Returns the names of the packages that a file imports, and the paths of the files. */
+/** Returns a file's imports: packages by name, and files by path. */
 const listImports = (path: string, text: string): string[] =>
   [...text.matchAll(importedModules)].map(([, name = '']) =>
     name.startsWith('.') ? join(dirname(path), name) : name,
@@ -32,7 +32,7 @@ const sources = new Map(
   ]),
 )
 
-/** Returns each import of the repository that `isForbidden` objects to. */
+/** Returns the imports in the repository that match `isForbidden`. */
 const findImports = (isForbidden: (path: string, imported: string) => boolean): string[] =>
   [...sources].flatMap(([path, text]) =>
     listImports(path, text)
@@ -51,6 +51,7 @@ function breaksServerLayers(path: string, imported: string): boolean {
   // The entry points export all layers, so only the top layer may import them.
   if (/^packages\/server\/src\/(index|http|internal)\.ts$/.test(imported)) return layer > 0
   if (/^(fastify|@fastify\/)/.test(imported)) return layer > serverLayers.indexOf('adapters')
+
   const importedLayer = findLayer(imported)
   return importedLayer !== -1 && importedLayer < layer
 }
@@ -59,8 +60,9 @@ test('a layer of the server imports only lower layers, and no layer below the ad
   equal(findImports(breaksServerLayers), [])
 })
 
-test('the check of the layers tells an import from above from one from below', () => {
+test('the layer check distinguishes upward from downward imports', () => {
   const server = 'packages/server/src'
+
   for (const [imported, isForbidden] of [
     [`${server}/adapters/http/app.ts`, true],
     [`${server}/index.ts`, true],
@@ -74,24 +76,24 @@ test('the check of the layers tells an import from above from one from below', (
   }
 })
 
-test("packages, services, examples and the tests' support import nothing from scripts", () => {
+test('packages, services, examples and test/support import nothing from scripts', () => {
   const found = findImports(
     (path, imported) =>
       /^(packages|services|examples|test\/support)\//.test(path) && imported.startsWith('scripts/'),
   )
+
   equal(found, [], 'Move what they need to test/support')
 })
 
-/**
- * Returns each group of more than `filesMax` files in which every file imports all others, directly or not.
- */
-function findLargeCircles(texts: ReadonlyMap<string, string>): string[][] {
-  const imports = new Map([...texts].map(([path, text]) => [path, listImports(path, text)]))
-  const reachable = new Map([...texts.keys()].map((path) => [path, findReachable(path, imports)]))
+/** Returns each group of more than `cycleSizeMax` files that all import each other, directly or not. */
+function findLargeCycles(files: ReadonlyMap<string, string>): string[][] {
+  const imports = new Map([...files].map(([path, text]) => [path, listImports(path, text)]))
+  const reachable = new Map([...files.keys()].map((path) => [path, findReachable(path, imports)]))
+
   return [...reachable].flatMap(([path, reached]) => {
-    const circle = [...reached].filter((other) => reachable.get(other)?.has(path)).sort()
-    // Each file of a circle finds it, and only the first one reports it.
-    return circle.length > filesMax && circle[0] === path ? [circle] : []
+    const cycle = [...reached].filter((other) => reachable.get(other)?.has(path)).sort()
+    // Every file in a cycle finds it, but only the first file reports it.
+    return cycle.length > cycleSizeMax && cycle[0] === path ? [cycle] : []
   })
 }
 
@@ -102,26 +104,22 @@ function findReachable(start: string, imports: ReadonlyMap<string, readonly stri
   return reached
 }
 
-test('no import circle has more than three files, counting types', () => {
-  equal(
-    findLargeCircles(sources),
-    [],
-    'Move the declarations that these files share into a file of their own',
-  )
+test('no import cycle has more than three files, including type imports', () => {
+  equal(findLargeCycles(sources), [], 'Move the declarations that these files share into a file of their own')
 })
 
-const circleOfThree = new Map([
+const cycleOfThree = new Map([
   ['a.ts', "import { b } from './b.ts'"],
   ['b.ts', "import { c } from './c.ts'"],
   ['c.ts', "import type { A } from './a.ts'\nimport { d } from './inner/d.ts'"],
   ['inner/d.ts', "// import { a } from '../a.ts'"],
 ])
 
-test('a circle of three files is allowed', () => {
-  equal(findLargeCircles(circleOfThree), [])
+test('a cycle of three files is allowed', () => {
+  equal(findLargeCycles(cycleOfThree), [])
 })
 
-test('every kind of import can add a fourth file to a circle', () => {
+test('every kind of import can add a fourth file to a cycle', () => {
   for (const text of [
     "import type { A } from '../a.ts'",
     "import {\n  type A,\n  a,\n} from '../a.ts'",
@@ -131,8 +129,8 @@ test('every kind of import can add a fourth file to a circle', () => {
     "export type { A } from '../a.ts'",
     "type A = import('../a.ts').A",
   ]) {
-    const texts = new Map(circleOfThree).set('inner/d.ts', text)
-    equal(findLargeCircles(texts), [['a.ts', 'b.ts', 'c.ts', 'inner/d.ts']], text)
+    const files = new Map(cycleOfThree).set('inner/d.ts', text)
+    equal(findLargeCycles(files), [['a.ts', 'b.ts', 'c.ts', 'inner/d.ts']], text)
   }
 })
 

@@ -1,5 +1,4 @@
-// Tests the rules of biome.json about imports and globals: the linter must report each offence, and no
-// innocent line.
+// Tests biome.json's rules for imports and globals: the linter must report every violation, and nothing else.
 
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -17,7 +16,7 @@ const core = 'packages/core/src'
 const protocol = `${core}/protocol/round/probe.ts`
 
 /** Lines that must be reported, by the rule that they break. */
-const offences: Readonly<Record<string, readonly Probe[]>> = {
+const violations: Readonly<Record<string, readonly Probe[]>> = {
   'style/noRestrictedImports': [
     ['test/probe.ts', "import '../packages/core/src/ports/transport.ts'"],
     ['test/deep/er/probe.ts', "import '../../../packages/core/dist/index.js'"],
@@ -76,7 +75,7 @@ const offences: Readonly<Record<string, readonly Probe[]>> = {
   ],
 }
 
-const innocent: readonly Probe[] = [
+const allowed: readonly Probe[] = [
   ['packages/corosync-ffi/src/probe.ts', "import 'koffi'"],
   ['packages/storage/src/probe.ts', "import '@quorate/core/ports'"],
   [`${core}/replica/probe.ts`, "import '@quorate/lease'"],
@@ -99,12 +98,12 @@ const innocent: readonly Probe[] = [
   [`${core}/protocol/round/probe.test.ts`, "import 'node:assert'\nexport const x: number = Math.random()"],
 ]
 
-/** Writes a probe into a file of its own, because the linter's reports name only files. Returns the path. */
+/** Writes a probe into a separate file, because the linter's reports name only files. Returns the path. */
 function writeProbe(folder: string, [path, line]: Probe, index: number): string {
-  const own = path.replace('probe', `probe-${index}`)
-  mkdirSync(dirname(join(folder, own)), { recursive: true })
-  writeFileSync(join(folder, own), `${line}\n`)
-  return own
+  const uniquePath = path.replace('probe', `probe-${index}`)
+  mkdirSync(dirname(join(folder, uniquePath)), { recursive: true })
+  writeFileSync(join(folder, uniquePath), `${line}\n`)
+  return uniquePath
 }
 
 /** Lints `probes` with the workspace's configuration. Returns the rules that each of them breaks. */
@@ -118,26 +117,29 @@ function lintProbes(probes: readonly Probe[]): string[][] {
 
   const paths = probes.map((probe, index) => writeProbe(folder, probe, index))
 
-  // This file closes the circle with the probe that imports it.
-  const circle = paths[probes.findIndex(([, line]) => line.includes('partner'))] ?? ''
-  writeFileSync(join(folder, core, 'partner.ts'), `export { y as x } from './${basename(circle)}'\n`)
+  // This file closes the cycle with the probe that imports it.
+  const cycleProbe = paths[probes.findIndex(([, line]) => line.includes('partner'))] ?? ''
+  writeFileSync(join(folder, core, 'partner.ts'), `export { y as x } from './${basename(cycleProbe)}'\n`)
+
   const flags = ['--vcs-enabled=false', '--reporter=github', '--max-diagnostics=none']
   const { stdout } = spawnSync(tool('biome'), ['lint', ...flags, '.'], { cwd: folder, encoding: 'utf8' })
-  const found = [...stdout.matchAll(/title=lint\/([^,]+),file=([^,]+),/g)]
+  const diagnostics = [...stdout.matchAll(/title=lint\/([^,]+),file=([^,]+),/g)]
   return paths.map((path) =>
-    found.filter(([, , file]) => file?.endsWith(`/${path}`) || file === path).map(([, rule]) => rule ?? ''),
+    diagnostics
+      .filter(([, , file]) => file?.endsWith(`/${path}`) || file === path)
+      .map(([, rule]) => rule ?? ''),
   )
 }
 
-const probes = Object.entries(offences).flatMap(([rule, lines]) => lines.map((probe) => ({ rule, probe })))
-const broken = lintProbes([...probes.map(({ probe }) => probe), ...innocent])
+const probes = Object.entries(violations).flatMap(([rule, lines]) => lines.map((probe) => ({ rule, probe })))
+const brokenRules = lintProbes([...probes.map(({ probe }) => probe), ...allowed])
 
 for (const [index, { rule, probe }] of probes.entries()) {
-  test(`${probe.join(': ')} breaks ${rule}`, () => is(broken[index]?.includes(rule), true))
+  test(`${probe.join(': ')} breaks ${rule}`, () => is(brokenRules[index]?.includes(rule), true))
 }
 
-for (const [index, probe] of innocent.entries()) {
-  test(`${probe.join(': ')} is allowed`, () => equal(broken[probes.length + index], []))
+for (const [index, probe] of allowed.entries()) {
+  test(`${probe.join(': ')} is allowed`, () => equal(brokenRules[probes.length + index], []))
 }
 
 test.run()

@@ -1,7 +1,7 @@
 import { run, tool } from '@quorate/test-support/tools'
 import { test } from 'uvu'
 
-test('format, lint and import rules hold (npm run fix applies safe corrections)', async () => {
+test('the code passes the format, lint and import rules (npm run fix applies safe fixes)', async () => {
   await run(tool('biome'), ['ci', '--colors=off', '--error-on-warnings', '--max-diagnostics=100'])
 })
 

@@ -1,5 +1,5 @@
 // Checks that every package can be published: it builds and packs, and its tarball holds the right files.
-// After an installation, its modules load in plain Node.js, and its programs start.
+// Once it is installed, its modules load in plain Node.js and its binaries start.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,15 +19,15 @@ import { manifestProblems, tarballProblems } from './packages/published.ts'
 import { packCopy } from './packages/tarballs.ts'
 
 /** Returns the names under which a package can be imported. */
-async function importNamesOf(tarball: string): Promise<string[]> {
+async function listImportNames(tarball: string): Promise<string[]> {
   const { name, exports } = await packedManifest(tarball)
   return Object.keys(exports)
     .filter((subpath) => !subpath.endsWith('*'))
     .map((subpath) => `${name}${subpath.slice(1)}`)
 }
 
-/** Imports each module in plain Node.js, as a user's program does. */
-async function load(importNames: readonly string[], folder: string): Promise<void> {
+/** Imports each module in plain Node.js, as a user's application does. */
+async function importAll(importNames: readonly string[], folder: string): Promise<void> {
   for (const name of importNames) {
     await run(process.execPath, ['--input-type=module', '--eval', `import '${name}'`], folder)
   }
@@ -35,14 +35,15 @@ async function load(importNames: readonly string[], folder: string): Promise<voi
 
 /** Checks the packages' declarations as TypeScript does by default, without `skipLibCheck`. */
 async function checkTypes(importNames: readonly string[], folder: string): Promise<void> {
-  const imports = importNames.map((name, place) => `export * as module${place} from '${name}'\n`)
+  const imports = importNames.map((name, index) => `export * as module${index} from '${name}'\n`)
   writeFileSync(join(folder, 'types.ts'), imports.join(''))
+
   const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules', '@types')]
   const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'es2023', ...types]
   await run(tool('tsc'), [...options, 'types.ts'], folder)
 }
 
-async function contentProblems(tarball: string): Promise<string[]> {
+async function findContentProblems(tarball: string): Promise<string[]> {
   const files = (await run('tar', ['-tzf', tarball])).trim().split('\n')
   const manifest = await packedManifest(tarball)
   return [...tarballProblems(files), ...manifestProblems(manifest)].map(
@@ -51,7 +52,8 @@ async function contentProblems(tarball: string): Promise<string[]> {
 }
 
 async function checkTarballs(tarballs: readonly string[]): Promise<void> {
-  equal((await Promise.all(tarballs.map(contentProblems))).flat(), [])
+  equal((await Promise.all(tarballs.map(findContentProblems))).flat(), [])
+
   for (const tarball of tarballs) {
     await run(tool('publint'), ['run', tarball, '--strict'])
     // `tsc --init` of TypeScript 5.8 ignores `exports`, and needs `types` and `typesVersions`. Node.js can
@@ -61,33 +63,34 @@ async function checkTarballs(tarballs: readonly string[]): Promise<void> {
 }
 
 const { workspace, tarballs } = await packCopy()
-const user = temporaryFolder('user')
-await install(tarballs, user, workspace)
-const importNames = (await Promise.all(tarballs.map(importNamesOf))).flat()
+const userProject = temporaryFolder('user')
+await install(tarballs, userProject, workspace)
+const importNames = (await Promise.all(tarballs.map(listImportNames))).flat()
 
-test('every package can be built, packed, installed and imported, and its programs start', async () => {
+test('every package can be built, packed, installed and imported, and its binaries start', async () => {
   is(tarballs.length, packageFolders.length)
 
   await checkTarballs(tarballs)
-  await load(importNames, user)
-  await checkTypes(importNames, user)
-  equal(await programProblems(user), [])
+  await importAll(importNames, userProject)
+  await checkTypes(importNames, userProject)
+  equal(await programProblems(userProject), [])
 })
 
 test('the client has few dependencies and no native code, and can be bundled for browsers', () =>
   checkClient(tarballs, workspace))
 
-test('in an ES bundle of esbuild for Node.js, the client uses a WebSocket', () => checkEsbuild(tarballs))
+test('the client uses a WebSocket in an esbuild ES bundle for Node.js', () => checkEsbuild(tarballs))
 
-test('in a production build of Next.js, the client uses a WebSocket', () => checkNext(tarballs))
+test('the client uses a WebSocket in a Next.js production build', () => checkNext(tarballs))
 
 test("a user's declarations can name every type that is inferred from the packages", () =>
-  checkDeclarations(user, importNames))
+  checkDeclarations(userProject, importNames))
 
-test('a build with native addons or other files fails, and each advice works', () => checkBuilds(user))
+test('a build with native addons or other files fails, and each suggested fix works', () =>
+  checkBuilds(userProject))
 
 for (const [name, runner] of Object.entries(jsdomRunners)) {
-  test(`the client works in the jsdom of ${name}`, () => checkJsdom(runner, tarballs, importNames))
+  test(`the client works under ${name} with jsdom`, () => checkJsdom(runner, tarballs, importNames))
 }
 
 test.run()

@@ -1,4 +1,4 @@
-// Every seeded fault fits the sources that it changes.
+// Checks that every seeded fault still applies to the current sources.
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -10,7 +10,7 @@ import { changesOf, seededFaultNames } from '../../packages/core/seeded-faults/c
 import { faultyText } from '../../packages/core/seeded-faults/faulty-copy.ts'
 import { allFaults, applyChanges } from '../simulate/faulty-bundle.ts'
 
-test('each seeded fault replaces a text that occurs once, and the result compiles', async () => {
+test('each seeded fault replaces a unique string, and the result compiles', async () => {
   const folder = temporaryFolder('seeded-faults')
 
   for (const fault of seededFaultNames) {
@@ -33,14 +33,14 @@ test('each seeded fault replaces a text that occurs once, and the result compile
     },
     include: ['**/*.ts'],
   }
-
   symlinkSync(join(root, 'packages/core/node_modules'), join(folder, 'node_modules'))
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config))
+
   await run(tool('tsc'), ['-p', folder])
 })
 
-test('each seeded fault of the services replaces a text that occurs once', () => {
+test('each seeded fault in the services replaces a unique string', () => {
   for (const { changes } of Object.values(allFaults)) {
     for (const { file } of changes) applyChanges(file, changes)
   }

@@ -1,6 +1,6 @@
-// Every public call takes its signal as `{ signal }`, as the calls of Node.js do, and rejects any other form.
+// Every public call takes its signal as `{ signal }`, like the Node.js APIs, and rejects any other form.
 
-// biome-ignore-all lint/correctness/noComponentHookFactories: the capitalized cases are no components of React.
+// biome-ignore-all lint/correctness/noComponentHookFactories: the capitalized cases are not React components.
 
 import { setImmediate } from 'node:timers/promises'
 import { connect, downloadBackup, JobClient, LockClient, StoreClient } from '@quorate/client'
@@ -30,7 +30,7 @@ const exempt = {
   'VoteLock.take': 'only the replica calls this port',
 }
 
-/** Stands for an argument that a call must not use before it has checked its options. */
+/** Placeholder for an argument that a call must not use before it has checked its options. */
 const unused = undefined as never
 
 test('no public call takes a bare signal', () => {
@@ -45,13 +45,15 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
   await using node = await startNode(lockService, { dev: true, port: 0, log: null })
   const { replica, service } = group.node(1)
-  const client = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
-  await using locks = new LockClient(client)
-  await using jobs = new JobClient(client)
-  await using store = new StoreClient(client)
-  await using connection = connect(client.urls)
+
+  const clientOptions = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
+  await using locks = new LockClient(clientOptions)
+  await using jobs = new JobClient(clientOptions)
+  await using store = new StoreClient(clientOptions)
+  await using connection = connect(clientOptions.urls)
+
   const session = await locks.openSession()
-  const nodes = new Nodes(client.urls, client)
+  const nodes = new Nodes(clientOptions.urls, clientOptions)
   const calls = new ServiceCalls(nodes)
   const map = new MemoryMap()
   await using config = await liveConfig({ map, prefix: 'a', schema: z.object({}) })
@@ -115,11 +117,12 @@ async function withCases(check: (cases: Cases, network: MemoryNetwork) => Promis
     startNode: (options) => startNode(lockService, options),
     writeBackup: (options) => writeBackup(unused, unused, options),
   }
+
   equal(Object.keys({ ...cases, ...exempt }).sort(), [...inOptions].sort(), 'Each call needs a case')
   await check(cases, group.network)
 }
 
-test('each call with the option signal rejects other forms, and shows the right one', () =>
+test('every call that takes { signal } rejects other forms, and shows the correct one', () =>
   withCases(async (cases) => {
     const controller = new AbortController()
     const mistakes = [
@@ -143,11 +146,12 @@ test('each call with the option signal rejects other forms, and shows the right 
     equal(unclear, [])
   }))
 
-test('without a majority, each call of a client ends as soon as its signal fires', () =>
+test('without a majority, every client call settles as soon as its signal aborts', () =>
   withCases(async (cases, network) => {
     const isClientCall = (name: string) =>
       /^(\w+Client\.|Connection\.|Session\.|HoldLock|downloadBackup)/.test(name)
     const names = Object.keys(cases).filter((name) => isClientCall(name) && name !== 'LockClient.close')
+
     // Opens the client's own session, so that its later calls get as far as a lock request.
     await cases['LockClient.acquire']?.({} as never)
     network.partition([[1], [2, 3]])
@@ -156,13 +160,14 @@ test('without a majority, each call of a client ends as soon as its signal fires
     for (const name of [...names, 'LockClient.close']) {
       const controller = new AbortController()
       const call = async () => cases[name]?.({ signal: controller.signal } as never)
-      const ended = Promise.allSettled([call()])
+      const settled = Promise.allSettled([call()])
       await setImmediate()
 
       controller.abort()
-      if ((await Promise.race([ended, setImmediate('late')])) === 'late') late.push(name)
+      if ((await Promise.race([settled, setImmediate('late')])) === 'late') late.push(name)
     }
     network.heal()
+
     equal(late, [])
   }))
 

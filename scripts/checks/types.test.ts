@@ -1,15 +1,15 @@
 import { run, tool } from '@quorate/test-support/tools'
 import { test } from 'uvu'
 
-test('the types of the whole workspace are right', async () => {
+test('the whole workspace type-checks', async () => {
   await run(tool('tsc'), ['--noEmit', '-p', '.'])
 })
 
-test('the types of the web pages are right', async () => {
+test('the web pages type-check', async () => {
   for (const page of ['packages/page/app', 'examples/seats/page']) await run(tool('tsc'), ['-p', page])
 })
 
-test('`npm run build` can write the declarations of each file from that file alone', async () => {
+test("`npm run build` can emit each file's declarations in isolation", async () => {
   await run(tool('tsc'), ['-p', 'tsconfig.declarations.json'])
 })
 

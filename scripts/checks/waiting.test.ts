@@ -11,7 +11,7 @@ import { equal, is } from 'uvu/assert'
 const loops = /^( *)(while \(|for \((?![^;\n]*;[^;\n]*;[^\n]*(\+\+|--|\+=))[^;\n]*;).*(\n\1 .*)*/gm
 const pause = /\b(sleep|setTimeout)\(/
 
-/** The head of a loop that does not wait, but causes load until it is told to stop. */
+/** The head of a loop that does not wait, but generates load until it is told to stop. */
 const untilStopped = /^.*(aborted|stopping|resting|closed|ended|isOver)\b(?!.*\) await sleep)/i
 const helpers = /^ *(export )?(async function|const) (until|waitUntil|eventually)\b(<\w+>| = async )?\(.*/gm
 
@@ -32,7 +32,7 @@ test('no test has its own polling loop or helper: use waitUntil', () => {
   equal(found, [])
 })
 
-test('the check finds waits, and accepts load', () => {
+test('the check flags polling loops, but allows loops that generate load', () => {
   for (const wait of [
     'while (!isDone) await sleep(5)',
     'while (!signal.aborted) await sleep(5)',
@@ -42,6 +42,7 @@ test('the check finds waits, and accepts load', () => {
   ]) {
     is(findWaits(wait).length, 1, wait)
   }
+
   equal(findWaits('while (!signal.aborted) {\n  send()\n  await sleep(5)\n}'), [])
   equal(findWaits('for (let count = 0; count < 3; count++) await sleep(5)'), [])
 })

@@ -1,4 +1,4 @@
-// A run can be judged again from the files that it keeps.
+// A run can be checked again from the files that it saves.
 
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -18,32 +18,32 @@ const written: Recorded = {
   outcome: { invokedAt: 1, returnedAt: 2, became: 'ok' },
 }
 
-function keep(final: FinalState | null): string {
-  const evidence = () => formatEvidence([written], final)
+function saveRun(finalState: FinalState | null): string {
+  const evidence = () => formatEvidence([written], finalState)
   return keepEvidence({ result: { seed: 1 } as RunResult, evidence, summary: '' })
 }
 
-test('a kept folder shows that a command was lost, even if no client read its value', () => {
+test('a saved run reveals a lost command, even if no client read its value', () => {
   for (const applied of [[7], []]) {
-    const folder = keep({ contents: { '0/a': { value: applied[0] ?? 0, applied } }, atMs: 10 })
+    const folder = saveRun({ contents: { '0/a': { value: applied[0] ?? 0, applied } }, atMs: 10 })
     is(judgeEvidence(folder).length, 1 - applied.length)
     rmSync(folder, { recursive: true })
   }
 })
 
 test('`--judge` with `--json` prints the verdict as one JSON object', () => {
-  const folder = keep({ contents: { '0/a': { value: 7, applied: [7] } }, atMs: 10 })
-  const program = [...process.execArgv, join(root, 'scripts/nemesis.ts'), '--judge', folder, '--json']
+  const folder = saveRun({ contents: { '0/a': { value: 7, applied: [7] } }, atMs: 10 })
+  const nodeArgs = [...process.execArgv, join(root, 'scripts/nemesis.ts'), '--judge', folder, '--json']
 
-  const { stdout } = spawnSync(process.execPath, program, { cwd: root, encoding: 'utf8' })
+  const { stdout } = spawnSync(process.execPath, nodeArgs, { cwd: root, encoding: 'utf8' })
 
   is(JSON.parse(stdout).verdict, 'ok')
 
   rmSync(folder, { recursive: true })
 })
 
-test('a folder without a final state is refused, and the error names the file', () => {
-  const folder = keep(null)
+test('a folder without a final state is rejected, and the error names the file', () => {
+  const folder = saveRun(null)
   throws(() => judgeEvidence(folder), /has no final-state\.json/)
   rmSync(folder, { recursive: true })
 })

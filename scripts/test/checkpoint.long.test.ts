@@ -26,6 +26,7 @@ test.before.each(() => {
   repository = temporaryFolder('checkpoint')
   process.env['CHECKPOINT_OF'] = repository
   writeFileSync(join(repository, '.gitignore'), 'node_modules\n')
+
   git('init', '--quiet')
   git('add', '.')
   git('commit', '--quiet', '--message=first')
@@ -36,8 +37,9 @@ test('only the files with a failed or skipped test run again', async () => {
   equal(await run('passing', 'skipping', 'failing'), ['skipping', 'failing'])
 })
 
-test('the summary of a resumed run names what has failed before', async () => {
+test('the summary of a resumed run lists earlier failures', async () => {
   await run('failing')
+
   match(
     await outputOf(startRun(limitMs, 'passing')),
     /^Failed in an earlier run: .*failing\.ts\n\d+ passed, 0 failed$/m,
@@ -46,6 +48,7 @@ test('the summary of a resumed run names what has failed before', async () => {
 
 test('all files run again after a change, whether it is committed or not', async () => {
   await run('passing', 'failing')
+
   writeFileSync(join(repository, 'new.ts'), '')
   equal(await run('passing', 'failing'), ['passing', 'failing'])
 
@@ -59,12 +62,12 @@ test('a run after a complete success starts over', async () => {
   equal(await run('passing'), ['passing'])
 })
 
-test('a second run does not hide that a file leaves a process behind', async () => {
+test('a resumed run does not hide that a file leaks a process', async () => {
   await run('leaves-daemon')
   equal(await run('leaves-daemon'), ['leaves-daemon'])
 })
 
-test('neither does a second run after an interruption', async () => {
+test('a file that leaks a process runs again after an interruption', async () => {
   const first = startRun(limitMs, 'leaves-daemon')
 
   await once(first.stdout as NodeJS.ReadableStream, 'data')

@@ -27,16 +27,16 @@ test('a file may take longer than the timeout, as long as its tests keep finishi
  * Waits until the fixture has started its daemon. Returns the mark with which `markedProcesses` finds the
  * run.
  */
-async function untilDaemonRuns(run: ChildProcess): Promise<string> {
+async function waitForDaemon(run: ChildProcess): Promise<string> {
   const mark = `${process.env['QUORATE_TEST_RUN'] ?? ''}/${run.pid}-`
   await waitUntil(() => markedProcesses(mark).some(({ command }) => command === 'sleep 300'))
   return mark
 }
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-  test(`${signal} to the runner ends the tests and all processes that they have started`, async () => {
+  test(`${signal} to the runner stops the tests and every process that they started`, async () => {
     const run = startRun(limitMs, 'starts-daemon-and-hangs')
-    const mark = await untilDaemonRuns(run)
+    const mark = await waitForDaemon(run)
 
     run.kill(signal)
     run.stdout?.resume()

@@ -7,15 +7,16 @@ import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
 test('valid files pass, and skipped tests are counted but do not fail', async () => {
   const run = startRun(limitMs, 'passing', 'skipping')
+
   match(await outputOf(run), /\n3 passed, 0 failed, 2 skipped\n$/)
   is(run.exitCode, 0)
 })
 
-test('files share a process, but not their changes of the environment', async () => {
+test('files share a process, but not their changes to the environment', async () => {
   match(await outputOf(startRun(limitMs, 'changes-environment', 'follows')), /\n3 passed, 0 failed\n$/)
 })
 
-test('a failure names the files before it in its process, and the files after it still run', async () => {
+test('a failure lists the files that ran earlier in its process, and later files still run', async () => {
   const output = await outputOf(startRun(limitMs, 'skipping', 'failing', 'passing'))
 
   match(output, /^ok .*skipping\.ts\nFAIL .*failing\.ts\n/m)
@@ -54,12 +55,12 @@ test('each of the faulty fixtures fails, and the output says why', async () => {
   is(run.exitCode, 1)
 })
 
-test('files that start daemons run before all others, and not beside them', async () => {
+test('files that start daemons finish before any other file starts', async () => {
   const output = await outputOf(startRun(limitMs, 'passing', 'on-daemons'))
   match(output, /^ok .*on-daemons\.ts\nok .*passing\.ts\n/)
 })
 
-test('a file counts as starting daemons also if only its imports do', () => {
+test('a file counts as starting daemons even if only its imports do', () => {
   for (const path of ['test/smoke/daemons.test.ts', 'test/deploy/hosts/deploy.all.test.ts']) {
     is(startsDaemons(path), true)
   }

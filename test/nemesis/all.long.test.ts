@@ -13,8 +13,8 @@ const test = clusterTest('nemesis of all services')
 test('keys, watches, locks, jobs and backups are correct while an operator works on the group', async () => {
   await runAndCheck<AllStats>(['--service', 'all', '--minutes', '0.5', '--seed', '1'], (result, stderr) => {
     const { responded, events, leases, grants, attempts, faults } = result
-
     const tasks = ['backup', 'drain', 'restart', 'change-voters'].map((task) => faults[task] ?? 0)
+
     // Otherwise the run would prove nothing.
     ok(Math.min(responded, events, leases, grants, attempts, ...tasks) > 0, stderr)
 

@@ -1,4 +1,4 @@
-// The faults depend on how the client opens its WebSockets. If that changes, they must not stop in silence.
+// The faults depend on how the client opens its WebSockets. If that changes, they must not stop silently.
 
 import { StoreClient } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
@@ -11,6 +11,7 @@ test('connections break before, during and after a commit, and no put is applied
   await using group = await DevGroup.open(storeService, { log: null, limits: { deadlineMs: hangLimitMs } })
   await using client = new StoreClient({ urls: [group.url(1)], deadlineMs: hangLimitMs })
   let puts = 0
+
   breakConnections()
   await waitUntil(async () => {
     await client.put(`${++puts}`, '', { condition: 'absent' })

@@ -7,11 +7,11 @@ import { runAndCheck } from './program.ts'
 
 const test = clusterTest('nemesis of jobs')
 
-test('every job runs as its policy says', async () => {
+test('every job runs according to its policy', async () => {
   await runAndCheck<JobStats>(
     ['--service', 'jobs', '--balancer', '--minutes', '0.3'],
     ({ runs, handled, bystanders }, stderr) =>
-      // If no job had succeeded, or no bystander was judged, the nemesis would prove nothing.
+      // If no job had succeeded, or no bystander was checked, the nemesis would prove nothing.
       ok((runs['succeeded'] ?? 0) > 0 && handled > 0 && bystanders.judged >= 4, stderr),
   )
 })

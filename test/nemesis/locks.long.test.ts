@@ -8,7 +8,7 @@ import { runAndCheck } from './program.ts'
 
 const test = clusterTest('nemesis of the lock service')
 
-test('no two clients hold a lock at the same time, outdated tokens are refused, and no lock gets stuck', async () => {
+test('no two clients hold a lock at the same time, stale tokens are rejected, and no lock gets stuck', async () => {
   const args = ['--service', 'locks', '--balancer', '--minutes', '0.25']
   await runAndCheck<LockStats>(args, ({ grants, accesses, bystanders }, stderr) =>
     // A run without grants or bystanders would prove nothing.

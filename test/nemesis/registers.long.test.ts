@@ -1,5 +1,5 @@
-// Runs the nemesis from its command line: three runs of 60 seconds at the same time, an interrupted one, and
-// one with wrong arguments.
+// Runs the nemesis from its command line: three concurrent 60-second runs, an interrupted run, and a run with
+// invalid arguments.
 
 import { is, match, ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
@@ -10,12 +10,12 @@ import type { RegisterStats } from './registers/workload.ts'
 
 const test = clusterTest('nemesis')
 
-async function untilSaid(ran: NemesisProcess, pattern: RegExp): Promise<void> {
+async function waitForOutput(nemesis: NemesisProcess, pattern: RegExp): Promise<void> {
   await waitUntil(
-    () => pattern.test(ran.stdout) || ran.child.exitCode !== null,
-    () => ran.stdout,
+    () => pattern.test(nemesis.stdout) || nemesis.child.exitCode !== null,
+    () => nemesis.stdout,
   )
-  ok(pattern.test(ran.stdout), ran.stderr)
+  ok(pattern.test(nemesis.stdout), nemesis.stderr)
 }
 
 /** Runs the nemesis for a minute. */
@@ -29,6 +29,7 @@ const run = (...args: string[]): Promise<void> =>
         Object.values(faults).some((count) => count > 0),
         stderr,
       )
+
       is(troubles, 0, stderr)
       is(durable, args.includes('--storage'))
       if (durable) ok((faults['kill-all'] ?? 0) > 0, stderr)
@@ -41,15 +42,15 @@ test('after 60 s of faults, the history is linearizable, and the replicas are eq
   await Promise.all([run('--nodes', '3'), run('--nodes', '5'), durable])
 })
 
-test('an interrupt ends the run and leaves nothing behind', async () => {
-  const ran = spawnNemesis('--minutes', '5')
+test('an interrupt stops the run and leaves nothing behind', async () => {
+  const nemesis = spawnNemesis('--minutes', '5')
 
-  await untilSaid(ran, /\d s {2}\S/)
-  const networks = networksBelow(ran.child.pid ?? 0)
+  await waitForOutput(nemesis, /\d s {2}\S/)
+  const networks = networksBelow(nemesis.child.pid ?? 0)
   ok(processesIn(networks).length > 0)
 
-  ran.child.kill('SIGINT')
-  is(await waitForExit(ran), 130)
+  nemesis.child.kill('SIGINT')
+  is(await waitForExit(nemesis), 130)
 
   await waitUntil(
     () => processesIn(networks).length === 0,
@@ -57,10 +58,11 @@ test('an interrupt ends the run and leaves nothing behind', async () => {
   )
 })
 
-test('wrong arguments are refused, and the error says what is allowed', async () => {
-  const ran = spawnNemesis('--nodes', '2')
-  is(await waitForExit(ran), 2)
-  match(ran.stderr, /--nodes.*whole number from 3 to 9/)
+test('invalid arguments are rejected, and the error says what is allowed', async () => {
+  const nemesis = spawnNemesis('--nodes', '2')
+
+  is(await waitForExit(nemesis), 2)
+  match(nemesis.stderr, /--nodes.*whole number from 3 to 9/)
 })
 
 test.run()

@@ -1,5 +1,5 @@
-// The voters follow a node list that somebody else manages, as pcs and pvecm do: on real daemons, by reloads
-// alone.
+// The voters follow a node list that an external tool, such as pcs or pvecm, edits and reloads. Runs on real
+// daemons.
 
 import { join } from 'node:path'
 import { type Status, StoreClient } from '@quorate/client'
@@ -19,7 +19,7 @@ const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 
 let cluster: CorosyncCluster
 
-/** The blocks `node { … }` of all hosts, in the order of their ids. */
+/** The `node { … }` blocks of all hosts, ordered by node id. */
 let entries: ConfSection[]
 const services = new Map<number, ServiceProcess>()
 const log: string[] = []
@@ -30,7 +30,7 @@ function startService(nodeid: number): void {
     storage: join(folder, `${nodeid}`),
     options: ['--operator', socketOn(nodeid)],
     note: (line) => log.push(line),
-    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+    onCrash: (reason) => crashes.push(`node ${nodeid}: ${reason}`),
   })
   services.set(nodeid, service)
 }
@@ -45,14 +45,14 @@ async function stopHost(nodeid: number): Promise<void> {
   await cluster.node(nodeid).daemon.stop()
 }
 
-async function list(...nodeids: readonly number[]): Promise<void> {
+async function setNodeList(...nodeids: readonly number[]): Promise<void> {
   const listed = nodeids.map((nodeid) => entries[nodeid - 1] as ConfSection)
   cluster.configure((conf) => conf.sections('nodelist')[0]?.entries.splice(0, entries.length, ...listed))
   await cluster.node(1).reload()
 }
 
-/** Waits until node 1 shows these voters, and these standbys that are ready. */
-const untilRoles = (expected: string): Promise<Status> =>
+/** Waits until node 1 reports `expected`, which has the form `VOTERS + READY STANDBYS`. */
+const waitForRoles = (expected: string): Promise<Status> =>
   untilStatus(cluster.node(1), ({ voters, nodes }) => {
     const standbys = nodes.filter(({ role, state }) => role === 'standby' && state === 'ready')
     return voters.next === null && `${voters.nodeids} + ${standbys.map(({ node }) => node)}` === expected
@@ -65,13 +65,12 @@ const connect = (nodeid: number): StoreClient =>
     deadlineMs: hangLimitMs,
   })
 
-test('a group begins on three hosts', async () => {
+test('a group starts on three hosts', async () => {
   cluster = await CorosyncCluster.start({
     nodes: 6,
     tokenMs: longTokenMs,
     daemons: [1, 2, 3],
-    // With real-time priority, five daemons that form a ring can take all processor time from everything
-    // else.
+    // With real-time priority, five daemons that are forming a ring can starve everything else of CPU.
     realtime: false,
     configure: (conf) => {
       conf.set('quorate.voters.replaceAfterMs', 3_600_000)
@@ -84,36 +83,38 @@ test('a group begins on three hosts', async () => {
   await untilStatus(cluster.node(1), ({ standing }) => standing.ok)
 })
 
-test('running nodes notice a reload with a fourth node', async () => {
-  await list(1, 2, 3, 4)
+test('running nodes pick up a fourth node after a reload', async () => {
+  await setNodeList(1, 2, 3, 4)
   const { nodes } = await untilStatus(cluster.node(2), ({ nodes }) => nodes.length === 4)
 
   equal([nodes[3]?.role, nodes[3]?.state], ['standby', 'silent'])
 
   await startHost(4)
-  await untilRoles('1,2,3,4 + ')
+  await waitForRoles('1,2,3,4 + ')
 })
 
-test('a voter that was off during two changes rejoins, and a sixth node stays a standby', async () => {
+test('a voter that was down during two changes rejoins, and a sixth node stays a standby', async () => {
   await stopHost(3)
-  await list(1, 2, 3, 4, 5)
+  await setNodeList(1, 2, 3, 4, 5)
   await startHost(5)
-  await untilRoles('1,2,3,4,5 + ')
+  await waitForRoles('1,2,3,4,5 + ')
+
   await stopHost(2)
-  await list(1, 3, 4, 5)
-  await untilRoles('1,3,4,5 + ')
+  await setNodeList(1, 3, 4, 5)
+  await waitForRoles('1,3,4,5 + ')
+
   await using client = connect(5)
   await client.put('missed', 'yes')
   await startHost(3)
-  await using returned = connect(3)
+  await using rejoinedClient = connect(3)
+  is(`${(await rejoinedClient.get('missed'))?.value}`, 'yes')
 
-  is(`${(await returned.get('missed'))?.value}`, 'yes')
-
-  await list(1, 2, 3, 4, 5, 6)
+  await setNodeList(1, 2, 3, 4, 5, 6)
   await startHost(2)
-  await untilRoles('1,2,3,4,5 + ')
+  await waitForRoles('1,2,3,4,5 + ')
+
   await startHost(6)
-  await untilRoles('1,2,3,4,5 + 6')
+  await waitForRoles('1,2,3,4,5 + 6')
 })
 
 test('a standby that is cut off says so, and does not recommend `force`', async () => {
@@ -123,15 +124,16 @@ test('a standby that is cut off says so, and does not recommend `force`', async 
   not.match(standing.message, /force|has not started/)
 
   await cluster.heal()
-  await untilRoles('1,2,3,4,5 + 6')
+  await waitForRoles('1,2,3,4,5 + 6')
 })
 
-test('a standby takes the place of a voter that stays away, which returns as a standby', async () => {
+test('a standby replaces a voter that stays down, and the voter returns as a standby', async () => {
   await cluster.node(1).exec('corosync-cmapctl', ['-s', 'quorate.voters.replaceAfterMs', 'u32', '3000'])
   await stopHost(4)
-  await untilRoles('1,2,3,5,6 + ')
+  await waitForRoles('1,2,3,5,6 + ')
+
   await startHost(4)
-  await untilRoles('1,2,3,5,6 + 4')
+  await waitForRoles('1,2,3,5,6 + 4')
 
   match(log.join('\n'), /to 1, 2, 3, 5, 6, because node 4 has been away/)
   equal(crashes, [])

@@ -27,7 +27,7 @@ test.before(async () => {
   cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs, crypto: true })
   storage = temporaryFolder('doctor')
 
-  // Only node 1 knows the user of the service.
+  // The service user exists only on node 1.
   await shell(`cp /etc/passwd /run/passwd
     sed -i /^quorate:/d /run/passwd
     echo quorate:x:${serviceId}:${serviceId}::/:/bin/false >>/run/passwd
@@ -51,15 +51,21 @@ interface Diagnosis {
   readonly findings: readonly { check: string; result: string; message: string; hint: string | null }[]
 }
 
-interface Way {
+interface DiagnoseOptions {
   readonly nodeid?: number
 
-  /** A command that runs the program. */
+  /** A wrapper command that runs the CLI. */
   readonly through?: readonly string[]
 }
 
-/** Returns each finding as `RESULT: MESSAGE. FIX`, by its check. Verifies what holds for all results. */
-async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(check: string) => string> {
+/**
+ * Runs `quorate doctor` and checks its exit code and hints. Returns a lookup from a check's name to its
+ * finding, formatted as `RESULT: MESSAGE. FIX`.
+ */
+async function diagnose({
+  nodeid = 1,
+  through = ['env'],
+}: DiagnoseOptions = {}): Promise<(check: string) => string> {
   const [command = '', ...args] = [...through, process.execPath, ...process.execArgv, program]
 
   const { code, stdout, stderr } = await cluster
@@ -73,13 +79,13 @@ async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(c
   for (const { result, hint } of findings) if (result === 'failed' || result === 'warning') is.not(hint, null)
 
   return (check) => {
-    const found = findings.find((each) => each.check === check)
+    const found = findings.find((finding) => finding.check === check)
     return `${found?.result}: ${found?.message}. ${found?.hint}`
   }
 }
 
 /** Diagnoses until a finding matches. */
-async function awaitFinding(check: string, expected: RegExp): Promise<void> {
+async function waitForFinding(check: string, expected: RegExp): Promise<void> {
   let found = ''
 
   await waitUntil(
@@ -94,8 +100,9 @@ async function awaitFinding(check: string, expected: RegExp): Promise<void> {
 }
 
 test('a healthy host passes without a service, and nothing is left behind', async () => {
-  await awaitFinding('links', /^ok: .*\(2\)/)
+  await waitForFinding('links', /^ok: .*\(2\)/)
   const listShm = (): string[] => readdirSync(cluster.node(1).path('/dev/shm'))
+
   const finding = await diagnose()
 
   for (const check of ['corosync', 'configuration', 'encryption', 'daemon', 'access', 'shm']) {
@@ -108,7 +115,7 @@ test('a healthy host passes without a service, and nothing is left behind', asyn
   await waitUntil(() => listShm().length === 2)
 })
 
-test('a user who is not root learns what could not be checked', async () => {
+test('a non-root user is told which checks were skipped', async () => {
   // The capability only lets this user read the sources, wherever they are.
   const capability = ['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search']
   const user = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', ...capability]
@@ -122,13 +129,13 @@ test('a user who is not root learns what could not be checked', async () => {
   match(finding('disk'), /^skipped: .*as root$|is in RAM/)
 })
 
-test('Corosync does not admit the user of the service', async () => {
+test('the access check fails if Corosync does not admit the service user', async () => {
   await admitService(false)
   match((await diagnose())('access'), /^failed: .*CS_ERR_ACCESS.*uidgid/)
   await admitService(true)
 })
 
-test('a mistake in corosync.conf, and a key that is missing or public', async () => {
+test('an error in corosync.conf and a missing or world-readable key are reported', async () => {
   const confPath = cluster.node(1).path(conf)
   const keyPath = cluster.node(1).path(key)
   const text = readFileSync(confPath, 'utf8')
@@ -152,29 +159,28 @@ test('a mistake in corosync.conf, and a key that is missing or public', async ()
 
 test("Corosync's default slows writes down, and the fix works on all hosts without a restart", async () => {
   const finding = (await diagnose())('latency')
-
   match(finding, /^warning: .* 30 /)
 
   const [, line, , reload = 'false'] = finding.split('"')
   for (const { id } of cluster.nodes) await shell(`sed -i '/^totem {/a ${line}' ${conf}`, id)
   await shell(reload, 2)
-  await awaitFinding('latency', /^ok: /)
+  await waitForFinding('latency', /^ok: /)
 })
 
-test('the clock is compared with a service that answers', async () => {
+test('the clock is compared with that of a running service', async () => {
   const options = { note: () => {}, onCrash: () => {} }
   const services = cluster.nodes.map(
     (node) => new ServiceProcess(node, { ...options, storage: temporaryFolder('doctor-storage') }),
   )
 
   try {
-    await awaitFinding('group-clock', /^ok: /)
+    await waitForFinding('group-clock', /^ok: /)
+
     const ahead = 'data:text/javascript,{const{now}=Date;Date.now=()=>now()+6e5}'
     const finding = await diagnose({ through: ['env', `NODE_OPTIONS=--import=${ahead}`] })
-
     match(finding('group-clock'), /^failed: The clock is \d+ s ahead of that of node 1.*NTP/)
   } finally {
-    await Promise.all(services.map((each) => each.kill('SIGKILL')))
+    await Promise.all(services.map((service) => service.kill('SIGKILL')))
   }
 })
 
@@ -186,21 +192,20 @@ test('a blocked direct channel is a warning, and the services stay ready', async
   )
 
   try {
-    await awaitFinding('direct', /^warning: .*reach node 3, .*5405/)
-
+    await waitForFinding('direct', /^warning: .*reach node 3, .*5405/)
     for (const service of services) is(await service.isReady(), true)
 
     await shell('ss -Hltn | grep -F 10.0.0.1:5405')
     await cluster.unimpair([3], 'direct')
-    await awaitFinding('direct', /^ok: /)
+    await waitForFinding('direct', /^ok: /)
   } finally {
-    await Promise.all(services.map((each) => each.kill('SIGKILL')))
+    await Promise.all(services.map((service) => service.kill('SIGKILL')))
   }
 })
 
-test('a cut link is named', async () => {
+test('a broken link is reported by name', async () => {
   await cluster.partition([[1, 2], [3]])
-  await awaitFinding('links', /^failed: Not connected: link 0 to node 3\. .*5405/)
+  await waitForFinding('links', /^failed: Not connected: link 0 to node 3\. .*5405/)
   await cluster.heal()
 })
 
@@ -212,7 +217,7 @@ test('a hung daemon is reported, and does not hang the command', async () => {
   match(finding('links'), /^skipped: /)
 })
 
-test('a killed daemon is reported, and the fix deletes the files that it has left', async () => {
+test('a killed daemon is reported, and the fix deletes its leftover files', async () => {
   await cluster.node(1).daemon.kill('SIGKILL')
   const finding = await diagnose()
   match(finding('daemon'), /^failed: Corosync does not run.*systemctl start corosync/)
@@ -222,12 +227,12 @@ test('a killed daemon is reported, and the fix deletes the files that it has lef
   equal(readdirSync(cluster.node(1).path('/dev/shm')), [])
 })
 
-test('a /dev/shm that is too small', async () => {
+test('a /dev/shm that is too small is reported', async () => {
   await shell('mount -t tmpfs -o size=16m tmpfs /dev/shm')
   match((await diagnose())('shm'), /^failed: .*too little.*remount/)
 })
 
-test('before the set-up, Corosync need not run', async () => {
+test('Corosync need not be running before the host is set up', async () => {
   await cluster.node(2).daemon.stop()
   await shell(`rm ${conf} ${key}`, 2)
   const finding = await diagnose({ nodeid: 2 })

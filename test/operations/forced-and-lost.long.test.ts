@@ -16,7 +16,7 @@ const test = clusterTest('forced hosts and lost data')
 
 const folder = temporaryFolder('forced-and-lost')
 const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
-const storageOf = (nodeid: number): string => join(folder, `${nodeid}`)
+const storagePath = (nodeid: number): string => join(folder, `${nodeid}`)
 
 let cluster: CorosyncCluster
 const services = new Map<number, ServiceProcess>()
@@ -24,10 +24,10 @@ const crashes: string[] = []
 
 function startService(nodeid: number): void {
   const service = new ServiceProcess(cluster.node(nodeid), {
-    storage: storageOf(nodeid),
+    storage: storagePath(nodeid),
     options: ['--operator', socketOn(nodeid)],
     note: () => {},
-    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+    onCrash: (reason) => crashes.push(`node ${nodeid}: ${reason}`),
   })
   services.set(nodeid, service)
 }
@@ -51,25 +51,26 @@ async function quorate(nodeid: number, ...args: string[]): Promise<string> {
   return `${stdout}${stderr}`.replaceAll(/\s+/g, ' ')
 }
 
-async function use<T>(nodeid: number, call: (client: StoreClient) => Promise<T>): Promise<T> {
+async function withClient<T>(nodeid: number, call: (client: StoreClient) => Promise<T>): Promise<T> {
   await using client = new StoreClient({ urls: [`unix:${socketOn(nodeid)}`], deadlineMs: hangLimitMs })
   return await call(client)
 }
 
 /** Waits until the line `VOTERS / PROBLEMS` of a node's status matches, such as `1,2 / archived@2`. */
-const untilStatus = (nodeid: number, expected: RegExp): Promise<string> =>
+const waitForStatus = (nodeid: number, expected: RegExp): Promise<string> =>
   waitForValue(async () => {
     const url = `http://127.0.0.1:${port}/queries/admin/status`
     const { stdout } = await cluster.node(nodeid).exec('curl', ['--silent', '--fail', url])
     if (stdout === '') return undefined
+
     const { voters, problems }: Status = JSON.parse(stdout).result
     return `${voters.nodeids} / ${problems.map(({ code, node }) => `${code}@${node}`).sort()}`
   }, expected)
 
-const untilHealthy = (): Promise<string> => untilStatus(1, /^1,2,3 \/ $/)
+const waitUntilHealthy = (): Promise<string> => waitForStatus(1, /^1,2,3 \/ $/)
 
 const moveDataAway = (nodeid: number): void =>
-  renameSync(join(storageOf(nodeid), 'storage'), `${storageOf(nodeid)}.old-${Date.now()}`)
+  renameSync(join(storagePath(nodeid), 'storage'), `${storagePath(nodeid)}.old-${Date.now()}`)
 
 /**
  * Forces host 1, and lets it die. Hosts 2 and 3 then boot, and confirm `value`. Returns the output of
@@ -78,40 +79,42 @@ const moveDataAway = (nodeid: number): void =>
 async function continueWithoutForcedHost(value: string): Promise<string> {
   await Promise.all([2, 3].map(switchOff))
   await cluster.waitForRing([1])
-  await untilStatus(1, /no-quorum/)
-  const printed = await quorate(1, 'force', '--missing', '2,3', '--voters', '1')
+  await waitForStatus(1, /no-quorum/)
 
+  const printed = await quorate(1, 'force', '--missing', '2,3', '--voters', '1')
   match(printed, 'The group continues', printed)
 
-  await use(1, (client) => client.put('key', 'forced'))
+  await withClient(1, (client) => client.put('key', 'forced'))
   await switchOff(1)
+
   await Promise.all([2, 3].map(boot))
-  await use(2, (client) => client.put('key', value))
+  await withClient(2, (client) => client.put('key', value))
   return printed
 }
 
 test('if the forced host returns empty, as `force` advises, the others keep their data', async () => {
   cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
   for (const nodeid of [1, 2, 3]) startService(nodeid)
-  await untilHealthy()
+  await waitUntilHealthy()
+
   const printed = await continueWithoutForcedHost('kept')
   moveDataAway(1)
   await boot(1)
-  await untilHealthy()
+  await waitUntilHealthy()
 
-  is((await use(1, (client) => client.get('key')))?.value, 'kept')
+  is((await withClient(1, (client) => client.get('key')))?.value, 'kept')
   match(printed, /Warning: if the group ever continues on nodes 2, 3 .* empty the data directory of node 1/)
 })
 
-test('if it returns with its data, `status` and `doctor` report the loss, also after a restart', async () => {
+test('if the forced host returns with its data, `status` and `doctor` report the loss, even after a restart', async () => {
   await continueWithoutForcedHost('replaced')
   await boot(1)
-  await untilStatus(1, /^1,2,3 \/ archived@2,archived@3$/)
-  is((await use(2, (client) => client.get('key')))?.value, 'forced')
+  await waitForStatus(1, /^1,2,3 \/ archived@2,archived@3$/)
+  is((await withClient(2, (client) => client.get('key')))?.value, 'forced')
 
   await services.get(2)?.kill('SIGKILL')
   startService(2)
-  await untilStatus(2, /^1,2,3 \/ archived@2,archived@3$/)
+  await waitForStatus(2, /^1,2,3 \/ archived@2,archived@3$/)
   match(
     await quorate(1, 'status'),
     /2 problems need attention.* Node 2: Confirmed changes may have been lost/,
@@ -126,20 +129,19 @@ test('the hint saves the lost write, and resolves the problem', async () => {
     const file = join(folder, `${nodeid}.backup`)
 
     await services.get(nodeid)?.kill('SIGKILL')
-    await quorate(nodeid, ...hint.replace('FILE', file).replace('DIR', storageOf(nodeid)).split(' '))
+    await quorate(nodeid, ...hint.replace('FILE', file).replace('DIR', storagePath(nodeid)).split(' '))
     const log = await quorate(nodeid, 'log', file)
-
     match(log, new RegExp(`replaced|${Buffer.from('replaced').toString('hex')}`), log)
 
     moveDataAway(nodeid)
     startService(nodeid)
-    await untilStatus(nodeid, nodeid === 2 ? /^1,2,3 \/ archived@3$/ : /^1,2,3 \/ $/)
+    await waitForStatus(nodeid, nodeid === 2 ? /^1,2,3 \/ archived@3$/ : /^1,2,3 \/ $/)
   }
 
   equal(crashes, [])
 })
 
-const volumeOf = (nodeid: number): string => `${storageOf(nodeid)}.volume`
+const volumePath = (nodeid: number): string => `${storagePath(nodeid)}.volume`
 
 /** Acquires and releases a lock, and returns its fencing token. */
 async function nextFencingToken(nodeid: number): Promise<number> {
@@ -154,12 +156,12 @@ async function nextFencingToken(nodeid: number): Promise<number> {
  */
 async function startWithoutVolumes(value: string): Promise<number> {
   await services.get(3)?.kill('SIGKILL')
-  await use(1, (client) => client.put('key', value))
+  await withClient(1, (client) => client.put('key', value))
   const token = await nextFencingToken(1)
 
   for (const nodeid of [1, 2]) {
     await services.get(nodeid)?.kill('SIGKILL')
-    renameSync(storageOf(nodeid), volumeOf(nodeid))
+    renameSync(storagePath(nodeid), volumePath(nodeid))
   }
   for (const nodeid of [1, 2, 3]) startService(nodeid)
 
@@ -177,13 +179,13 @@ test('two hosts without their volumes wait, and mounting the volumes recovers ev
 
   for (const nodeid of [1, 2]) await services.get(nodeid)?.kill('SIGKILL')
   for (const nodeid of [1, 2]) {
-    rmSync(storageOf(nodeid), { recursive: true })
-    renameSync(volumeOf(nodeid), storageOf(nodeid))
+    rmSync(storagePath(nodeid), { recursive: true })
+    renameSync(volumePath(nodeid), storagePath(nodeid))
     startService(nodeid)
   }
-  await untilHealthy()
+  await waitUntilHealthy()
 
-  is((await use(3, (client) => client.get('key')))?.value, 'mounted')
+  is((await withClient(3, (client) => client.get('key')))?.value, 'mounted')
   ok((await nextFencingToken(3)) > token)
 })
 
@@ -195,9 +197,9 @@ test('if the volumes are lost, the advised command continues the group, and repe
     await quorate(3, ...advised.split(' ')),
     /^The group continues\. Present nodes: 1, 2, 3; voters: 1, 2, 3 $/,
   )
-  await untilHealthy()
+  await waitUntilHealthy()
 
-  is((await use(1, (client) => client.get('key')))?.value, 'mounted')
+  is((await withClient(1, (client) => client.get('key')))?.value, 'mounted')
   ok((await nextFencingToken(1)) > token)
   equal(crashes, [])
 })

@@ -25,7 +25,7 @@ function startService(nodeid: number): void {
     storage: join(folder, `${nodeid}`),
     options: ['--operator', socketOn(nodeid), '--policy', 'votequorum'],
     note: (line) => console.error(`${nodeid}: ${line}`),
-    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+    onCrash: (reason) => crashes.push(`node ${nodeid}: ${reason}`),
   })
   services.set(nodeid, service)
 }
@@ -47,18 +47,19 @@ async function run(nodeid: number, line: string): Promise<{ code: number | null;
   const args = line.split(' ').slice(1)
   const socket =
     args[0] === 'force' ? ['--operator', socketOn(nodeid)] : ['--url', `unix:${socketOn(nodeid)}`]
+
   const { code, stdout, stderr } = await cluster
     .node(nodeid)
     .exec(process.execPath, [...process.execArgv, program, ...args, ...socket], { timeoutMs: hangLimitMs })
   return { code, output: `${stdout}${stderr}`.replaceAll(/\s+/g, ' ') }
 }
 
-async function succeed(nodeid: number, line: string): Promise<void> {
+async function runSuccessfully(nodeid: number, line: string): Promise<void> {
   const { code, output } = await run(nodeid, line)
   is(code, 0, output)
 }
 
-async function untilStanding(nodeid: number, code: string, quorum: boolean): Promise<void> {
+async function waitForStanding(nodeid: number, code: string, quorum: boolean): Promise<void> {
   let status: Status | undefined
   await waitUntil(
     async () => {
@@ -78,13 +79,12 @@ const connect = (nodeid: number): StoreClient =>
     deadlineMs: hangLimitMs,
   })
 
-/** Appends a word to the one key. Revisions serve as fencing tokens, so they must never fall. */
+/** Appends a word to the key `words`. Revisions serve as fencing tokens, so they must never decrease. */
 async function append(nodeid: number, word: string): Promise<string> {
   await using client = connect(nodeid)
   const words = `${(await client.get('words'))?.value ?? ''} ${word}`.trim()
 
   const revision = await client.put('words', words)
-
   ok(revision > lastRevision, `revision ${revision} follows ${lastRevision}`)
 
   lastRevision = revision
@@ -92,48 +92,47 @@ async function append(nodeid: number, word: string): Promise<string> {
 }
 
 /** Both hosts lose power. Host 2 is forced, and dies. Host 1 is forced, and serves. Then host 2 returns. */
-async function forceInTurn(): Promise<void> {
+async function forceBothHosts(): Promise<void> {
   await losePower(1)
 
   for (const nodeid of [2, 1]) {
     await losePower(2)
     await boot(nodeid)
-    await untilStanding(nodeid, 'no-quorum', false)
-    await succeed(nodeid, `quorate force --missing ${3 - nodeid}`)
+    await waitForStanding(nodeid, 'no-quorum', false)
+    await runSuccessfully(nodeid, `quorate force --missing ${3 - nodeid}`)
     await append(nodeid, `only-${nodeid}`)
   }
 
   await boot(2)
-  await untilStanding(2, 'siblings', false)
-  await untilStanding(1, 'siblings', true)
+  await waitForStanding(2, 'siblings', false)
+  await waitForStanding(1, 'siblings', true)
 }
 
 async function followAdvice(kept: number): Promise<void> {
   const { output } = await run(1, 'quorate status')
-
   const command = new RegExp(`To keep the data of node ${kept}, run \`(.+?)\` there`).exec(output)?.[1]
-
   ok(command, output)
 
-  await succeed(kept, command)
-  for (const nodeid of [1, 2]) await untilStanding(nodeid, 'ok', true)
+  await runSuccessfully(kept, command)
+  for (const nodeid of [1, 2]) await waitForStanding(nodeid, 'ok', true)
 }
 
 test('the live host keeps its data and serves when the abandoned host returns', async () => {
   cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: longTokenMs, quorum: { twoNode: true } })
   for (const nodeid of [1, 2]) startService(nodeid)
-  await untilStanding(1, 'ok', true)
+  await waitForStanding(1, 'ok', true)
   await append(1, 'both')
-  await forceInTurn()
+
+  await forceBothHosts()
 
   is(await append(1, 'met'), 'both only-1 met')
   equal([await services.get(1)?.isReady(), await services.get(2)?.isReady()], [true, false])
 })
 
-test('an order that does not choose, or is not confirmed, changes nothing', async () => {
+test('a force that chooses no log, or is not confirmed, changes nothing', async () => {
   match((await run(2, 'quorate force --missing 1')).output, /Nothing is forced: .* force --log-of 1 --yes/)
   match((await run(2, 'quorate force --log-of 2')).output, /Nothing is forced: .* only on node 1.* --yes/)
-  await untilStanding(2, 'siblings', false)
+  await waitForStanding(2, 'siblings', false)
 })
 
 test('the advised command keeps the live data on both hosts', async () => {
@@ -141,22 +140,22 @@ test('the advised command keeps the live data on both hosts', async () => {
   is(await append(2, 'chosen'), 'both only-1 met chosen')
 })
 
-test('the operator can also choose the host that waits', async () => {
-  await forceInTurn()
+test('the operator can also choose the waiting host', async () => {
+  await forceBothHosts()
   await followAdvice(2)
 
   is(await append(1, 'again'), 'both only-1 met chosen only-2 again')
   equal(crashes, [])
 })
 
-test('`fenced --all` reaches the node in QUORATE_OPERATOR, which no unit names', async () => {
+test('`fenced --all` reaches the node in QUORATE_OPERATOR, even if no systemd unit names it', async () => {
   await losePower(2)
-  await untilStanding(1, 'no-quorum', false)
+  await waitForStanding(1, 'no-quorum', false)
+
   const env = { ...process.env, QUORATE_OPERATOR: socketOn(1) }
   const { stdout, stderr } = await cluster
     .node(1)
     .exec(process.execPath, [...process.execArgv, program, 'fenced', '--all', '2'], { env })
-
   match(`${stdout}${stderr}`, /Node 2 counts as fenced.*Groups reached: quorate\./s)
 
   await append(1, 'fenced')

@@ -34,7 +34,7 @@ function startBlank(nodeid: number): void {
     folder: join(temporaryFolder('incidents'), 'node'),
     clock: nodeid === 2 ? wrongClock : rightClock,
     note: (line) => logs.get(nodeid)?.push(line.startsWith('{') ? JSON.parse(line).msg : line),
-    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+    onCrash: (reason) => crashes.push(`node ${nodeid}: ${reason}`),
   })
   services.set(nodeid, started)
 }
@@ -48,13 +48,13 @@ async function quorate(nodeid: number, ...args: string[]): Promise<string> {
   return `${code}: ${stdout}${stderr}`
 }
 
-const untilLogged = (nodeid: number, pattern: RegExp): Promise<string> =>
+const waitForLog = (nodeid: number, pattern: RegExp): Promise<string> =>
   waitForValue(() => logs.get(nodeid)?.join('\n') ?? '', pattern)
 
-/** Waits until `quorate status` and the log of a node say the same. Returns the status. */
-async function untilReported(nodeid: number, cause: string, hint: string): Promise<string> {
+/** Waits until both `quorate status` and the node's log report the cause and the hint. Returns the status. */
+async function waitForReport(nodeid: number, cause: string, hint: string): Promise<string> {
   const pattern = new RegExp(`${cause}.*\\.\\s+.*${hint}`)
-  await untilLogged(nodeid, pattern)
+  await waitForLog(nodeid, pattern)
   return waitForValue(() => quorate(nodeid, 'status'), pattern)
 }
 
@@ -63,25 +63,26 @@ async function request(nodeid: number, path: string, ...options: string[]): Prom
   return (await cluster.node(nodeid).exec('curl', curl)).stdout
 }
 
-/** Returns the metrics of each node; `null` for one that does not answer. */
+/** Returns each node's metrics, or `null` for a node that does not respond. */
 const scrape = (): Promise<(string | null)[]> =>
   Promise.all(nodeids.map(async (nodeid) => (await request(nodeid, '/metrics')) || null))
 
-let calmMetrics: (string | null)[]
+let healthyMetrics: (string | null)[]
 
 /** Checks which alerts would fire if the current state lasted. */
 async function assertAlerts(...expected: readonly string[]): Promise<void> {
   equal(
-    await listFiringAlerts(calmMetrics, await scrape()),
+    await listFiringAlerts(healthyMetrics, await scrape()),
     expected.map((name) => `Quorate${name}`),
   )
 }
 
-async function untilCalm(): Promise<void> {
+async function waitUntilHealthy(): Promise<void> {
   for (const nodeid of nodeids) {
     await waitForValue(() => request(nodeid, '/queries/admin/status'), /"message":"All nodes are ready"/)
   }
-  calmMetrics = await scrape()
+
+  healthyMetrics = await scrape()
   for (const lines of logs.values()) lines.length = 0
 }
 
@@ -94,17 +95,17 @@ test.before(async () => {
   for (const nodeid of nodeids) startBlank(nodeid)
 })
 
-test.before.each(untilCalm)
+test.before.each(waitUntilHealthy)
 
-test('a dead host', async () => {
+test('a dead host is reported, and so is its return', async () => {
   await cluster.node(3).daemon.kill()
   await service(3).kill('SIGKILL')
 
   // Until Corosync has excluded the host, no node can know which one has died.
-  await untilLogged(1, /delivered nothing for \d+ s, so a host has probably died.* Wait .* up to 8 s/)
-  match(await untilReported(1, 'Node 3 has not reported', 'Start the node and its Corosync'), /^1: /)
+  await waitForLog(1, /delivered nothing for \d+ s, so a host has probably died.* Wait .* up to 8 s/)
+  match(await waitForReport(1, 'Node 3 has not reported', 'Start the node and its Corosync'), /^1: /)
 
-  const log = await untilLogged(
+  const log = await waitForLog(
     2,
     /Node 3 has left the group: its host has died.*ring \S+ of nodes 1, 2\n.*epoch \S+ of nodes 1, 2 /s,
   )
@@ -113,117 +114,116 @@ test('a dead host', async () => {
 
   await cluster.node(3).daemon.start()
   await service(3).start()
-  await untilLogged(1, /Resolved: Node 3 has not reported/)
+  await waitForLog(1, /Resolved: Node 3 has not reported/)
 })
 
-test('a partition', async () => {
+test('a partition is reported on both sides', async () => {
   await cluster.partition([[1, 2], [3]])
-  await untilReported(1, 'Node 3 has not reported', 'restore the network')
-  await untilReported(3, 'nodes 1, 2 are missing', 'restore the network')
 
+  await waitForReport(1, 'Node 3 has not reported', 'restore the network')
+  await waitForReport(3, 'nodes 1, 2 are missing', 'restore the network')
   await assertAlerts('NoQuorum', 'VoterMissing')
 
   await cluster.heal()
-  await untilLogged(3, /ring \S+ of nodes 1, 2, 3\n.*part of a majority/s)
+  await waitForLog(3, /ring \S+ of nodes 1, 2, 3\n.*part of a majority/s)
 })
 
-test('a blank node that joins', async () => {
+test('a blank node reports its progress as it catches up, and fires no alert', async () => {
   await service(3).kill('SIGKILL')
-  await untilLogged(1, /Node 3 has left the group: its service has died/)
+  await waitForLog(1, /Node 3 has left the group: its service has died/)
+
   const value = join(temporaryFolder('value'), 'value')
   await cluster.node(1).exec('sh', ['-c', `head -c 1000000 /dev/urandom >${value}`])
   for (let key = 0; key < 10; key++) await request(1, `/keys/${key}`, '--upload-file', value)
+
   await cluster.impair({ delayMs: 50 })
   startBlank(3)
 
-  // The command would take too long to start. It prints this field.
+  // `quorate status` prints this field, but would take too long to start.
   await waitForValue(
     async () => JSON.parse(await request(1, '/queries/admin/status')).result.standing.message,
     /Node 3: This replica is catching up from entry \d+ to \d+, and has received .* from node [12]\. Wait/,
   )
+
   await cluster.unimpair()
   const transfer = /Node 3 has caught up: it received .* from node [12], \d+\.\d MiB in \d+ ms/
-  for (const nodeid of nodeids) await untilLogged(nodeid, transfer)
+  for (const nodeid of nodeids) await waitForLog(nodeid, transfer)
   match(await quorate(2, 'events', 'transfer'), transfer)
 
   await waitForValue(() => quorate(1, 'status'), /^0: All nodes are ready\./)
   await assertAlerts()
 })
 
-test('a full store', async () => {
+test('a full store is reported', async () => {
   match(await quorate(2, 'config', 'set', 'store.bytesMax', '1000000'), /^0: /)
 
-  const status = await untilReported(1, 'The store is full, with .* of 976.6 KiB', 'quorate kv compact')
+  const status = await waitForReport(1, 'The store is full, with .* of 976.6 KiB', 'quorate kv compact')
   match(status, /^0: All nodes are ready, but 1 problem needs attention/)
   await assertAlerts('StoreFull')
 
   await quorate(2, 'config', 'unset', 'store.bytesMax')
 })
 
-test('a job that keeps failing', async () => {
+test('a job that keeps failing is reported', async () => {
   await quorate(1, 'job', 'add', 'broken', '--every', '1s', '--', 'sh', '-c', 'exit 7')
 
-  await untilReported(
+  await waitForReport(
     2,
     "The job 'broken' is failing. Run \\d+ has failed on node \\d: .*7",
     'quorate job logs',
   )
-
-  await untilLogged(3, /^Run \d+ of the job 'broken' has failed on node \d/m)
-
+  await waitForLog(3, /^Run \d+ of the job 'broken' has failed on node \d/m)
   await assertAlerts('JobFailing')
 
   await quorate(1, 'job', 'delete', 'broken')
 })
 
-test('a job that no node can run', async () => {
+test('a job that no node can run is reported', async () => {
   await quorate(1, 'job', 'add', 'train', '--cron', '0 0 1 1 *', '--tag', 'gpu', '--', 'true')
 
-  await untilReported(
+  await waitForReport(
     2,
     "The job 'train' cannot run, because no present node has .*tag gpu",
     'give a node its tag',
   )
-
   await assertAlerts('JobUnrunnable')
 
   await quorate(1, 'job', 'delete', 'train')
 })
 
-test('a setting that is refused', async () => {
+test('a rejected setting is reported', async () => {
   const key = 'quorate.locks.ttlMsMax'
-
   await cluster.node(2).exec('corosync-cmapctl', ['-s', key, 'str', 'soon'])
-  await untilReported(1, 'Node 2: .*locks.ttlMsMax: expected a whole number', 'quorate config set')
 
+  await waitForReport(1, 'Node 2: .*locks.ttlMsMax: expected a whole number', 'quorate config set')
   await assertAlerts('SettingRejected')
 
   await cluster.node(2).exec('corosync-cmapctl', ['-d', key])
 })
 
-test('a setting that differs', async () => {
+test('a setting that differs between nodes is reported', async () => {
   await quorate(2, 'config', 'set', 'http.pollsPerClientMax', '5')
-  await untilReported(1, 'http.pollsPerClientMax differs: the default on node 1, 5 on node 2', 'same value')
+  await waitForReport(1, 'http.pollsPerClientMax differs: the default on node 1, 5 on node 2', 'same value')
   await quorate(2, 'config', 'unset', 'http.pollsPerClientMax')
 })
 
-test('a wrong clock', async () => {
+test('a wrong clock is reported', async () => {
   wrongClock.set(3_600_000)
-  await untilReported(1, 'Node 2: The clock of this host differs', 'NTP')
-  await untilLogged(2, /The clock of node 2 is 3600 s ahead/)
 
+  await waitForReport(1, 'Node 2: The clock of this host differs', 'NTP')
+  await waitForLog(2, /The clock of node 2 is 3600 s ahead/)
   await assertAlerts('WrongClock')
 
   wrongClock.set(0)
 })
 
-test('no service has ended by itself', () => {
+test('no service exited unexpectedly', () => {
   equal(crashes, [])
   is(services.size, 3)
 })
 
 test.after(async () => {
-  for (const each of services.values()) await each.kill('SIGKILL')
+  for (const nodeService of services.values()) await nodeService.kill('SIGKILL')
   await cluster?.close()
 })
 

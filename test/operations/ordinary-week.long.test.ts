@@ -1,5 +1,5 @@
-// The weekly events of a cluster, on real daemons with Corosync's default timeouts: a host dies, the timeouts
-// are reloaded, the nodes restart one after the other. None of this may cost work on a healthy host.
+// Routine events in a cluster, on real daemons with Corosync's default timeouts: a host dies, the timeouts
+// are reloaded, and the nodes restart one by one. None of this may interrupt work on a healthy host.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -23,13 +23,13 @@ const timeouts = { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
 let cluster: CorosyncCluster
 const services = new Map<number, { readonly child: ChildProcess; log: string }>()
 
-const socketOf = (nodeid: number): string => join(folder, `${nodeid}.socket`)
+const socketPath = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 const jobClient = (nodeid: number): JobClient =>
-  new JobClient({ urls: [`unix:${socketOf(nodeid)}`], ...timeouts })
+  new JobClient({ urls: [`unix:${socketPath(nodeid)}`], ...timeouts })
 
-/** Asks a node, and waits until it answers. */
+/** Queries a node, and retries until it responds. */
 async function get<T>(nodeid: number, path: string): Promise<T> {
-  const nodes = new Nodes([`unix:${socketOf(nodeid)}`], timeouts)
+  const nodes = new Nodes([`unix:${socketPath(nodeid)}`], timeouts)
   try {
     return resultOf<{ result: T }>(await nodes.ask(() => ({ method: 'POST', path }))).result
   } finally {
@@ -37,15 +37,15 @@ async function get<T>(nodeid: number, path: string): Promise<T> {
   }
 }
 
-const statusOf = (nodeid: number): Promise<Status> => get(nodeid, '/queries/admin/status')
+const fetchStatus = (nodeid: number): Promise<Status> => get(nodeid, '/queries/admin/status')
 
-const untilReady = (nodeid: number): Promise<Status> =>
+const waitUntilReady = (nodeid: number): Promise<Status> =>
   waitForValue(
-    () => statusOf(nodeid),
+    () => fetchStatus(nodeid),
     ({ standing }) => /^All nodes are ready(,[^.]*)?$/.test(standing.message),
   )
 
-function start(nodeid: number, ...more: string[]): void {
+function start(nodeid: number, ...extraOptions: string[]): void {
   const options = [
     '--host',
     '0.0.0.0',
@@ -53,16 +53,17 @@ function start(nodeid: number, ...more: string[]): void {
     '--storage',
     join(folder, `${nodeid}`),
     '--operator',
-    socketOf(nodeid),
+    socketPath(nodeid),
     '--job-kinds',
     'command,request,handler',
     '--job-tags',
     nodeid === 1 ? 'doomed' : 'healthy',
-    ...more,
+    ...extraOptions,
   ]
 
   const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options])
   child.stderr.pipe(process.stderr, { end: false })
+
   const service = { child, log: '' }
   child.stdout.setEncoding('utf8').on('data', (text) => {
     service.log += text
@@ -73,7 +74,6 @@ function start(nodeid: number, ...more: string[]): void {
 /** Stops a node as systemd does. Returns its log. */
 async function stop(nodeid: number): Promise<string> {
   const service = services.get(nodeid)
-
   ok(service)
 
   service.child.kill('SIGTERM')
@@ -82,31 +82,31 @@ async function stop(nodeid: number): Promise<string> {
   return service.log
 }
 
-/** Returns the logs of all nodes and their daemons, without the audit. */
+/** Returns the logs of all nodes and their daemons, without audit lines. */
 const readLogs = (): string =>
   [...services]
     .map(([id, { log }]) => `Node ${id}:\n${log.replaceAll(/.*"audit".*\n/g, '')}${cluster.node(id).log()}`)
     .join('\n')
 
-async function runsOf(nodeid: number, prefix: string): Promise<RunInfo[]> {
+async function listRuns(nodeid: number, prefix: string): Promise<RunInfo[]> {
   await using client = jobClient(nodeid)
   const runs = []
   for await (const run of client.runs()) if (run.job.startsWith(prefix)) runs.push(run)
   return runs
 }
 
-/** Returns a command that notes its beginning in the file `began`, and runs until the file `gate` exists. */
-const waitFor = (gate: string, name: string): string =>
+/** Returns a command that records its start in the file `began`, and runs until the file `gate` exists. */
+const gatedCommand = (gate: string, name: string): string =>
   `echo ${name} >>${folder}/began; while [ ! -e ${folder}/${gate} ]; do sleep 1; done`
 
-const began = (prefix: string): string[] =>
+const listStarted = (prefix: string): string[] =>
   existsSync(join(folder, 'began'))
     ? readFileSync(join(folder, 'began'), 'utf8')
         .split('\n')
         .filter((line) => line.startsWith(prefix))
     : []
 
-const open = (gate: string): void => writeFileSync(join(folder, gate), '')
+const openGate = (gate: string): void => writeFileSync(join(folder, gate), '')
 
 test('three nodes start, and their leases follow the timeouts of Corosync', async () => {
   cluster = await CorosyncCluster.start({
@@ -116,67 +116,71 @@ test('three nodes start, and their leases follow the timeouts of Corosync', asyn
   })
 
   for (const { id } of cluster.nodes) start(id)
-  await untilReady(2)
+  await waitUntilReady(2)
 
   is((await get<Status>(2, '/queries/admin/status')).leaseMs, 27_075)
 })
 
-test('a dead host ends no work on the others, before and after a reload to a longer token timeout', async () => {
+test('a dead host interrupts no work on other hosts, before or after the token timeout is raised', async () => {
   const count = 20
   const urls = (first: number) =>
     [first, 1, 2, 3].flatMap((nodeid) => ['--url', `http://10.0.0.${nodeid}:8090`])
   const commands = []
   const messages: string[] = []
   await using client = jobClient(2)
+
   await using application = jobClient(3)
   const working = new AbortController()
   const handler = async ({ job, signal }: { readonly job: string; readonly signal: AbortSignal }) => {
     writeFileSync(join(folder, 'began'), `${job}\n`, { flag: 'a' })
-    // The handler runs through all steps of the test, which take longer than one wait may.
+    // The handler runs through all steps of the test, which take longer than the default timeout.
     await waitUntil(() => signal.aborted || existsSync(join(folder, 'end')), job, 10 * hangLimitMs)
     signal.throwIfAborted()
   }
-  const worked = application.work({ handler }, { signal: working.signal })
-  // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node
+  const workerDone = application.work({ handler }, { signal: working.signal })
+
+  // Start them one by one, so that their lease renewals are spread out. Some commands try the doomed node
   // first.
-  for (let place = 0; place < count; place++) {
-    const lock = `work-lock-${place}`
-    const job = `work-job-${place}`
-    const args = ['lock', 'run', lock, ...urls(1 + (place % 3)), '--', 'sh', '-c', waitFor('end', lock)]
+  for (let index = 0; index < count; index++) {
+    const lock = `work-lock-${index}`
+    const job = `work-job-${index}`
+    const args = ['lock', 'run', lock, ...urls(1 + (index % 3)), '--', 'sh', '-c', gatedCommand('end', lock)]
 
     // These commands run through all steps of the test, so the timeout of `exec` would kill them on a slow
     // host.
-    const child = cluster.node(2 + (place % 2)).spawn(process.execPath, [...quorate, ...args])
+    const child = cluster.node(2 + (index % 2)).spawn(process.execPath, [...quorate, ...args])
     child.stderr.on('data', (line) => messages.push(`${lock}: ${line}`))
     commands.push(once(child, 'close'))
-    const work = place % 5 === 0 ? { handler: 'handler' } : { command: waitFor('end', job) }
 
+    const work = index % 5 === 0 ? { handler: 'handler' } : { command: gatedCommand('end', job) }
     await client.put(job, {
       ...work,
       tag: 'healthy',
       whenLost: 'fail',
-      ...(place % 2 === 0 && { lock: job }),
+      ...(index % 2 === 0 && { lock: job }),
     })
-
     await client.run(job)
-    await waitUntil(() => began('work-').length === 2 * (place + 1), `${lock} and ${job} have begun`)
+    await waitUntil(() => listStarted('work-').length === 2 * (index + 1), `${lock} and ${job} have begun`)
   }
 
   const sessions = async () =>
     (await get<Page<SessionInfo>>(2, '/queries/locks/sessions')).items.filter(({ requests }) => requests > 0)
+
   const checkNothingLost = async (step: string): Promise<void> => {
-    const ended = (await runsOf(2, 'work-')).filter(({ endedMs }) => endedMs)
+    const ended = (await listRuns(2, 'work-')).filter(({ endedMs }) => endedMs)
     const lost = count + count / 2 - (await sessions()).length
     if (lost === 0 && ended.length === 0) return
+
     const summary = `After ${step}, ${lost} sessions and ${ended.length} runs have ended`
     throw new Error([summary, JSON.stringify(ended), messages.join(''), readLogs()].join('\n'))
   }
+
   const loseHost = async (): Promise<void> => {
     await cluster.partition([[2, 3]])
 
-    // A command that begins now, as from cron, waits for the group.
+    // A command that starts now, for example from cron, waits for the group.
     const late = cluster.node(3).exec(process.execPath, [...quorate, 'lock', 'run', 'late', '--', 'true'])
-    const backup = ['backup', join(folder, `backup-${performance.now()}`), '--url', `unix:${socketOf(2)}`]
+    const backup = ['backup', join(folder, `backup-${performance.now()}`), '--url', `unix:${socketPath(2)}`]
     const saved = cluster.node(2).exec(process.execPath, [...quorate, ...backup])
     await cluster.waitForRing([2, 3])
 
@@ -189,10 +193,12 @@ test('a dead host ends no work on the others, before and after a reload to a lon
       async () => (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
       'each session was renewed, or has ended',
     )
+
     await checkNothingLost('the loss of a host').finally(() => cluster.heal())
-    await untilReady(2)
+    await waitUntilReady(2)
     await checkNothingLost('the return of the host')
   }
+
   await loseHost()
 
   cluster.configure((conf) => conf.set('totem.token', 10_000))
@@ -204,22 +210,23 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   await checkNothingLost('the reload')
   await loseHost()
 
-  open('end')
+  openGate('end')
   equal([await Promise.all(commands), messages], [Array(count).fill([0, null]), []])
   await waitUntil(
-    async () => (await runsOf(2, 'work-')).every(({ endedMs }) => endedMs),
+    async () => (await listRuns(2, 'work-')).every(({ endedMs }) => endedMs),
     'all runs have ended',
   )
   equal(
-    (await runsOf(2, 'work-')).map(({ status, attempt }) => [status, attempt]),
+    (await listRuns(2, 'work-')).map(({ status, attempt }) => [status, attempt]),
     Array(count).fill(['succeeded', 1]),
   )
-  is(began('work-').length, 2 * count)
+  is(listStarted('work-').length, 2 * count)
+
   working.abort()
-  await worked
+  await workerDone
 })
 
-test('a command that asks for a short lease is warned', async () => {
+test('a command that requests a short lease gets a warning', async () => {
   const args = ['lock', 'run', 'short', '--ttl', '20', '--', 'true']
 
   const { code, stderr } = await cluster.node(2).exec(process.execPath, [...quorate, ...args])
@@ -231,22 +238,23 @@ test('a command that asks for a short lease is warned', async () => {
   )
 })
 
-test('a rolling restart loses and repeats no run', async () => {
+test('a rolling restart neither loses nor repeats a run', async () => {
   await using client = jobClient(1)
   const command = 'echo roll-$QUORATE_RUN >>began; sleep 5'
-  const kept = { command, directory: folder, every: '2s', overlap: 'allow', keepRuns: 1_000 } as const
+  const baseSpec = { command, directory: folder, every: '2s', overlap: 'allow', keepRuns: 1_000 } as const
   const specs = {
-    'roll-retry': kept,
-    'roll-fail': { ...kept, whenLost: 'fail' },
-    'roll-locked': { ...kept, every: '7s', whenLost: 'fail', lock: 'roll' },
-    'roll-every': { ...kept, whenLost: 'fail', nodes: 'every' },
+    'roll-retry': baseSpec,
+    'roll-fail': { ...baseSpec, whenLost: 'fail' },
+    'roll-locked': { ...baseSpec, every: '7s', whenLost: 'fail', lock: 'roll' },
+    'roll-every': { ...baseSpec, whenLost: 'fail', nodes: 'every' },
   } as const
 
   for (const [name, spec] of Object.entries(specs)) await client.put(name, spec)
 
   for (const { id } of cluster.nodes) {
     await waitUntil(
-      async () => (await runsOf(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
+      async () =>
+        (await listRuns(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
       `node ${id} is at work`,
     )
 
@@ -254,22 +262,23 @@ test('a rolling restart loses and repeats no run', async () => {
 
     const awayMs = Date.now()
     await waitUntil(
-      async () => (await runsOf((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),
+      async () => (await listRuns((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),
       'a time passes while the node is away',
     )
     start(id)
-    await untilReady(id)
+    await waitUntilReady(id)
   }
 
-  // Without a schedule, the jobs begin no more runs, and those that wait still take place.
+  // Without a schedule, the jobs start no new runs, but the queued runs still execute.
   for (const [name, { every: _, ...spec }] of Object.entries(specs)) await client.put(name, spec)
   await waitUntil(
-    async () => (await runsOf(1, 'roll-')).every(({ endedMs }) => endedMs),
+    async () => (await listRuns(1, 'roll-')).every(({ endedMs }) => endedMs),
     'all runs have ended',
   )
-  const runs = await runsOf(1, 'roll-')
+
+  const runs = await listRuns(1, 'roll-')
   equal([...new Set(runs.map(({ status }) => status))], ['succeeded'])
-  equal(began('roll-').sort(), runs.map(({ id }) => `roll-${id}`).sort())
+  equal(listStarted('roll-').sort(), runs.map(({ id }) => `roll-${id}`).sort())
 
   const everywhere = runs.filter(({ job }) => job === 'roll-every')
   const timesOn = (nodeid: number) =>
@@ -285,9 +294,10 @@ test('a drained node stays drained through a restart, and sends applications to 
   await stop(3)
   start(3)
   await waitForValue(
-    () => statusOf(3),
+    () => fetchStatus(3),
     ({ standing }) => standing.message.endsWith('No new work goes to node 3'),
   )
+
   const rejection = await cluster
     .node(3)
     .exec('curl', [
@@ -298,30 +308,30 @@ test('a drained node stays drained through a restart, and sends applications to 
       '{"handlers":["a"]}',
       'http://127.0.0.1:8090/watches/jobs/attempts',
     ])
-
   match(rejection.stdout, '"code":"draining"')
+
   is((await run('node', 'resume', '3')).stdout, 'Node 3 is resumed\n')
 })
 
-test('a node stops at the end of its drain time, or at a second signal', async () => {
+test('a node stops when its drain timeout expires, or on a second signal', async () => {
   await using client = jobClient(2)
-
-  await client.put('long', { command: waitFor('never', 'long'), tag: 'doomed' })
+  await client.put('long', { command: gatedCommand('never', 'long'), tag: 'doomed' })
   await client.run('long')
-  await waitUntil(() => began('long').length === 1, 'the run has begun')
+  await waitUntil(() => listStarted('long').length === 1, 'the run has begun')
+
   const stopped = stop(1)
   await waitForValue(
-    () => statusOf(2),
+    () => fetchStatus(2),
     ({ nodes }) => nodes[0]?.drain?.until === 'restart',
   )
 
-  // An earlier signal would count as a copy of the first.
+  // An earlier signal would count as a duplicate of the first.
   await sleep(600)
   services.get(1)?.child.kill('SIGTERM')
   match(await stopped, /a second signal has arrived\. It aborts: .* of long/)
 
   start(1, '--drain-timeout', '1')
-  await waitUntil(() => began('long').length === 2, 'the run has begun again')
+  await waitUntil(() => listStarted('long').length === 2, 'the run has begun again')
   match(await stop(1), /--drain-timeout is 1 s\. It aborts: .* of long/)
 })
 

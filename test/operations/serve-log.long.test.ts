@@ -11,11 +11,11 @@ import { temporaryFolder } from '../support/temporary-folder.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const test = clusterTest('log of quorate serve')
-const program = 'services/quorate/src/main.ts'
+const cli = 'services/quorate/src/main.ts'
 
 /** Starts the service. Returns its standard output. */
 const start = (node: ClusterNode, ...options: string[]): Readable =>
-  node.spawn(process.execPath, [...process.execArgv, program, 'serve', ...options]).stdout
+  node.spawn(process.execPath, [...process.execArgv, cli, 'serve', ...options]).stdout
 
 /** Returns the messages of a log, which is JSON because stdout is not a terminal. */
 function readMessages(output: Readable): readonly string[] {
@@ -29,13 +29,12 @@ const serve = (node: ClusterNode, ...options: string[]): readonly string[] =>
 
 /** Waits for a message after the first `skipped` ones. Returns its position in the log, counted from 1. */
 async function waitForMessage(log: readonly string[], expected: RegExp, skipped = 0): Promise<number> {
-  const place = (): number => log.findIndex((line, index) => index >= skipped && expected.test(line))
+  const findIndex = (): number => log.findIndex((line, index) => index >= skipped && expected.test(line))
 
-  await waitUntil(() => place() >= 0)
+  await waitUntil(() => findIndex() >= 0)
+  match(log[findIndex()] ?? log.join('\n'), expected)
 
-  match(log[place()] ?? log.join('\n'), expected)
-
-  return place() + 1
+  return findIndex() + 1
 }
 
 test('the log says where the service listens, and what to do when it has lost its majority', async () => {
@@ -45,48 +44,56 @@ test('the log says where the service listens, and what to do when it has lost it
     first,
     /^Node 1 listens on http:\/\/127\.0\.0\.1:8090; operator socket: \/run\/operator$/,
   )
-  const waits = await waitForMessage(
+  const blockedAt = await waitForMessage(
     first,
     /^Nothing can be committed here: .* Start node 2, or restart it if it already runs$/,
   )
+
   const second = serve(cluster.node(2), '--host', '::1', '--port', '8091')
   await waitForMessage(
     second,
     /^Node 2 listens on http:\/\/\[::1\]:8091; operator socket: \/run\/quorate\/operator$/,
   )
   await waitForMessage(second, /^This node is part of a majority$/)
-  const began = await waitForMessage(first, /^This node is part of a majority$/, waits)
+  const majorityAt = await waitForMessage(first, /^This node is part of a majority$/, blockedAt)
+
   await cluster.node(2).daemon.kill()
   await waitForMessage(
     second,
     /^This node has left its group, and tries to rejoin: .* Is corosync running on this node\?/,
   )
-
   await waitForMessage(
     first,
     /^Nothing can be committed here: node 2 is missing, .* restore the network/,
-    began,
+    majorityAt,
   )
 })
 
-test('a node waits while nobody reads its log, the others carry on, and no line of the audit is lost', async () => {
+test('a node blocks while nobody reads its log, the other nodes carry on, and no audit line is lost', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3 })
   const folder = temporaryFolder('serve-log')
-  const socketOf = (nodeid: number): string => join(folder, `operator-${nodeid}`)
-  const optionsOf = (nodeid: number): string[] => ['--operator', socketOf(nodeid), '--job-kinds', 'command']
-  const output = start(cluster.node(1), ...optionsOf(1))
+  const socketPath = (nodeid: number): string => join(folder, `operator-${nodeid}`)
+  const optionsFor = (nodeid: number): string[] => [
+    '--operator',
+    socketPath(nodeid),
+    '--job-kinds',
+    'command',
+  ]
+
+  const output = start(cluster.node(1), ...optionsFor(1))
   const log = readMessages(output)
-  const otherLogs = [2, 3].map((nodeid) => serve(cluster.node(nodeid), ...optionsOf(nodeid)))
-  for (const each of [log, ...otherLogs]) {
-    await waitForMessage(each, /^Node \d listens/)
-    await waitForMessage(each, /^This node is part of a majority$/)
+  const otherLogs = [2, 3].map((nodeid) => serve(cluster.node(nodeid), ...optionsFor(nodeid)))
+  for (const nodeLog of [log, ...otherLogs]) {
+    await waitForMessage(nodeLog, /^Node \d listens/)
+    await waitForMessage(nodeLog, /^This node is part of a majority$/)
   }
-  await using first = new JobClient({ urls: [`unix:${socketOf(1)}`], deadlineMs: hangLimitMs })
-  await using second = new JobClient({ urls: [`unix:${socketOf(2)}`], deadlineMs: hangLimitMs })
-  await using connection = connect(`unix:${socketOf(2)}`, { deadlineMs: hangLimitMs })
+
+  await using first = new JobClient({ urls: [`unix:${socketPath(1)}`], deadlineMs: hangLimitMs })
+  await using second = new JobClient({ urls: [`unix:${socketPath(2)}`], deadlineMs: hangLimitMs })
+  await using connection = connect(`unix:${socketPath(2)}`, { deadlineMs: hangLimitMs })
   const job = { command: `true ${'x'.repeat(1_000)}` }
 
-  // The lines of these commands are many times larger than the buffers of a pipe.
+  // The audit lines of these commands far exceed the capacity of a pipe.
   const count = 1_000
   let confirmed = 0
 
@@ -94,12 +101,12 @@ test('a node waits while nobody reads its log, the others carry on, and no line 
     for (; confirmed < count; confirmed++) await first.put(`first-${confirmed}`, job)
   }
 
-  const hangs = async (): Promise<boolean> =>
+  const isBlocked = async (): Promise<boolean> =>
     confirmed > 0 &&
     (await connection.admin.query.status()).nodes.some(({ node, state }) => node === 1 && state === 'silent')
 
   async function resumeAfterHang(): Promise<void> {
-    await waitUntil(async () => confirmed === count || (await hangs()))
+    await waitUntil(async () => confirmed === count || (await isBlocked()))
     await second.put('second', job)
 
     ok(confirmed < count, 'the node has confirmed commands whose lines it could not write')

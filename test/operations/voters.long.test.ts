@@ -29,7 +29,7 @@ const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 let cluster: CorosyncCluster
 
 /**
- * The blocks `node { … }` of all hosts, in the order of their ids. At first, corosync.conf lists only host 1.
+ * The `node { … }` blocks of all hosts, ordered by node id. At first, corosync.conf lists only host 1.
  */
 let entries: ConfSection[]
 const services = new Map<number, ServiceProcess>()
@@ -73,11 +73,13 @@ class Load {
       const input: RegisterInput<string> = random.oneIn(2)
         ? { type: 'read', key }
         : { type: 'write', key, value: `${nodeid}.${count}` }
+
       const invokedAt = performance.now()
       let output: RegisterOutput<string>
       if (input.type === 'write') await client.put(key, input.value)
       else output = `${(await client.get(key))?.value ?? ''}`
       const returnedAt = performance.now()
+
       history.push({ client: nodeid, input, output, invokedAt, returnedAt })
       longestMs = Math.max(longestMs, returnedAt - invokedAt)
       await sleep(random.below(pauseMsMax))
@@ -90,7 +92,7 @@ async function startService(nodeid: number): Promise<void> {
     storage: join(folder, `${nodeid}`),
     options: ['--operator', socketOn(nodeid)],
     note: (line) => console.error(`${nodeid}: ${line}`),
-    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+    onCrash: (reason) => crashes.push(`node ${nodeid}: ${reason}`),
   })
 
   services.set(nodeid, service)
@@ -103,6 +105,7 @@ async function addHosts(...nodeids: readonly number[]): Promise<void> {
   const added = nodeids.map((nodeid) => entries[nodeid - 1] as ConfSection)
   cluster.configure((conf) => conf.sections('nodelist')[0]?.entries.push(...added))
   await cluster.node(Math.max(...services.keys())).reload()
+
   for (const nodeid of nodeids) await cluster.node(nodeid).daemon.start()
   await cluster.waitForRing([...services.keys(), ...nodeids])
   for (const nodeid of nodeids) await startService(nodeid)
@@ -120,11 +123,11 @@ async function removeHosts(...nodeids: readonly number[]): Promise<void> {
 
 /** Runs `quorate members` on a host, and returns the last line of its output. */
 async function members<Result>(nodeid: number, ...args: readonly (string | number)[]): Promise<Result> {
-  const words = [...process.execArgv, program, 'members', ...args.map(String), '--json']
+  const cliArgs = [...process.execArgv, program, 'members', ...args.map(String), '--json']
 
   const { stdout, stderr } = await cluster
     .node(nodeid)
-    .exec(process.execPath, [...words, '--url', `unix:${socketOn(nodeid)}`], { timeoutMs: hangLimitMs })
+    .exec(process.execPath, [...cliArgs, '--url', `unix:${socketOn(nodeid)}`], { timeoutMs: hangLimitMs })
 
   // On a busy host, a response can take long enough for a message about the wait.
   is(stderr.replaceAll(/^Waiting for .*\n/gm, ''), '')
@@ -132,34 +135,34 @@ async function members<Result>(nodeid: number, ...args: readonly (string | numbe
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
 }
 
-/** Waits until each client has had some more answers. */
-async function work(): Promise<void> {
+/** Waits until each client has completed ten more operations. */
+async function waitForTraffic(): Promise<void> {
   const before = history.length
-  const hasWorked = (nodeid: number): boolean =>
+  const hasProgressed = (nodeid: number): boolean =>
     history.slice(before).filter(({ client }) => client === nodeid).length >= 10
+
   await waitUntil(() => {
     for (const load of loads.values()) load.check()
-    return [...loads.keys()].every(hasWorked)
+    return [...loads.keys()].every(hasProgressed)
   })
 }
 
-async function change(
-  at: number,
+async function changeVoters(
+  nodeid: number,
   args: readonly (string | number)[],
   voters: readonly number[],
 ): Promise<void> {
-  const { to, isDone } = await members<VotersResponse>(at, ...args)
+  const { to, isDone } = await members<VotersResponse>(nodeid, ...args)
   equal([to, isDone], [voters, true])
-  await work()
+  await waitForTraffic()
 }
 
-test('a group begins on one host', async () => {
+test('a group starts on one host', async () => {
   cluster = await CorosyncCluster.start({
     nodes: 8,
     tokenMs: longTokenMs,
     daemons: [1],
-    // With real-time priority, five daemons that form a ring can take all processor time from everything
-    // else.
+    // With real-time priority, five daemons that are forming a ring can starve everything else of CPU.
     realtime: false,
     configure: (conf) => {
       conf.set('quorate.voters.followNodeList', 'no')
@@ -172,29 +175,33 @@ test('a group begins on one host', async () => {
   })
 
   await startService(1)
-  await work()
+  await waitForTraffic()
 })
 
 test('the group grows to two, three and five voters', async () => {
   await addHosts(2)
-  await change(1, ['add', 2], [1, 2])
+  await changeVoters(1, ['add', 2], [1, 2])
+
   await addHosts(3)
-  await change(3, ['add', 3], [1, 2, 3])
+  await changeVoters(3, ['add', 3], [1, 2, 3])
+
   await addHosts(4, 5)
-  await change(2, ['add', 4, 5], [1, 2, 3, 4, 5])
+  await changeVoters(2, ['add', 4, 5], [1, 2, 3, 4, 5])
 })
 
 test('the group moves to three other hosts, and continues without the old ones', async () => {
   await addHosts(6)
-  await change(1, ['replace', 1, 6], [2, 3, 4, 5, 6])
+  await changeVoters(1, ['replace', 1, 6], [2, 3, 4, 5, 6])
   await removeHosts(1)
+
   await addHosts(7)
-  await change(7, ['replace', 2, 7], [3, 4, 5, 6, 7])
+  await changeVoters(7, ['replace', 2, 7], [3, 4, 5, 6, 7])
   await removeHosts(2)
+
   await addHosts(8)
 
-  // This change takes the vote from a majority of the voters. Only the route can both add and remove several
-  // nodes.
+  // This change removes a majority of the voters. Only the HTTP API can add and remove several nodes in a
+  // single change.
   const body = JSON.stringify({ add: [8], remove: [3, 4, 5] })
   const request = [
     '--silent',
@@ -204,11 +211,11 @@ test('the group moves to three other hosts, and continues without the old ones',
     '--json',
     body,
   ]
-
   await waitUntil(async () => JSON.parse((await cluster.node(7).exec('curl', request)).stdout).result?.isDone)
-  await work()
+  await waitForTraffic()
+
   await removeHosts(3, 4, 5)
-  await work()
+  await waitForTraffic()
   const { voters, nodes } = await members<Status>(6)
 
   // The stopped hosts are still in the node list.
@@ -217,9 +224,9 @@ test('the group moves to three other hosts, and continues without the old ones',
 })
 
 test('the group shrinks to one voter, and its history is linearizable', async () => {
-  await change(6, ['remove', 6, 7], [8])
+  await changeVoters(6, ['remove', 6, 7], [8])
   await removeHosts(6, 7)
-  await work()
+  await waitForTraffic()
   await removeHosts(8)
   equal(crashes, [])
 

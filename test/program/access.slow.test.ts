@@ -1,4 +1,4 @@
-// `quorate token` and `quorate page`, with three nodes in this process that need tokens.
+// Tests `quorate token` and `quorate page` against three in-process nodes that require tokens.
 
 import { join } from 'node:path'
 import { typedJson } from '@quorate/client/internal'
@@ -27,7 +27,7 @@ test.after(async ({ nodes, socket }) => {
 
 const asRoot = (...args: string[]) => finish(...args, '--url', `unix:${path}`)
 
-test('root creates a token, lists it and revokes it. Other users are refused', async ({ nodes }) => {
+test('root can create, list and revoke a token, but other users are denied', async ({ nodes }) => {
   const put = (...options: string[]) => finish('kv', 'put', 'shop/a', '1', '--url', nodes.url(2), ...options)
 
   match((await put()).problems.join(), /^This request needs an access token\. Give .*--token-file.* as root/)
@@ -44,7 +44,6 @@ test('root creates a token, lists it and revokes it. Other users are refused', a
     '--expires',
     '90d',
   ]
-
   const [token = ''] = (await asRoot('token', 'create', 'shop', ...options)).out
   is((await put('--token', token)).code, 0)
 
@@ -54,22 +53,23 @@ test('root creates a token, lists it and revokes it. Other users are refused', a
   const [{ credentials }] = JSON.parse((await asRoot('token', 'ls', '--json')).out.join())
   is(Math.round((credentials[0].expiresAtMs - credentials[0].createdAtMs) / 86_400_000), 90)
   is((await finish('token', 'ls', '--url', nodes.url(2), '--token', token)).code, 1)
-  is((await asRoot('token', 'revoke', 'shop')).code, 0)
 
+  is((await asRoot('token', 'revoke', 'shop')).code, 0)
   await nodes.node(2).service.barrier()
   match((await put('--token', token)).problems.join(), /^The token is unknown, or was revoked/)
   is((await asRoot('token', 'revoke', 'shop')).code, 3)
 })
 
-test("the audit shows an operator's changes and runs of a job without its variables, but no runs of clients", async () => {
+test("the audit log records an operator's job changes and runs, but no variables or client runs", async () => {
   const lines: string[] = []
-  const note = (facts: object): unknown => lines.push(JSON.stringify(facts))
+  const recordLine = (fields: object): unknown => lines.push(JSON.stringify(fields))
   const levels = Object.fromEntries(
-    ['fatal', 'error', 'warn', 'info', 'debug', 'trace'].map((level) => [level, note]),
+    ['fatal', 'error', 'warn', 'info', 'debug', 'trace'].map((level) => [level, recordLine]),
   )
   const log: object = { ...levels, child: () => log }
   await using nodes = await DevGroup.open(service, { log: log as DevOptions['log'] })
-  const ask = async (name: 'operator' | 'client', command: string, input: object, status = 200) => {
+
+  const submitAs = async (name: 'operator' | 'client', command: string, input: object, status = 200) => {
     const authorization = `Bearer ${await nodes.createToken(`the-${name}`, { role: name })}`
     const headers = { authorization, 'content-type': typedJson.mediaType }
 
@@ -85,14 +85,14 @@ test("the audit shows an operator's changes and runs of a job without its variab
 
   const spec = { command: `: ${'x'.repeat(3_000)}`, overlap: 'allow', env: { PASSWORD: 'secret' } }
 
-  // This form of an object must not hide its fields.
-  await ask('operator', 'put', { job: 'a', spec: { $object: Object.entries(spec) } })
+  // The `$object` encoding must not hide the fields from the audit log.
+  await submitAs('operator', 'put', { job: 'a', spec: { $object: Object.entries(spec) } })
 
-  // An invalid request is no action.
-  await ask('operator', 'put', { job: 'not valid', spec }, 400)
-  for (const name of ['operator', 'client'] as const) await ask(name, 'run', { job: 'a' })
+  // An invalid request is not audited.
+  await submitAs('operator', 'put', { job: 'not valid', spec }, 400)
+  for (const name of ['operator', 'client'] as const) await submitAs(name, 'run', { job: 'a' })
 
-  const audits = lines.map((line) => JSON.parse(line).audit).filter((each) => each && !each.status)
+  const audits = lines.map((line) => JSON.parse(line).audit).filter((audit) => audit && !audit.status)
   equal(
     audits.map(({ identity, url, body }) => [identity, url, Object.keys(body), body['spec.command']?.length]),
     [
@@ -102,7 +102,7 @@ test("the audit shows an operator's changes and runs of a job without its variab
   )
 })
 
-test('mistakes create no token', async () => {
+test('invalid arguments create no token', async () => {
   for (const [args, code] of [
     [['new'], 3],
     [['new', '--keys', 'a/'], 2],
@@ -112,18 +112,18 @@ test('mistakes create no token', async () => {
     [['a:b', '--role', 'client'], 2],
     [['..', '--role', 'client'], 2],
   ] as const) {
-    const ended = await asRoot('token', 'create', ...args)
-    equal([ended.code, ended.out], [code, []], `${args}: ${ended.problems}`)
+    const result = await asRoot('token', 'create', ...args)
+    equal([result.code, result.out], [code, []], `${args}: ${result.problems}`)
   }
+
   equal((await asRoot('token', 'ls', '--json')).out, ['[]'])
 })
 
-test('the link of quorate page works at all nodes, and without a majority at its own node', async ({
+test('the link from quorate page works on all nodes, and on its own node even without a majority', async ({
   nodes,
 }) => {
   const statusAt = async (nodeid: number): Promise<number> => {
     const [url, token] = (await asRoot('page')).out.join().split('/#token=')
-
     is(url, nodes.url(1))
 
     return (

@@ -1,4 +1,4 @@
-// The alert rules of the Debian package, fed with the metrics of three nodes in this process.
+// Tests the Debian package's alert rules against the metrics of three in-process nodes.
 
 import { readFileSync } from 'node:fs'
 import { JobClient } from '@quorate/client'
@@ -43,13 +43,13 @@ const tests = suite('alert rules')
 if (promtoolProblem !== undefined) console.log(`"alert rules" is skipped. ${promtoolProblem}`)
 const test = promtoolProblem === undefined ? tests : tests.skip
 
-/** All answers of /metrics that the nodes have given in these tests, unchanged. */
+/** Every /metrics response that these tests have scraped, unmodified. */
 const responses: string[] = []
 const fired = new Set<string>()
 
 /**
- * Waits until the nodes that run show exactly these problems, each as its sorted codes. Returns their
- * metrics.
+ * Waits until each running node reports exactly the expected problem codes, sorted and separated by spaces.
+ * Returns the nodes' metrics.
  */
 async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promise<Scrapes> {
   let scrapes: Scrapes = []
@@ -59,14 +59,13 @@ async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promi
       .map(([, code]) => code)
       .sort()
       .join(' ')
+  const read = async (codes: string | null, index: number): Promise<string | null> =>
+    codes === null ? null : (await nodes.node(index + 1).app.inject('/metrics')).body
 
-  const read = async (codes: string | null, at: number): Promise<string | null> =>
-    codes === null ? null : (await nodes.node(at + 1).app.inject('/metrics')).body
   await waitUntil(async () => {
     scrapes = await Promise.all(expected.map(read))
     return `${scrapes.map(listCodes)}` === `${expected}`
   })
-
   equal(scrapes.map(listCodes), expected)
 
   responses.push(...scrapes.filter((text) => text !== null))
@@ -83,8 +82,8 @@ async function expectAlerts(phases: readonly Phase[], expected: readonly string[
 }
 
 /**
- * Tests an incident after which all nodes show the problems `codes`, or each node those at its place in the
- * list.
+ * Tests that an incident fires `alerts`. `codes` holds the expected problems: either one string for all
+ * nodes, or a list with an entry for each node.
  */
 function testIncident(
   title: string,
@@ -108,18 +107,18 @@ function limitMemory({ nodes }: Nodes, stateBytesMax: number): void {
   for (const { replica } of nodes) replica.admin.tune({ limits: { stateBytesMax } })
 }
 
-/** Lets a replica report a state that nodes in one process cannot reach, or cannot stay in. */
+/** Makes a replica report a state that nodes in one process cannot reach, or cannot stay in. */
 function overrideStatus(nodes: Nodes, nodeid: number, changes: Partial<ReplicaStatus>): void {
   const { replica } = nodes.node(nodeid)
   const { status } = replica
   Object.defineProperty(replica, 'status', { value: { ...status, ...changes } })
 }
 
-/** Returns the metrics with other values for the series that match. */
+/** Returns the metrics with every matching series set to `value`. */
 const withValue = (scrapes: Scrapes, series: RegExp, value: number): Scrapes =>
   scrapes.map((text) => text?.replace(new RegExp(`^(${series.source}) \\S+$`, 'gm'), `$1 ${value}`) ?? null)
 
-/** Lets series grow by `step` each minute. */
+/** Makes the matching series grow by `step` each minute. */
 const grow = (scrapes: Scrapes, series: RegExp, step: number): Phase[] =>
   Array.from({ length: 30 }, (_, minute) => hold(withValue(scrapes, series, minute * step), 1))
 
@@ -144,10 +143,10 @@ testIncident(
   ['QuorateNoQuorum', 'QuorateVoterMissing'],
 )
 
-testIncident('a full memory', (nodes) => limitMemory(nodes, 1), 'memory-full', ['QuorateMemoryFull'])
+testIncident('full memory', (nodes) => limitMemory(nodes, 1), 'memory-full', ['QuorateMemoryFull'])
 
 testIncident(
-  'a nearly full memory',
+  'nearly full memory',
   (nodes) => limitMemory(nodes, Math.round(nodes.node(1).replica.status.memory.bytes / 0.8)),
   'memory-nearly-full',
   ['QuorateMemoryFull'],
@@ -190,7 +189,7 @@ testIncident(
   ['QuorateJobFailing', 'QuorateRunsUnfinished'],
 )
 
-test('a setting that is refused: QuorateSettingRejected', async () => {
+test('a rejected setting: QuorateSettingRejected', async () => {
   const createMap = createNodeMaps()
   await using nodes = await DevGroup.open(service, {
     log: null,
@@ -263,14 +262,14 @@ test('empty voters that join a forced node: QuorateEntriesMayBeLost', async () =
 })
 
 testIncident(
-  'a critical problem without a rule of its own',
+  'a critical problem without a dedicated rule',
   (nodes) => overrideStatus(nodes, 2, { divergences: 1 }),
   'diverged',
   ['QuorateCriticalProblem'],
 )
 
 testIncident(
-  "a problem of a user's service",
+  "a problem in a user's service",
   (nodes) => {
     for (const { service } of nodes.nodes) {
       service.addProblems(() => [{ code: 'sold-out', message: '', hint: '' }])
@@ -280,11 +279,11 @@ testIncident(
   ['QuorateProblem'],
 )
 
-test('a rolling restart causes no alert, although each node is away for four minutes', async () => {
+test('a rolling restart causes no alert, even if each node is down for four minutes', async () => {
   await using nodes = await openNodes()
   const phases = [hold(await scrapeAll(nodes), 5)]
 
-  // Prometheus never sees all nodes at once.
+  // Prometheus never sees all nodes up at the same time.
   for (const nodeid of [1, 2, 3]) {
     await nodes.crash(nodeid)
 
@@ -292,7 +291,7 @@ test('a rolling restart causes no alert, although each node is away for four min
       hold(
         await scrape(
           nodes,
-          [1, 2, 3].map((each) => (each === nodeid ? null : 'silent')),
+          [1, 2, 3].map((id) => (id === nodeid ? null : 'silent')),
         ),
         4,
       ),
@@ -322,28 +321,29 @@ test('a blank node that joins causes no alert, unless its transfer takes over an
 
 test('counters cause alerts when they grow: lost and missed runs, new rings, and slow syncs', async () => {
   await using nodes = await openNodes()
+  const healthy = await scrapeAll(nodes)
 
-  const calm = await scrapeAll(nodes)
   for (const series of [
     /quorate_jobs_runs_total\{status="lost"\}/,
     /quorate_jobs_runs_total\{status="missed"\}/,
   ]) {
-    await expectAlerts([hold(calm, 5), hold(withValue(calm, series, 1))], ['QuorateRunsUnfinished'])
+    await expectAlerts([hold(healthy, 5), hold(withValue(healthy, series, 1))], ['QuorateRunsUnfinished'])
   }
 
   const rings = /quorate_ring_changes_total/
-  await expectAlerts(grow(calm, rings, 2), ['QuorateRingUnstable'])
+  await expectAlerts(grow(healthy, rings, 2), ['QuorateRingUnstable'])
   // All three hosts reboot.
-  await expectAlerts([hold(calm, 15), hold(withValue(calm, rings, 6))], [])
-  await expectAlerts(grow(calm, /quorate_disk_sync_\w+_bucket\{le="([1-9].*|\+Inf)"\}/, 100), [
+  await expectAlerts([hold(healthy, 15), hold(withValue(healthy, rings, 6))], [])
+
+  await expectAlerts(grow(healthy, /quorate_disk_sync_\w+_bucket\{le="([1-9].*|\+Inf)"\}/, 100), [
     'QuorateDiskSlow',
   ])
-  await expectAlerts(grow(calm, /quorate_disk_sync_\w+_bucket\{.*\}/, 100), [])
+  await expectAlerts(grow(healthy, /quorate_disk_sync_\w+_bucket\{.*\}/, 100), [])
 })
 
-// The following tests judge what the ones above have collected.
+// The remaining tests check the data that the tests above collected.
 
-test('each rule has fired, and has a severity, a summary, a fix, and a place in docs/operations/deploy.md', () => {
+test('each rule has fired, and has a severity, a summary, a fix, and an entry in docs/operations/deploy.md', () => {
   equal([...fired].sort(), rules.map(({ alert }) => alert).sort())
 
   const page = readFileSync(new URL('../../docs/operations/deploy.md', import.meta.url), 'utf8')
@@ -354,7 +354,7 @@ test('each rule has fired, and has a severity, a summary, a fix, and a place in 
   }
 })
 
-test('a node has exported each metric and each label value that a rule names', () => {
+test('every metric and label value that a rule uses was exported by a node', () => {
   const exported = [...readScrapes(responses).keys()]
   const isExported = (name: string, label: string): boolean =>
     exported.some((series) => series.startsWith(`${name}{`) && series.includes(label))
@@ -371,18 +371,18 @@ test('a node has exported each metric and each label value that a rule names', (
   equal(unknown, [])
 })
 
-test("all metrics begin with quorate_, and follow Prometheus' conventions", async () => {
+test('all metrics start with quorate_ and follow the Prometheus conventions', async () => {
   await using nodes = await openNodes()
   await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
 
   await jobs.put('shop/report', { command: 'true' })
   await nodes.node(1).service.barrier()
-  const ofJobs = (await nodes.node(1).app.inject('/metrics/jobs')).body
+  const jobMetrics = (await nodes.node(1).app.inject('/metrics/jobs')).body
 
   for (const text of [
-    ofJobs,
+    jobMetrics,
     responses.at(-1) as string,
-    responses.find((each) => each.includes('code="silent"')),
+    responses.find((response) => response.includes('code="silent"')),
   ]) {
     equal(await runPromtool(['check', 'metrics'], text), { isOk: true, output: '' })
     equal(text?.match(/^(?!#|quorate_).+/gm), null)

@@ -18,10 +18,12 @@ import { service } from '../../services/quorate/src/serve.ts'
 
 const test = suite('exit codes')
 const folder = temporaryFolder('exit-codes')
+
 const paths = certify(folder, 'node')
 const valid = readFileSync(paths.cert, 'utf8')
 const expired = `${execFileSync('openssl', ['x509', '-in', paths.cert, '-key', paths.key, '-days', '0'])}`
 writeFileSync(paths.cert, expired)
+
 const tls = new Tls(paths)
 const nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, tls })
 const socket = await openOperatorSocket(nodes.node(1).app, join(folder, 'operator'))
@@ -45,21 +47,22 @@ test('a backup fails if its reader has closed the pipe', async () => {
   equal(await once(child, 'close'), [141, null])
 })
 
-test('a command fails if only the start of its last output fits into the file', async () => {
+test('a command fails if its last write to a file is truncated', async () => {
   is((await finish('kv', 'put', 'long', 'x'.repeat(1_000_000), ...url)).code, 0)
 
   const script = `ulimit -f 1000; exec "$@" >${join(folder, 'value')}`
   const child = spawn('sh', ['-c', script, 'sh', ...cli, 'kv', 'get', 'long', ...url])
-  const [problems, end] = await Promise.all([text(child.stderr), once(child, 'close')])
-  equal(end, [1, null])
+  const [problems, exit] = await Promise.all([text(child.stderr), once(child, 'close')])
+
+  equal(exit, [1, null])
   match(problems, 'EFBIG')
 })
 
-/** Returns one finding of `doctor`. Others fail on a host without Corosync. */
+/** Returns a single finding of `doctor`, because other checks fail on a host without Corosync. */
 async function diagnose(check: string, ...options: string[]): Promise<string> {
   const { out } = await finish('doctor', '--json', '--storage', folder, ...options)
   const { result, message } = JSON.parse(out.join()).findings.find(
-    (each: { check: string }) => each.check === check,
+    (finding: { check: string }) => finding.check === check,
   )
   return `${result}: ${message}`
 }
@@ -68,7 +71,7 @@ test('doctor fails if it cannot use the node that --url names', async () => {
   match(await diagnose('service', '--url', nodes.url(1)), /^failed: /)
 })
 
-test('status and doctor fail while the certificate of the nodes, or another in its chain, has expired', async () => {
+test("status and doctor fail while any certificate in the nodes' chain is expired", async () => {
   const listsProblem = async (): Promise<boolean> =>
     /Node 1: .*--tls-cert/.test((await finish('status', ...url)).out.join())
 
@@ -79,6 +82,7 @@ test('status and doctor fail while the certificate of the nodes, or another in i
   writeFileSync(paths.cert, valid)
   tls.reload()
   await waitUntil(async () => (await finish('status', ...url)).code === 0)
+
   writeFileSync(paths.cert, valid + expired)
   tls.reload()
   await waitUntil(listsProblem)

@@ -1,4 +1,4 @@
-// `quorate force` with the operator's socket of a node whose group has lost its majority.
+// Tests `quorate force` on the operator socket of a node whose group has lost its majority.
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -24,18 +24,19 @@ test.after(async ({ nodes, folder }) => {
   rmSync(folder, { recursive: true })
 })
 
-test('if `quorate force` is refused, the error suggests a command that works', async ({ nodes, folder }) => {
+test('if `quorate force` is rejected, the error suggests a command that works', async ({ nodes, folder }) => {
   const { replica, app } = nodes.node(1)
   const path = join(folder, 'operator of node 1')
   await using _ = await openOperatorSocket(app, path)
 
   await Promise.all([nodes.crash(2), nodes.crash(3)])
   await waitUntil(() => replica.status.obstacle?.reason === 'no-quorum')
-  const refused = await finish('force', '--operator', path, '--missing', '2')
-  is(refused.code, 1)
-  match(refused.problems[0] ?? '', /not listed: 3/)
 
-  const [, command = ''] = /\n {2}quorate (.+)$/.exec(refused.problems[0] ?? '') ?? []
+  const rejected = await finish('force', '--operator', path, '--missing', '2')
+  is(rejected.code, 1)
+  match(rejected.problems[0] ?? '', /not listed: 3/)
+
+  const [, command = ''] = /\n {2}quorate (.+)$/.exec(rejected.problems[0] ?? '') ?? []
   const words = execFileSync('sh', ['-c', `printf '%s\\n' ${command}`], { encoding: 'utf8' })
   const { code, out } = await finish(...words.trim().split('\n'))
   equal([code, out], [0, ['The group continues. Present nodes: 1; voters: 1']])
@@ -44,11 +45,12 @@ test('if `quorate force` is refused, the error suggests a command that works', a
 
 test('without a socket, the error says where to run the command', async ({ folder }) => {
   const { code, problems } = await finish('force', '--operator', join(folder, 'none'), '--missing', '2')
+
   is(code, 1)
   match(problems[0] ?? '', /No node responds at .*none: .*ENOENT.* as root/)
 })
 
-test('Ctrl-C ends the command while the node does not answer', async ({ folder }) => {
+test('Ctrl-C stops the command while the node is unresponsive', async ({ folder }) => {
   const path = join(folder, 'hung')
   const server = createServer().listen(path)
   const { code, problems, interrupt } = start(['force', '--operator', path, '--missing', '2'])
@@ -61,8 +63,9 @@ test('Ctrl-C ends the command while the node does not answer', async ({ folder }
   server.close()
 })
 
-test('force without options is refused', async () => {
+test('force without options is rejected', async () => {
   const { code, problems } = await finish('force')
+
   is(code, 2)
   match(problems[0] ?? '', '--missing')
 })

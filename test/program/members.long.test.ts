@@ -1,4 +1,4 @@
-// `quorate members add`, `remove` and `replace`, with three nodes in this process.
+// Tests `quorate members add`, `remove` and `replace` against three in-process nodes.
 
 import { waitUntil } from '@quorate/test-support/wait-until'
 import { suite } from 'uvu'
@@ -24,7 +24,7 @@ test.after(({ nodes }) => nodes.close())
 
 const votersIn = (nodes: Nodes): readonly number[] => nodes.node(1).replica.status.voters.nodeids
 
-async function succeeds(...args: string[]): Promise<string> {
+async function runMembers(...args: string[]): Promise<string> {
   const { code, out, problems } = await finish('members', ...args)
   equal([code, problems], [0, []])
   return out.at(-1) ?? ''
@@ -32,46 +32,47 @@ async function succeeds(...args: string[]): Promise<string> {
 
 test('a dry run shows the change, and changes nothing', async ({ nodes }) => {
   match(
-    await succeeds('remove', '3', '--dry-run'),
+    await runMembers('remove', '3', '--dry-run'),
     /would change from 1, 2, 3 to 1, 2\b.* stops if any voter/,
   )
   equal(votersIn(nodes), [1, 2, 3])
 })
 
 test('remove, replace and add change the voters, and can be repeated', async ({ nodes }) => {
-  const response = JSON.parse(await succeeds('remove', '2', '3', '--json'))
-
+  const response = JSON.parse(await runMembers('remove', '2', '3', '--json'))
   equal(response, { from: [1, 2, 3], to: [1], waitingFor: [], isDone: true })
 
   await waitUntil(async () => /\n3 +\S+ +standby/.test((await finish('members')).out.join()))
-  match(await succeeds('replace', '1', '2'), /now 2 \(before: 1\)/)
-  match(await succeeds('replace', '1', '2'), /^Nothing to change/)
+  match(await runMembers('replace', '1', '2'), /now 2 \(before: 1\)/)
+  match(await runMembers('replace', '1', '2'), /^Nothing to change/)
 
   const typo = await finish('members', 'replace', '7', '3')
   equal([typo.code, votersIn(nodes)], [2, [2]])
-  match(await succeeds('add', '1', '3'), /now 1, 2, 3 .* survives the loss of 1/)
+
+  match(await runMembers('add', '1', '3'), /now 1, 2, 3 .* survives the loss of 1/)
 })
 
-test('a change that would lose the majority is refused with the reason', async ({ nodes }) => {
+test('a change that would lose the majority is rejected with the reason', async ({ nodes }) => {
   await nodes.crash(3)
   await waitUntil(() => nodes.node(1).replica.status.members.length === 2)
+
   const { code, problems } = await finish('members', 'remove', '2')
   is(code, 1)
   match(problems[0] ?? '', /would lose its majority.* without node 3/)
 
-  await succeeds('remove', '3')
+  await runMembers('remove', '3')
   match((await finish('members', 'add', '3')).problems[0] ?? '', /node 3 is not a member/)
   equal(votersIn(nodes), [1, 2])
 
   await nodes.restart(3)
 })
 
-test('add shows for which node it waits', async ({ nodes }) => {
+test('add shows which node it is waiting for', async ({ nodes }) => {
   const { replica } = nodes.node(1)
-
   await waitUntil(() => replica.status.upToDate.length === 3)
   const { changeVoters } = replica.admin
   replica.admin.changeVoters = async () => ({ from: [1, 2], to: [1, 2, 3], waitingFor: [3] })
+
   const { out, code } = start(['members', 'add', '3'])
   await waitUntil(() => out.length > 0)
   replica.admin.changeVoters = changeVoters
@@ -87,7 +88,6 @@ test('only an operator without prefixes may change the voters', async ({ nodes }
     restricted: { role: 'operator', prefixes: { keys: ['a/'] } },
   } as const)) {
     const authorization = `Bearer ${await nodes.createToken(name, permissions)}`
-
     const request = {
       method: 'POST',
       url: '/commands/admin/changeVoters',
@@ -97,6 +97,7 @@ test('only an operator without prefixes may change the voters', async ({ nodes }
 
     is((await nodes.node(1).app.inject(request)).statusCode, 403)
   }
+
   equal(votersIn(nodes), [1, 2, 3])
 })
 

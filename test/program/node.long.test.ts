@@ -42,26 +42,28 @@ test.after(async ({ nodes, client, folder }) => {
   rmSync(folder, { recursive: true })
 })
 
-const untilRunIs = ({ client }: Context, run: number, status: string) =>
+const waitForRunStatus = ({ client }: Context, run: number, status: string) =>
   waitUntil(async () => (await client.getRun(run))?.status === status)
 
 test('drain shows the runs that it waits for, and new runs go to other nodes', async (context) => {
   const { client, folder } = context
   await client.put('slow', { command: `while [ ! -e ${folder}/end ]; do sleep 0.05; done`, whenLost: 'fail' })
   const [run = 0] = await client.run('slow')
-  await untilRunIs(context, run, 'running')
+  await waitForRunStatus(context, run, 'running')
   const node = `${(await client.getRun(run))?.node}`
-  const impatient = await finish('node', 'drain', node, '--timeout', '0')
-  equal([impatient.code, impatient.out], [1, [`Node ${node} is draining. Waiting for run ${run} of slow`]])
+
+  const timedOut = await finish('node', 'drain', node, '--timeout', '0')
+  equal([timedOut.code, timedOut.out], [1, [`Node ${node} is draining. Waiting for run ${run} of slow`]])
   match((await finish('status')).out.join('\n'), new RegExp(`^${node} +ready, draining `, 'm'))
 
   const drain = start(['node', 'drain', node])
   await client.put('quick', { command: 'true' })
   for (let count = 0; count < 3; count++) {
     const [other = 0] = await client.run('quick')
-    await untilRunIs(context, other, 'succeeded')
+    await waitForRunStatus(context, other, 'succeeded')
     ok(`${(await client.getRun(other))?.node}` !== node)
   }
+
   writeFileSync(join(folder, 'end'), '')
   equal(
     [await drain.code, drain.out.at(-1)],
@@ -70,18 +72,17 @@ test('drain shows the runs that it waits for, and new runs go to other nodes', a
   is((await client.getRun(run))?.status, 'succeeded')
 })
 
-test('the run of a job for every node waits until the node is resumed', async (context) => {
+test('a job for every node runs on a drained node only after it is resumed', async (context) => {
   const { client } = context
-
   is((await finish('node', 'drain', '2')).code, 0)
 
   await client.put('everywhere', { command: 'true', nodes: 'every' })
   const [first = 0, second = 0, third = 0] = await client.run('everywhere')
-  for (const run of [first, third]) await untilRunIs(context, run, 'succeeded')
+  for (const run of [first, third]) await waitForRunStatus(context, run, 'succeeded')
   is((await client.getRun(second))?.status, 'waiting')
-  equal(await finish('node', 'resume', '2'), { code: 0, out: ['Node 2 is resumed'], problems: [] })
 
-  await untilRunIs(context, second, 'succeeded')
+  equal(await finish('node', 'resume', '2'), { code: 0, out: ['Node 2 is resumed'], problems: [] })
+  await waitForRunStatus(context, second, 'succeeded')
 })
 
 test('a run that waits for its lock does not delay a drain', async (context) => {
@@ -98,7 +99,7 @@ test('a run that waits for its lock does not delay a drain', async (context) => 
 
   await finish('node', 'resume', '3')
   held.release()
-  await untilRunIs(context, run, 'succeeded')
+  await waitForRunStatus(context, run, 'succeeded')
 })
 
 test('an application with handlers moves to another node', async (context) => {
@@ -108,24 +109,27 @@ test('an application with handlers moves to another node', async (context) => {
   await waitUntil(
     () => nodes.node(1).service.state.jobs.nodes.get('1')?.labels.includes('handler greet') === true,
   )
+
   await finish('node', 'drain', '1')
   await client.put('greeting', { handler: 'greet' })
   const [run = 0] = await client.run('greeting')
-  await untilRunIs(context, run, 'succeeded')
+  await waitForRunStatus(context, run, 'succeeded')
+
   stop.abort()
   await working
 })
 
-test('a node that does not exist, or is not named clearly, is refused', async ({ nodes }) => {
-  for (const [args, code, words] of [
+test('an unknown or ambiguous node is rejected', async ({ nodes }) => {
+  for (const [args, code, message] of [
     [['9'], 1, /no node with the nodeid 9\. The group has the nodes 1, 2, 3/],
     [['elsewhere'], 2, /No node runs on the host 'elsewhere'/],
     [[], 2, /Several nodes run on the host/],
   ] as const) {
-    const refused = await finish('node', 'drain', ...args)
-    is(refused.code, code)
-    match(refused.problems.join('\n'), words)
+    const rejected = await finish('node', 'drain', ...args)
+    is(rejected.code, code)
+    match(rejected.problems.join('\n'), message)
   }
+
   equal(nodes.node(1).replica.status.drains, [])
 })
 

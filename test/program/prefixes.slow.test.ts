@@ -25,7 +25,7 @@ test.before(async () => {
 
 test.after(() => group.close())
 
-/** Writes the slash of `app/NAME` as a path needs it. */
+/** Sends a request as `person`, escaping the slash in `app/NAME`. */
 const send = (person: Person, method: string, path: string, body?: unknown): Promise<Response> =>
   fetch(`${group.url(1)}${path.replace(/^([^?]*\/app)\//, '$1%2F')}`, {
     method,
@@ -33,27 +33,28 @@ const send = (person: Person, method: string, path: string, body?: unknown): Pro
     body: JSON.stringify(body),
   })
 
-async function ask(...request: Parameters<typeof send>) {
+async function call(...request: Parameters<typeof send>) {
   const response = await send(...request)
   const text = await response.text()
   return { status: response.status, text, body: text === '' ? null : JSON.parse(text) }
 }
 
-test('the report of a deadlock leaves out foreign locks', async () => {
+test('a deadlock report omits foreign locks', async () => {
   const acquire = (person: Person, lock: string, id = 's') =>
-    ask(person, 'POST', '/commands/locks/acquire', {
+    call(person, 'POST', '/commands/locks/acquire', {
       session: `${person}:${id}`,
       id: lock,
       wants: [{ mode: 'exclusive', lock }],
     })
-
   const open = (person: Person, id: string) =>
-    ask(person, 'POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
+    call(person, 'POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
+
   await Promise.all([open('ann', 's'), open('root', 's'), open('root', 'second')])
-  const second = (lock: string) => acquire('root', lock, 'second')
-  await Promise.all([acquire('ann', 'app/a'), acquire('root', 'app/b'), second('secret')])
+  const acquireInSecond = (lock: string) => acquire('root', lock, 'second')
+  await Promise.all([acquire('ann', 'app/a'), acquire('root', 'app/b'), acquireInSecond('secret')])
   await acquire('root', 'secret')
-  await second('app/a')
+  await acquireInSecond('app/a')
+
   const { error } = (await acquire('ann', 'app/b')).body
 
   equal(
@@ -62,13 +63,13 @@ test('the report of a deadlock leaves out foreign locks', async () => {
   )
 })
 
-test('a watch of locks reports neither foreign locks nor their release', async () => {
+test('a lock watch reports neither foreign locks nor their release', async () => {
   const open = (person: Person) =>
     new LockClient({ urls: [group.url(1)], token: tokens[person], responseTimeoutMs: 60_000 })
   await using root = open('root')
   await using ann = open('ann')
-  const foreign = await root.acquire('alien')
 
+  const foreign = await root.acquire('alien')
   await root.acquire('app/0')
 
   const watch = ann.watch('')
@@ -83,11 +84,12 @@ test('a watch of locks reports neither foreign locks nor their release', async (
 })
 
 const putJob = (person: Person, job: string, spec: object) =>
-  ask(person, 'POST', '/commands/jobs/put', { job, spec })
+  call(person, 'POST', '/commands/jobs/put', { job, spec })
 
-test('the report of a cycle of jobs leaves out foreign jobs', async () => {
+test('a job cycle report omits foreign jobs', async () => {
   await putJob('root', 'secret', { handler: 'h', after: 'app/first' })
   await putJob('root', 'app/last', { handler: 'h', after: 'secret' })
+
   const { body, text } = await putJob('ann', 'app/first', { handler: 'app/h', after: 'app/last' })
 
   is(body.error.code, 'cycle')
@@ -104,20 +106,20 @@ test('only an operator without prefixes may create a job that runs a command or 
 test('a client may start a job, but neither change it nor read the log', async () => {
   const authorization = `Bearer ${await group.createToken('starter', { role: 'client' })}`
   const job = 'started'
-
   await putJob('root', job, { handler: 'none' })
-  const statusOf = async (url: string, payload: object): Promise<number> =>
+  const postStatus = async (url: string, payload: object): Promise<number> =>
     (await group.node(1).app.inject({ method: 'POST', url, headers: { authorization }, payload })).statusCode
 
-  is(await statusOf('/commands/jobs/run', { job }), 200)
+  is(await postStatus('/commands/jobs/run', { job }), 200)
   for (const name of ['put', 'delete', 'pause']) {
-    is(await statusOf(`/commands/jobs/${name}`, { job }), 403, name)
+    is(await postStatus(`/commands/jobs/${name}`, { job }), 403, name)
   }
-  for (const kind of ['queries', 'watches']) is(await statusOf(`/${kind}/admin/log`, {}), 403, kind)
+  for (const kind of ['queries', 'watches']) is(await postStatus(`/${kind}/admin/log`, {}), 403, kind)
 })
 
 test('a job may follow all others only if its author sees them all', async () => {
   const alert = { handler: 'app/h', after: '*', on: 'broken' }
+
   is((await putJob('ann', 'app/alert', alert)).status, 403)
   is((await putJob('root', 'app/alert', alert)).status, 200)
 })
@@ -126,17 +128,18 @@ test('an attempt goes only to an identity that may see its job, and then belongs
   const stream = await send('ann', 'POST', '/watches/jobs/attempts', { handlers: ['app/work'] })
   const start = async (job: string): Promise<number> => {
     await putJob('root', job, { handler: 'app/work' })
-    return (await ask('root', 'POST', '/commands/jobs/run', { job })).body.result.runs[0]
+    return (await call('root', 'POST', '/commands/jobs/run', { job })).body.result.runs[0]
   }
   const foreign = await start('foreign')
-  const show = async (run: number): Promise<RunInfo> =>
-    (await ask('root', 'POST', '/queries/jobs/getRun', { run })).body.result
+  const getRun = async (run: number): Promise<RunInfo> =>
+    (await call('root', 'POST', '/queries/jobs/getRun', { run })).body.result
 
-  await waitUntil(async () => (await show(foreign)).attempt > 1)
+  await waitUntil(async () => (await getRun(foreign)).attempt > 1)
   await start('app/own')
+
   let text = ''
-  for await (const part of (stream.body as ReadableStream).pipeThrough(new TextDecoderStream())) {
-    text += part
+  for await (const chunk of (stream.body as ReadableStream).pipeThrough(new TextDecoderStream())) {
+    text += chunk
     if (/event: item\n.*\n\n/.test(text)) break
   }
 
@@ -147,19 +150,19 @@ test('an attempt goes only to an identity that may see its job, and then belongs
 
   const statuses = []
   for (const person of ['twin', 'root', 'ann'] as const) {
-    statuses.push((await ask(person, 'POST', '/commands/jobs/renewAttempt', { run, token, node })).status)
+    statuses.push((await call(person, 'POST', '/commands/jobs/renewAttempt', { run, token, node })).status)
     statuses.push(
-      (await ask(person, 'POST', '/commands/jobs/endAttempt', { run, token, node, ok: true })).status,
+      (await call(person, 'POST', '/commands/jobs/endAttempt', { run, token, node, ok: true })).status,
     )
   }
 
   equal(statuses, [410, 410, 410, 410, 200, 200])
 })
 
-test('one identity cannot take all handlers of a node', async () => {
+test("one identity cannot take all of a node's handler slots", async () => {
   const offer = (person: Person, name: string, count: number): Promise<Response> =>
     send(person, 'POST', '/watches/jobs/attempts', {
-      handlers: Array.from({ length: count }, (_, at) => `app/${name}${at}`),
+      handlers: Array.from({ length: count }, (_, index) => `app/${name}${index}`),
     })
   const responses = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
 
@@ -171,16 +174,17 @@ test('one identity cannot take all handlers of a node', async () => {
   )
 })
 
-test('keys, jobs and runs count to the share of their client', async () => {
-  await ask('twin', 'PUT', '/keys/app/counted', 'x')
+test("keys, jobs and runs count towards their client's share", async () => {
+  await call('twin', 'PUT', '/keys/app/counted', 'x')
   await putJob('twin', 'app/counted', { handler: 'app/none' })
   await putJob('root', 'app/free', { handler: 'app/none' })
-  await ask('twin', 'POST', '/commands/jobs/run', { job: 'app/free' })
+  await call('twin', 'POST', '/commands/jobs/run', { job: 'app/free' })
+
   const { store, jobs } = await group.node(1).replica.read((state) => state)
 
   const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
   equal([store.accounts.has('twin'), count, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])
-  not.match((await ask('twin', 'POST', '/queries/store/list', {})).text, 'account')
+  not.match((await call('twin', 'POST', '/queries/store/list', {})).text, 'account')
 })
 
 test.run()

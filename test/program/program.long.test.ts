@@ -1,4 +1,4 @@
-// Tests of the program as a whole: connection options, errors, help, and completion.
+// Tests the CLI as a whole: connection options, errors, help and completion.
 
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ import { examples } from '../../services/quorate/src/examples.ts'
 import { finish, openNodes, start, token, urlsOf } from '../../services/quorate/src/program.test-support.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-program-'))
-const file = (name: string, text: string): string => {
+const writeTempFile = (name: string, text: string): string => {
   writeFileSync(join(folder, name), text)
   return join(folder, name)
 }
@@ -37,8 +37,8 @@ test('the command line takes precedence over the environment', async () => {
     response.setHeader('content-type', 'application/json').end('{"result": {"items": []}}')
   })
   const url = `http://127.0.0.1:${await listen(server, 0)}`
-  const first = file('first', 'one\n')
-  const second = file('second', 'two\n')
+  const first = writeTempFile('first', 'one\n')
+  const second = writeTempFile('second', 'two\n')
 
   const calls: [environment: Record<string, string>, args: string[], token: string | undefined][] = [
     [{ QUORATE_URL: ` ${url} ` }, [], undefined],
@@ -65,12 +65,12 @@ test('the error about an invalid connection option names the option, variable or
     [{ QUORATE_URL: 'x' }, [], /'x' from env 'QUORATE_URL' is invalid/],
     [{}, ['--url', ''], /'' is invalid/],
     [{}, ['--token', 'two words'], /^The access token must be a single word/],
-    [{}, ['--token-file', file('empty', '')], /^The access token in \S+empty must be a single word/],
+    [{}, ['--token-file', writeTempFile('empty', '')], /^The access token in \S+empty must be a single word/],
     [{}, ['--ca', '/nowhere'], /^Cannot read \/nowhere: /],
     [{ QUORATE_CERT: '/nowhere' }, [], /^--cert and --key must be given together/],
     [
       {},
-      ['--cert', file('cert', 'x'), '--key', file('key', 'x')],
+      ['--cert', writeTempFile('cert', 'x'), '--key', writeTempFile('key', 'x')],
       /^Cannot use certificate \S+cert with key/,
     ],
   ] as const) {
@@ -82,6 +82,7 @@ test('the error about an invalid connection option names the option, variable or
 
 test('serve also reads its options from environment variables', async () => {
   const { code, problems } = await runWithEnv({ QUORATE_PORT: 'x' }, 'serve', '--dev')
+
   is(code, 2)
   match(problems[0] ?? '', /'x' from env 'QUORATE_PORT' is invalid/)
 })
@@ -106,23 +107,23 @@ test('a user who can open the socket of the node on this host needs no token', a
   await nodes.close()
 })
 
-test('a signal ends the program while it reads the standard input', async () => {
-  const program = [
+test('a signal stops the CLI while it reads standard input', async () => {
+  const cli = [
     ...process.execArgv,
     fileURLToPath(new URL('../../services/quorate/src/main.ts', import.meta.url)),
   ]
-  const putting = spawn(process.execPath, [...program, 'kv', 'put', 'x'], {
+  const child = spawn(process.execPath, [...cli, 'kv', 'put', 'x'], {
     stdio: ['pipe', 'ignore', 'inherit'],
   })
 
-  // A pipe cannot hold a megabyte, so this write ends only after the program has begun to read.
-  await new Promise((resolve) => putting.stdin.write(Buffer.alloc(2 ** 20), resolve))
-  putting.kill('SIGTERM')
+  // A pipe cannot hold a megabyte, so this write completes only after the CLI has started to read.
+  await new Promise((resolve) => child.stdin.write(Buffer.alloc(2 ** 20), resolve))
+  child.kill('SIGTERM')
 
-  equal(await once(putting, 'exit'), [143, null])
+  equal(await once(child, 'exit'), [143, null])
 })
 
-test('if no node answers, the message has the addresses, and says how to start a node', async () => {
+test('if no node responds, the error lists the addresses and suggests quorate doctor', async () => {
   const urls = ['--url', 'http://localhost:1', '--url', 'http://127.0.0.1:2']
 
   const { code, problems } = await finish('lock', 'ls', ...urls)
@@ -136,14 +137,13 @@ test('if no node answers, the message has the addresses, and says how to start a
 
 test('each command has examples, and its help shows them', async () => {
   const { out } = await finish('complete', '')
-
   ok(out.length > 8)
 
   for (const name of out) {
-    const { out: inner } = ['lock', 'kv', 'job'].includes(name)
+    const { out: subcommands } = ['lock', 'kv', 'job'].includes(name)
       ? await finish('complete', name, '')
       : { out: [''] }
-    for (const command of inner) {
+    for (const command of subcommands) {
       const words = [name, command].filter(Boolean)
       const help = (await finish(...words, '--help')).out.join('\n')
       match(help, `\n\nExamples:\n  ${examples[['quorate', ...words].join(' ')]?.[0]}`)
@@ -153,7 +153,6 @@ test('each command has examples, and its help shows them', async () => {
 
 test('the arguments in all examples are valid', async () => {
   const lines = Object.values(examples).flat()
-
   ok(lines.length > 30)
 
   for (const line of lines) {
@@ -161,6 +160,7 @@ test('the arguments in all examples are valid', async () => {
 
     // `serve` would start a node.
     if (args.startsWith('serve')) continue
+
     const words = [...args.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word)
     const { code, problems, interrupt } = start(words, { input: 'text' })
     interrupt()
@@ -171,7 +171,6 @@ test('the arguments in all examples are valid', async () => {
 
 test('completion offers commands, options, choices and names, and leaves file names to the shell', async () => {
   const nodes = await openNodes()
-
   const environment = { QUORATE_URL: urlsOf(nodes)[0] ?? '' }
   for (const key of ['app/size', 'app/$(reboot)', 'db:main', 'other']) {
     is((await runWithEnv(environment, 'kv', 'put', key, '1')).code, 0)
@@ -179,6 +178,7 @@ test('completion offers commands, options, choices and names, and leaves file na
 
   const add = ['job', 'add', 'backup', '--', 'true']
   is((await runWithEnv({ ...environment, QUORATE_TOKEN: token }, ...add)).code, 0)
+
   for (const [words, candidates] of [
     [['l'], ['lock', 'log']],
     [['lock', 're'], ['release']],
@@ -196,7 +196,10 @@ test('completion offers commands, options, choices and names, and leaves file na
     [['kv', 'get', '--url', 'http://127.0.0.1:1', 'o'], []],
     // The shell passes the words as they were typed.
     [['kv', 'get', '--url', '"$QUORATE_URL"', 'o'], ['other']],
-    [['kv', 'get', '--token-file', `~/${relative(homedir(), file('token', token))}`, 'o'], ['other']],
+    [
+      ['kv', 'get', '--token-file', `~/${relative(homedir(), writeTempFile('token', token))}`, 'o'],
+      ['other'],
+    ],
     [['kv', 'put', 'other', ''], []],
     [['job', 'history', '-n', '5', 'b'], ['backup']],
     [['inspect', ''], []],

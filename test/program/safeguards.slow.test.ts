@@ -1,5 +1,5 @@
-// `force` and the failover of root's commands rely on other nodes. Neither may take a failed request for good
-// news.
+// `force` and the failover of root's commands both query other nodes. Neither may treat a failed request as a
+// sign that it is safe to proceed.
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,16 +17,16 @@ import { service } from '../../services/quorate/src/serve.ts'
 const folder = temporaryFolder('safeguards')
 const socket = join(folder, 'operator')
 const paths = { cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') }
-const request =
+const opensslArgs =
   'req -x509 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1 -newkey ec -pkeyopt ec_paramgen_curve:P-256'
-execFileSync('openssl', [...request.split(' '), '-out', paths.cert, '-keyout', paths.key], {
+execFileSync('openssl', [...opensslArgs.split(' '), '-out', paths.cert, '-keyout', paths.key], {
   stdio: 'ignore',
 })
 
 async function open(options: DevOptions) {
   const group = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, ...options })
   const { app, replica, service: node } = group.node(1)
-  const opened = await openOperatorSocket(app, socket)
+  const operatorSocket = await openOperatorSocket(app, socket)
   await waitUntil(() => options.advertise === null || node.status.nodes.every(({ url }) => url !== null))
 
   return {
@@ -38,20 +38,20 @@ async function open(options: DevOptions) {
       await group.node(2).replica.barrier()
     },
     async [Symbol.asyncDispose]() {
-      await opened[Symbol.asyncDispose]()
+      await operatorSocket[Symbol.asyncDispose]()
       await group.close()
     },
   }
 }
 
-async function force(...more: string[]): Promise<string> {
+async function force(...extraArgs: string[]): Promise<string> {
   const { code, problems } = await finish(
     'force',
     '--operator',
     socket,
     '--missing=2,3',
     '--voters=1',
-    ...more,
+    ...extraArgs,
   )
   return `${code}: ${problems.filter((line) => !line.startsWith('Waiting'))}`
 }
@@ -68,7 +68,6 @@ test('a certificate that cannot be verified stops `force`, unless the operator o
 
 test('`force` continues only if each node that responds says that it has no majority', async () => {
   await using nodes = await open({})
-
   await nodes.isolate()
 
   match(await force(), /^1: Nothing is forced/)
@@ -102,7 +101,7 @@ test('`force` continues only if each node that responds says that it has no majo
   }
 })
 
-test('`force` warns of a missing node that still runs', async () => {
+test('`force` warns about a missing node that is still running', async () => {
   await using nodes = await open({
     optionsOf: (nodeid) => (nodeid === 2 ? { limits: { deadlineMs: 100 } } : {}),
   })
@@ -114,7 +113,7 @@ test('`force` warns of a missing node that still runs', async () => {
   match(await force(), /^0: Warning: node 2 still runs/)
 })
 
-test('`force` says so if it could ask nobody', async () => {
+test('`force` warns if it could not contact any other node', async () => {
   await using nodes = await open({ advertise: null })
 
   await nodes.isolate()
@@ -125,8 +124,8 @@ test('`force` says so if it could ask nobody', async () => {
 test("root's `lock run` warns if it cannot use any other node", async () => {
   await using nodes = await open({ tls: new Tls(paths) })
 
-  const lockRun = (...more: string[]) =>
-    finish('lock', 'run', 'db', `--url=unix:${socket}`, ...more, '--', 'true')
+  const lockRun = (...extraArgs: string[]) =>
+    finish('lock', 'run', 'db', `--url=unix:${socket}`, ...extraArgs, '--', 'true')
   match(`${(await lockRun()).problems}`, /cannot fail over.*certificate/)
 
   await nodes.group.crash(3)

@@ -23,6 +23,7 @@ test.after(({ nodes }) => nodes.close())
 
 test('status and members show all nodes, and succeed if the group works', async ({ nodes }) => {
   await waitUntil(async () => (await finish('status')).code === 0)
+
   const [status = ''] = (await finish('status')).out
   match(
     status,
@@ -36,7 +37,7 @@ test('status and members show all nodes, and succeed if the group works', async 
   equal(JSON.parse(out[0] ?? '').services, ['locks', 'store', 'jobs'])
 })
 
-test('events shows the kept events, and with --follow new ones', async ({ nodes }) => {
+test('events shows past events, and new events with --follow', async ({ nodes }) => {
   match((await finish('events')).out.join('\n'), /^20\S+Z {4}round +Node \d has finished a round/m)
 
   const following = start(['events', 'stock', '--follow', '--json'])
@@ -54,10 +55,12 @@ test('status prefers a node with a majority, and an isolated node shows the othe
 }) => {
   nodes.network.partition([[1], [2, 3]])
   await waitUntil(async () => /^2 +unknown/m.test((await finish('status')).out.join()))
-  const all = urlsOf(nodes).flatMap((url) => ['--url', url])
+
+  const urlOptions = urlsOf(nodes).flatMap((url) => ['--url', url])
   await waitUntil(async () =>
-    /^Node 1 has not reported.*as node [23] sees it/.test((await finish('status', ...all)).out.join()),
+    /^Node 1 has not reported.*as node [23] sees it/.test((await finish('status', ...urlOptions)).out.join()),
   )
+
   nodes.network.heal()
   await waitUntil(async () => (await finish('status')).code === 0)
 })

@@ -1,4 +1,5 @@
-// `quorate tls`, with three nodes in this process that need tokens. curl is a client, too.
+// Tests `quorate tls` against three in-process nodes that require tokens, with both the CLI and curl as
+// clients.
 
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
@@ -29,7 +30,7 @@ const asOperator = (...args: string[]) => finish(...args, '--url', nodes.url(1),
 const shell = async (commands: string): Promise<string> =>
   (await promisify(execFile)('sh', ['-ec', commands], { cwd: folder })).stdout
 
-test('a certificate that is refused leaves no files', async () => {
+test('a rejected certificate request leaves no files', async () => {
   const { code, problems } = await asOperator(
     'tls',
     'client',
@@ -44,9 +45,8 @@ test('a certificate that is refused leaves no files', async () => {
   match(problems.join(), /tls enable/)
 })
 
-test('the commands that `tls enable` prints fetch the authority, and notice another one', async () => {
+test('the commands that `tls enable` prints fetch the CA certificate and detect tampering', async () => {
   const { out } = await asOperator('tls', 'enable')
-
   equal((await asOperator('tls', 'enable')).out, out)
 
   const [fetch = '', check = ''] = out.join().match(/^ {2}.*/gm) ?? []
@@ -75,11 +75,12 @@ test('`quorate` and curl use a client certificate until it is revoked', async ()
     await shell(`curl --cacert ca.pem --cert shop.crt --key shop.key ${url}/queries/admin/identity`),
     '"name":"shop"',
   )
+
   await asOperator('token', 'revoke', 'shop')
   match((await put()).problems.join(), /^The certificate is unknown, or was revoked/)
 })
 
-test('after `tls disable`, there is no authority', async () => {
+test('after `tls disable`, there is no CA', async () => {
   is((await asOperator('tls', 'disable')).code, 0)
   match((await asOperator('tls', 'ca')).problems.join(), /no certificate authority/)
 })

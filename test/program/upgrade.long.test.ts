@@ -30,8 +30,10 @@ test('a group gets a new service while clients use the old one', async () => {
       insecure: true,
       log: null,
     })
+
   const nodes: OpenNode<Machine>[] = await Promise.all(nodeids.map((nodeid) => open(oldService, nodeid)))
   const urls = await Promise.all(nodes.map((node) => node.listen(0)))
+
   await using client = new LockClient({ urls, ...timeouts })
   await using session = await client.openSession({ ttlMs: 60_000 })
   await using held = await session.acquire('held')
@@ -39,43 +41,47 @@ test('a group gets a new service while clients use the old one', async () => {
 
   /** Uses the lock service as often as possible until the upgrade is over. */
   async function work(): Promise<number> {
-    let last = 0
+    let lastToken = 0
     while (!isOver) {
       await using lock = await session.acquire('steps')
-      is(lock.token > last, true)
-      last = lock.token
+      is(lock.token > lastToken, true)
+      lastToken = lock.token
     }
 
-    return last
+    return lastToken
   }
 
-  const works = work()
+  const working = work()
 
   const putAt = async (url: string): Promise<readonly [number, string]> => {
     const response = await fetch(`${url}/keys/a`, { method: 'PUT', body: 'x' })
     return [response.status, await response.text()]
   }
-  for (const [place, node] of nodes.entries()) {
-    await node.close()
-    const next = await open(newService, nodeids[place] as number)
-    nodes[place] = next
-    await next.listen(Number(new URL(urls[place] as string).port))
-    await next.replica.ready()
-    if (place === 2) break
-    const [status, text] = await putAt(urls[place] as string)
 
+  for (const [index, node] of nodes.entries()) {
+    await node.close()
+    const next = await open(newService, nodeids[index] as number)
+    nodes[index] = next
+    await next.listen(Number(new URL(urls[index] as string).port))
+    await next.replica.ready()
+    if (index === 2) break
+
+    const [status, text] = await putAt(urls[index] as string)
     is(status, 503)
     match(text, /"version-too-old".*does not run this part yet/)
   }
-  await using settings = new StoreClient({ urls, ...timeouts })
-  is(await settings.put('a', 'x'), 2)
+
+  await using store = new StoreClient({ urls, ...timeouts })
+  is(await store.put('a', 'x'), 2)
+
   isOver = true
-  is((await works) > held.token, true)
+  is((await working) > held.token, true)
   is(held.signal.aborted, false)
   equal(
     (await client.get('held')).holders.map(({ token }) => token),
     [held.token],
   )
+
   await session.close()
   await Promise.all(nodes.map((node) => node.close()))
 })

@@ -1,4 +1,4 @@
-// Draining, and the lifetime of leases, on three replicas with a virtual clock.
+// Tests draining and lease TTLs on three replicas with a virtual clock.
 
 import { defineMachine, type EffectOutcome, type QuorateError } from '@quorate/core'
 import { test } from 'uvu'
@@ -26,7 +26,7 @@ const machine = defineMachine({
 })
 
 class Group extends VirtualGroup<typeof machine> {
-  /** For each attempt that is running, by `job@node`: the function that ends it. */
+  /** Maps each running attempt, as `job@node`, to the function that completes it. */
   readonly running = new Map<string, () => void>()
 
   perform(nodeid: number): void {
@@ -38,24 +38,24 @@ class Group extends VirtualGroup<typeof machine> {
     this.replica(nodeid).perform({ run: handler, watch: handler }, { concurrency: 10 })
   }
 
-  get places(): string[] {
+  get placements(): string[] {
     return [...this.running.keys()].sort()
   }
 
-  pass(ms = 100): Promise<void> {
+  advance(ms = 100): Promise<void> {
     return this.cluster.clock.advance(ms)
   }
 
   async submit(name: 'run' | 'watch', job: string): Promise<void> {
     await this.replica(1).submit[name](job)
-    await this.pass()
+    await this.advance()
   }
 }
 
-const onGroup = (play: (group: Group) => Promise<void>) => () =>
+const onGroup = (scenario: (group: Group) => Promise<void>) => () =>
   new Group(machine).run(async (group) => {
-    await group.pass(1_000)
-    await play(group)
+    await group.advance(1_000)
+    await scenario(group)
   })
 
 /** Returns an object whose `outcome` is `pending`, `done`, or the code of the error. */
@@ -75,21 +75,25 @@ test(
     group.replica(2).whileLeading(() => {})
     await group.submit('run', 'old')
     await group.submit('watch', 'endless')
+
     group.perform(3)
     group.replica(3).whileLeading(() => {})
     const events: unknown[] = []
     group.replica(2).on('drain', ({ until }) => events.push(until))
+
     const drain = observe(group.replica(1).admin.drain({ nodeid: 2 }))
     for (const job of ['a', 'b', 'c']) await group.submit('run', job)
-    await group.pass(120_000)
-    equal(group.places, ['a@3', 'b@3', 'c@3', 'endless@3', 'old@2'])
+    await group.advance(120_000)
+
+    equal(group.placements, ['a@3', 'b@3', 'c@3', 'endless@3', 'old@2'])
     const { drains, leader } = group.replica(3).status
     equal(drains, [{ nodeid: 2, until: 'resume', effects: ['old'], isLeading: false }])
     equal([leader?.nodeid, drain.outcome], [3, 'pending'])
 
     group.running.get('old@2')?.()
-    await group.pass()
+    await group.advance()
     equal([drain.outcome, group.replica(1).state.outcomes], ['done', { old: 'done' }])
+
     await group.replica(3).admin.resume({ nodeid: 2 })
     await group.submit('run', 'd')
     ok(group.running.has('d@2'))
@@ -98,102 +102,111 @@ test(
 )
 
 test(
-  'the drain of an operator survives a restart, and effects wait for its end',
+  "an operator's drain survives a restart, and effects wait until the node is resumed",
   onGroup(async (group) => {
     await group.replica(2).admin.drain()
-    await Promise.all([group.cluster.closeService(2), group.pass(7_000)])
+    await Promise.all([group.cluster.closeService(2), group.advance(7_000)])
     await group.cluster.repair()
+
     group.perform(2)
     await group.submit('run', 'a')
-    await group.pass(60_000)
-    equal([group.places, await group.replica(1).submit.draining()], [[], [2]])
+    await group.advance(60_000)
+    equal([group.placements, await group.replica(1).submit.draining()], [[], [2]])
 
     await group.replica(2).admin.resume()
-    await group.pass()
-    equal(group.places, ['a@2'])
+    await group.advance()
+    equal(group.placements, ['a@2'])
   }),
 )
 
 test(
-  'a drain until the restart lasts while the node is away, and ends with its next start',
+  'a drain until restart lasts while the node is down, and is cleared by its next start',
   onGroup(async (group) => {
     group.perform(2)
     await group.submit('run', 'old')
+
     const drain = observe(group.replica(2).admin.drain({ until: 'restart' }))
     await group.submit('run', 'new')
     await group.replica(1).admin.resume({ nodeid: 2 })
-    await group.pass(60_000)
-    equal([group.places, drain.outcome], [['old@2'], 'pending'])
+    await group.advance(60_000)
+    equal([group.placements, drain.outcome], [['old@2'], 'pending'])
+
     group.running.get('old@2')?.()
-    await group.pass()
+    await group.advance()
     equal([drain.outcome, group.replica(1).state.outcomes], ['done', { old: 'done' }])
 
-    await Promise.all([group.cluster.closeService(2), group.pass(7_000)])
+    await Promise.all([group.cluster.closeService(2), group.advance(7_000)])
     equal(await group.replica(1).submit.draining(), [2])
+
     await group.cluster.repair()
     group.perform(2)
-    await group.pass(1_000)
-    equal([group.places, await group.replica(1).submit.draining()], [['new@2'], []])
+    await group.advance(1_000)
+    equal([group.placements, await group.replica(1).submit.draining()], [['new@2'], []])
   }),
 )
 
 test(
-  'without a quorum, a drain until the restart waits only for running effects, and at most for their lease',
+  'without a quorum, a drain until restart waits only for running effects, and at most for their lease',
   onGroup(async (group) => {
     group.perform(2)
     group.replica(3).whileLeading(() => {})
     await group.submit('run', 'a')
+
     group.cluster.network.partition([[1], [2], [3]])
     const [busy, leading] = [2, 3].map((nodeid) =>
       observe(group.replica(nodeid).admin.drain({ until: 'restart' })),
     )
-    await group.pass()
+    await group.advance()
     equal([busy?.outcome, leading?.outcome], ['pending', 'done'])
 
-    await group.pass(15_000)
+    await group.advance(15_000)
     is(busy?.outcome, 'done')
   }),
 )
 
 test(
-  'if the others have stopped, the last node does not wait for a whole lease after its work has ended',
+  'the last running node does not wait for a full lease once its work has finished',
   onGroup(async (group) => {
     group.cluster.network.setFailureDetection(2, 24_000)
     group.perform(2)
     await group.submit('run', 'a')
+
     const drain = observe(group.replica(2).admin.drain({ until: 'restart' }))
     for (const nodeid of [1, 3]) group.cluster.kill(nodeid)
-    await group.pass()
+    await group.advance()
     group.running.get('a@2')?.()
-    await group.pass(11_000)
+    await group.advance(11_000)
 
     is(drain.outcome, 'done')
   }),
 )
 
 test(
-  'the wait for a drain ends with its deadline, its signal, a resume, or the replica',
+  'waiting for a drain stops on a deadline, an abort, a resume or a close',
   onGroup(async (group) => {
     group.perform(2)
     await group.submit('run', 'a')
+
     const stop = new AbortController()
-    const drain = (on: number, options: object) =>
-      observe(group.replica(on).admin.drain({ nodeid: 2, ...options }))
-    const calls = [{ deadlineMs: 500 }, { signal: stop.signal }, { wait: false }, {}].map((each) =>
-      drain(1, each),
+    const drain = (nodeid: number, options: object) =>
+      observe(group.replica(nodeid).admin.drain({ nodeid: 2, ...options }))
+    const calls = [{ deadlineMs: 500 }, { signal: stop.signal }, { wait: false }, {}].map((options) =>
+      drain(1, options),
     )
     calls.push(drain(3, {}))
-    await group.pass(1_000)
+
+    await group.advance(1_000)
     stop.abort()
-    await Promise.all([group.cluster.closeService(3), group.pass(1_000)])
+    await Promise.all([group.cluster.closeService(3), group.advance(1_000)])
     await group.replica(1).admin.resume({ nodeid: 2 })
-    await group.pass()
+    await group.advance()
+
     equal(
       calls.map(({ outcome }) => outcome),
       ['DeadlineExceeded', 'Aborted', 'done', 'Aborted', 'Closed'],
     )
 
-    const wrong = [
+    const invalidOptions = [
       { nodeid: 9 },
       { nodeid: '2' },
       { until: 'restart' },
@@ -202,19 +215,19 @@ test(
       { node: 2 },
     ]
 
-    const refused = wrong.map((each) => drain(1, each))
-    await group.pass()
-    for (const { outcome } of refused) is(outcome, 'BadOption')
+    const rejected = invalidOptions.map((options) => drain(1, options))
+    await group.advance()
+    for (const { outcome } of rejected) is(outcome, 'BadOption')
   }),
 )
 
 test(
-  'the default lease follows the longest failure detection time of the present voters',
+  'the default lease follows the longest failure detection time among the live voters',
   onGroup(async (group) => {
     const { network } = group.cluster
 
     const leaseMs = async (): Promise<number> => {
-      await group.pass(1_000)
+      await group.advance(1_000)
       for (const { status } of group.replicas) is(status.leaseMs, group.replica(1).status.leaseMs)
       return group.replica(1).submit.leaseMs()
     }
@@ -236,17 +249,17 @@ test(
   }),
 )
 
-/** Lets nobody commit for a time, as while Corosync waits for a dead host. */
+/** Blocks all commits for `ms`, as happens while Corosync waits for a dead host. */
 async function stall(group: Group, ms: number): Promise<void> {
   group.cluster.network.partition([[1], [2], [3]])
-  await group.pass(ms)
+  await group.advance(ms)
   group.cluster.network.heal()
-  await group.pass(1_000)
+  await group.advance(1_000)
 }
 
 for (const detectionMs of [8_030, 23_430]) {
   test(
-    `effects and leadership survive a stall of ${detectionMs} ms, whenever it begins after a reload`,
+    `effects and leadership survive a stall of ${detectionMs} ms, whenever it starts after a reload`,
     onGroup(async (group) => {
       group.perform(2)
       group.replica(2).whileLeading(() => {})
@@ -255,9 +268,9 @@ for (const detectionMs of [8_030, 23_430]) {
       group.cluster.network.setFailureDetection(3, detectionMs)
 
       for (let afterMs = 100; afterMs < detectionMs; afterMs += detectionMs / 7) {
-        await group.pass(afterMs)
+        await group.advance(afterMs)
         await stall(group, 1.25 * detectionMs)
-        equal([group.places, group.replica(1).status.leader], [['a@2'], leader])
+        equal([group.placements, group.replica(1).status.leader], [['a@2'], leader])
       }
     }),
   )

@@ -45,7 +45,7 @@ const machine = defineMachine({
 
 /** Three replicas, and the effects that they are running. */
 class Group extends VirtualGroup<typeof machine> {
-  /** Attempts that have begun and not ended, by `job@node`. */
+  /** Running attempts, by `job@node`. */
   readonly running = new Map<string, EffectAttempt>()
 
   constructor(open?: typeof openReplica) {
@@ -80,17 +80,17 @@ class Group extends VirtualGroup<typeof machine> {
   }
 }
 
-type Play = (group: Group) => Promise<void>
+type Scenario = (group: Group) => Promise<void>
 
-const onGroup = (play: Play) => () => new Group().run(play)
+const onGroup = (scenario: Scenario) => () => new Group().run(scenario)
 
-/** Tests a rule of docs/protocol: `play` must succeed, but fail on replicas with the seeded fault. */
-function testRule(name: string, fault: SeededFault, play: Play): void {
-  test(name, onGroup(play))
+/** Tests a rule of docs/protocol: `scenario` must succeed, but fail on replicas with the seeded fault. */
+function testRule(name: string, fault: SeededFault, scenario: Scenario): void {
+  test(name, onGroup(scenario))
 
   test(`… which fails with the seeded fault '${fault}'`, async () => {
     const { openReplica } = await importFaulty(fault, 'replica/open/open-replica.ts')
-    await assertNoticed(fault, () => new Group(openReplica).run(play))
+    await assertNoticed(fault, () => new Group(openReplica).run(scenario))
   })
 }
 
@@ -115,7 +115,7 @@ test(
 )
 
 test(
-  'an attempt that throws is repeated after a pause, until the attempts are used up',
+  'an attempt that throws is retried after a backoff, until no attempts remain',
   onGroup(async (group) => {
     let attempts = 0
 
@@ -136,7 +136,7 @@ test(
 )
 
 test(
-  'a failed attempt reports its causes, and what the handler has thrown',
+  'a failed attempt reports the thrown error and its causes',
   onGroup(async (group) => {
     const thrown = new TypeError('fetch failed', { cause: new AggregateError([new Error('refused')]) })
     const failed = group.replica(2).once('effect-failed')
@@ -154,11 +154,13 @@ test(
   'only a handler that ignores its signal causes a warning',
   onGroup(async (group) => {
     const ignored: unknown[] = []
-
-    group.replica(2).on('warning', (each) => ignored.push(each.notice === 'signal-ignored' && each.key))
+    group
+      .replica(2)
+      .on('warning', (warning) => ignored.push(warning.notice === 'signal-ignored' && warning.key))
     const run = (job: string, { signal }: EffectAttempt) =>
       once(signal, job === 'deaf' ? 'never' : 'abort').then(String)
     group.replica(2).perform({ run }, { concurrency: 2 })
+
     for (const job of ['deaf', 'obedient']) await group.submit('run', job)
     await group.cluster.clock.advance(140_000)
 
@@ -167,11 +169,13 @@ test(
 )
 
 test(
-  'a function of whileLeading that ignores its signal causes a warning',
+  'a whileLeading callback that ignores its signal causes a warning',
   onGroup(async (group) => {
     const ignored: unknown[] = []
+    group
+      .replica(2)
+      .on('warning', (warning) => ignored.push(warning.notice === 'signal-ignored' && warning.key))
 
-    group.replica(2).on('warning', (each) => ignored.push(each.notice === 'signal-ignored' && each.key))
     const stop = group.replica(2).whileLeading(() => new Promise(() => {}))
     await group.cluster.clock.advance(1000)
     void stop()
@@ -182,7 +186,7 @@ test(
 )
 
 test(
-  'an attempt that throws a Rejection is the last',
+  'an attempt that throws a Rejection is not retried',
   onGroup(async (group) => {
     let attempts = 0
 
@@ -201,29 +205,30 @@ test(
 )
 
 testRule(
-  'an effect whose result cannot be stored or sent fails, and is not repeated',
+  'an effect whose result cannot be stored or sent fails, and is not retried',
   'unfit-result-reported-for-ever',
   async (group) => {
     let deep: unknown = null
-
     for (let level = 0; level < 499; level++) deep = [deep]
-    const unfit = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep, response: new Response() }
+    const unstorable = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep, response: new Response() }
+
     const calls: string[] = []
     const failures: string[] = []
     const run = async (job: string): Promise<string> => {
       calls.push(job)
-      return unfit[job as 'long']
+      return unstorable[job as 'long']
     }
     group.replica(2).on('effect-failed', ({ key }) => failures.push(key))
     group.replica(2).perform({ run }, { concurrency: 4 })
 
     // @ts-expect-error: no result of this type can be stored
     group.replica(2).perform({ tidy: async () => new Response() })
-    for (const job of Object.keys(unfit)) await group.submit('run', job)
+
+    for (const job of Object.keys(unstorable)) await group.submit('run', job)
     await group.cluster.clock.advance(1000)
 
     equal(group.outcomes, { symbol: 'failed', long: 'failed', deep: 'failed', response: 'failed' })
-    equal([calls, failures.sort()], [Object.keys(unfit), Object.keys(unfit).sort()])
+    equal([calls, failures.sort()], [Object.keys(unstorable), Object.keys(unstorable).sort()])
   },
 )
 
@@ -246,7 +251,7 @@ test(
 )
 
 testRule(
-  'a replica that is cut off aborts its effects before another one begins them',
+  'a replica that is cut off aborts its effects before another replica starts them',
   'effect-without-lease',
   async (group) => {
     group.performUntilAborted(2)
@@ -275,12 +280,13 @@ testRule(
 )
 
 testRule(
-  'even if a clock leaps, a replica that is cut off aborts its effects before another one begins them',
+  'even if a clock leaps, a replica that is cut off aborts its effects before another replica starts them',
   'lease-without-clock-margin',
   async (group) => {
     group.performUntilAborted(2)
     group.performUntilAborted(3)
     await group.submit('run', 'a')
+
     group.cluster.network.partition([[1, 3], [2]])
     await group.cluster.clock.advance(100)
 
@@ -303,6 +309,7 @@ test(
     for (const nodeid of [2, 3]) group.performUntilAborted(nodeid)
     group.replica(3).setLabels(['x', 'ssd'])
     await group.submit('run', 'a ssd')
+
     group.replica(3).setLabels([])
     await group.cluster.clock.advance(10)
     await group.submit('run', 'b ssd')
@@ -316,11 +323,12 @@ test(
 )
 
 test(
-  'if a replica is closed, another one performs its effects at once',
+  'if a replica is closed, another replica takes over its effects immediately',
   onGroup(async (group) => {
     group.performUntilAborted(2)
     group.performUntilAborted(3)
     await group.submit('run', 'a')
+
     const closing = group.replica(2).close()
     await group.cluster.clock.advance(10)
 
@@ -331,11 +339,11 @@ test(
 )
 
 test(
-  'a replica can stop performing effects, and a handler that hangs delays this only by some seconds',
+  'a replica can stop performing effects, and a hung handler delays this by only a few seconds',
   onGroup(async (group) => {
     const stop = group.performUntilAborted(2)
-
     await group.submit('run', 'a')
+
     const stopped = stop()
     await group.cluster.clock.advance(10)
     await stopped
@@ -346,6 +354,7 @@ test(
     const stoppedHanging = stopHanging()
     await group.cluster.clock.advance(10_000)
     await stoppedHanging
+
     group.performUntilAborted(1)
     await group.cluster.clock.advance(10)
     is(group.running.get('a@1')?.attempt, 1)
@@ -357,6 +366,7 @@ test(
   onGroup(async (group) => {
     group.performUntilAborted(2)
     await group.submit('run', 'a')
+
     await group.submit('stop', 'a')
     await group.cluster.clock.advance(10)
 
@@ -365,7 +375,7 @@ test(
 )
 
 testRule(
-  'the child process of a stopped effect can clean up, and the effect ends only afterwards',
+  'the child process of a stopped effect can clean up, and the effect finishes only afterwards',
   'attempt-ends-before-its-work',
   async (group) => {
     const script = 'trap "sleep 0.3; exit 7" TERM; echo; while :; do sleep 0.01; done'
@@ -381,12 +391,13 @@ testRule(
     })
 
     await group.submit('run', 'a')
-    const ended = once(child, 'exit')
+    const exited = once(child, 'exit')
     await once(child.stdout as Readable, 'data')
+
     await group.submit('stop', 'a')
     await group.submit('run', 'a')
     equal(group.outcomes, {})
-    equal(await ended, [7, null])
+    equal(await exited, [7, null])
 
     await group.cluster.clock.advance(10)
     equal(group.outcomes, { a: 'stopped' })
@@ -394,22 +405,36 @@ testRule(
 )
 
 test(
-  'perform refuses invalid handlers and options, and setLabels refuses invalid labels',
+  'perform rejects invalid handlers and options, and setLabels rejects invalid labels',
   onGroup(async (group) => {
     const replica = group.replica(1)
-    const refused = (act: () => unknown, message: RegExp): void =>
+    const assertRejected = (act: () => unknown, message: RegExp): void =>
       throws(act, (error: unknown) => error instanceof QuorateError && message.test(error.message))
-    refused(() => replica.perform({ walk: () => {} } as object), /no effect in machine 'jobs' named walk/)
-    refused(() => replica.perform({ run: 5 } as object), /the handler of 'run' must be a function \(got 5\)/)
-    refused(
+
+    assertRejected(
+      () => replica.perform({ walk: () => {} } as object),
+      /no effect in machine 'jobs' named walk/,
+    )
+    assertRejected(
+      () => replica.perform({ run: 5 } as object),
+      /the handler of 'run' must be a function \(got 5\)/,
+    )
+    assertRejected(
       () => replica.perform({}, { concurrency: 0 }),
       /concurrency must be an integer from 1 to 1000 \(got 0\)/,
     )
-    refused(() => replica.setLabels('ssd' as never), /the labels must be an array \(got 'ssd'\)/)
-    refused(() => replica.setLabels(['']), /a label must be a string of 1 to 200 characters \(got ''\)/)
+    assertRejected(() => replica.setLabels('ssd' as never), /the labels must be an array \(got 'ssd'\)/)
+    assertRejected(
+      () => replica.setLabels(['']),
+      /a label must be a string of 1 to 200 characters \(got ''\)/,
+    )
+
     replica.perform({ tidy: () => {} })
-    refused(() => replica.perform({ tidy: () => {} }), /performs 'tidy' already/)
-    refused(() => (replica.submit as unknown as Record<string, unknown>)['$offer'], /no command '\$offer'/)
+    assertRejected(() => replica.perform({ tidy: () => {} }), /performs 'tidy' already/)
+    assertRejected(
+      () => (replica.submit as unknown as Record<string, unknown>)['$offer'],
+      /no command '\$offer'/,
+    )
   }),
 )
 
@@ -417,11 +442,11 @@ test(
   'a shorter default does not shorten the lease of a worker',
   onGroup(async (group) => {
     const { network, clock } = group.cluster
-
     network.setFailureDetection(3, 24_000)
     group.performUntilAborted(2)
     await clock.advance(1_000)
     await group.submit('run', 'a')
+
     network.setFailureDetection(3, 0)
     await clock.advance(100)
     group.performUntilAborted(1)

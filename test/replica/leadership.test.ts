@@ -1,5 +1,5 @@
-// Leadership of replicas that run in this process, on a virtual clock. The leader calls the functions given
-// to `whileLeading`.
+// Tests leadership among in-process replicas on a virtual clock. The leader runs the callbacks passed to
+// `whileLeading`.
 
 import { once } from 'node:events'
 import { defineMachine, type Leader, type Term, type Warning } from '@quorate/core'
@@ -12,7 +12,7 @@ const test = suite('leadership')
 const machine = defineMachine({ name: 'idle', version: 1, initial: () => ({}), reducers: {} })
 
 class Group extends VirtualGroup<typeof machine> {
-  /** The terms that have begun and not ended, by node. */
+  /** The active terms, by node. */
   readonly leading = new Map<number, Term>()
 
   constructor() {
@@ -20,7 +20,7 @@ class Group extends VirtualGroup<typeof machine> {
   }
 
   /** Makes a replica a candidate. Once elected, it leads until the signal of its term fires. */
-  stand(nodeid: number): () => Promise<void> {
+  campaign(nodeid: number): () => Promise<void> {
     return this.replica(nodeid).whileLeading(async (term) => {
       this.leading.set(nodeid, term)
       await new Promise<void>((resolve) => {
@@ -35,19 +35,18 @@ class Group extends VirtualGroup<typeof machine> {
   }
 }
 
-const onGroup = (play: (group: Group) => Promise<void>) => () => new Group().run(play)
+const onGroup = (scenario: (group: Group) => Promise<void>) => () => new Group().run(scenario)
 
 test(
   'all replicas know the leader, which still leads after another member has left and returned',
   onGroup(async (group) => {
     const events: (Leader | null)[] = []
-
     group.replica(1).on('leader', ({ leader }) => events.push(leader))
     equal(group.leaders(), [undefined, undefined, undefined])
 
-    group.stand(2)
+    group.campaign(2)
     await group.cluster.clock.advance(10)
-    group.stand(1)
+    group.campaign(1)
     await group.cluster.clock.advance(60_000)
     equal([...group.leading.keys()], [2])
     equal(group.leaders(), [2, 2, 2])
@@ -67,11 +66,12 @@ test(
 )
 
 test(
-  'a leader that is cut off ends its work before another one leads',
+  'a leader that is cut off stops its work before another replica leads',
   onGroup(async (group) => {
-    for (const nodeid of [1, 2, 3]) group.stand(nodeid)
+    for (const nodeid of [1, 2, 3]) group.campaign(nodeid)
     await group.cluster.clock.advance(10)
     const [[first, { token }]] = [...group.leading] as [[number, Term]]
+
     group.cluster.network.partition([[first], [1, 2, 3].filter((nodeid) => nodeid !== first)])
     for (let ms = 0; ms < 15_000; ms += 100) {
       await group.cluster.clock.advance(100)
@@ -84,12 +84,12 @@ test(
 )
 
 test(
-  'a leader that is closed or no longer wants to lead is replaced at once',
+  'a leader that closes or resigns is replaced immediately',
   onGroup(async (group) => {
-    const stops = [1, 2, 3].map((nodeid) => group.stand(nodeid))
-
+    const stops = [1, 2, 3].map((nodeid) => group.campaign(nodeid))
     await group.cluster.clock.advance(10)
     const [first] = group.leading.keys() as unknown as [number]
+
     const stopped = stops[first - 1]?.()
     await group.cluster.clock.advance(10)
     await stopped
@@ -105,29 +105,29 @@ test(
 )
 
 test(
-  'a replica whose function fails gives up the leadership, and reports the failure',
+  'a replica whose callback fails gives up the leadership, and reports the failure',
   onGroup(async (group) => {
     const warnings: Warning[] = []
-
     group.replica(1).on('warning', (warning) => warnings.push(warning))
+
     group.replica(1).whileLeading(() => {
       throw new Error('no')
     })
-    const ended = group.stand(1)
+    const stop = group.campaign(1)
     await group.cluster.clock.advance(10)
     equal([group.leading.size, warnings.length], [0, 1])
     ok(warnings[0]?.notice === 'leading-failed')
 
-    group.stand(2)
+    group.campaign(2)
     await group.cluster.clock.advance(2000)
     equal([...group.leading.keys()], [2])
 
-    await ended()
+    await stop()
   }),
 )
 
 test(
-  'a new leader begins only after the function of the previous leader has ended',
+  "a new leader starts only after the previous leader's callback has returned",
   onGroup(async (group) => {
     const { clock } = group.cluster
     const stop = group.replica(1).whileLeading(async (term) => {
@@ -140,7 +140,7 @@ test(
     })
 
     await clock.advance(10)
-    group.stand(2)
+    group.campaign(2)
     const stopped = stop()
     await clock.advance(1900)
     equal([...group.leading.keys()], [1])
@@ -153,11 +153,12 @@ test(
 )
 
 test(
-  'if one function of a leader fails, the leadership ends, even if another function ignores its signal',
+  'a leader steps down if one callback fails, even if another ignores its signal',
   onGroup(async (group) => {
     group.replica(1).whileLeading(() => new Promise(() => {}))
     await group.cluster.clock.advance(10)
-    group.stand(2)
+    group.campaign(2)
+
     group.replica(1).whileLeading(() => {
       throw new Error('no')
     })
@@ -168,11 +169,11 @@ test(
 )
 
 test(
-  'all functions of the leader run, and ending one does not end the others',
+  'the leader runs all its callbacks, and stopping one leaves the others running',
   onGroup(async (group) => {
-    const end = group.stand(1)
-
+    const stop = group.campaign(1)
     await group.cluster.clock.advance(10)
+
     const calls: string[] = []
     group.replica(1).whileLeading(({ signal }) => {
       calls.push('begins')
@@ -181,36 +182,38 @@ test(
     equal(calls, [])
 
     await group.cluster.clock.advance(10)
-    await end()
+    await stop()
     await group.cluster.clock.advance(60_000)
     equal([calls, group.leading.size, group.leaders()], [['begins'], 0, [1, 1, 1]])
+
     throws(() => group.replica(1).whileLeading(5 as never), /whileLeading: lead/)
   }),
 )
 
 test(
-  'a function given to whileLeading is not called if stop() comes first',
+  'a whileLeading callback is not called if stop() comes first',
   onGroup(async (group) => {
-    group.stand(1)
+    group.campaign(1)
     await group.cluster.clock.advance(10)
+
     let calls = 0
-    const end = group.replica(1).whileLeading(() => {
+    const stop = group.replica(1).whileLeading(() => {
       calls += 1
       return new Promise(() => {})
     })
-    await end()
+    await stop()
 
     is(calls, 0)
   }),
 )
 
 test(
-  'each call of stop() waits until the function has ended, even if the replica no longer leads',
+  'every stop() call waits for the callback to return, even if the replica no longer leads',
   onGroup(async (group) => {
     const { clock } = group.cluster
     const replica = group.replica(1)
     const ended: string[] = []
-    const standSlowly = (name: string) =>
+    const campaignSlowly = (name: string) =>
       replica.whileLeading(async ({ signal }) => {
         await once(signal, 'abort')
         await new Promise<void>((resolve) => {
@@ -219,10 +222,10 @@ test(
         ended.push(name)
       })
 
-    const stopA = standSlowly('a')
-    const stopB = standSlowly('b')
+    const stopA = campaignSlowly('a')
+    const stopB = campaignSlowly('b')
 
-    group.stand(1)
+    group.campaign(1)
     await clock.advance(10)
     void stopA()
     void stopA().then(() => ended.push('a stopped'))

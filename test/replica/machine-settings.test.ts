@@ -30,7 +30,7 @@ const failsWith = (code: string, message: RegExp) => (error: unknown) =>
   error.code === code &&
   message.test(error.message)
 
-test('reducers see the defaults, and then each change, also after a snapshot', () => {
+test('reducers see the defaults, and then each change, even after a snapshot', () => {
   const stage = new MachineStage(v1)
 
   is(stage.submit.add(), 1)
@@ -71,12 +71,13 @@ test('the command validates the merged values, and changes all or nothing', () =
       `${message}`,
     )
   }
+
   equal(stage.state.settings, defaults)
 
   stage.submit.$settings({ low: 101, high: 102 })
 })
 
-test('a setting can change while the memory is full, also in a part', () => {
+test('a setting can change while the memory is full, even in a part', () => {
   const stage = new MachineStage(combine({ name: 'pair', version: 1, parts: { left: v1, right: v1 } }))
 
   stage.setMemoryFull(true)
@@ -124,6 +125,7 @@ for (const [verb, attack] of Object.entries(attacks)) {
     ]) {
       throws(act, failsWith('CommandFailed', /read.only/), `${act}`)
     }
+
     equal(stage.state.settings, defaults)
   })
 }
@@ -139,21 +141,23 @@ test('the compiler knows the settings, and that they are read-only', () => {
       read: (state) => state.settings.lov,
     },
   })
+
   // @ts-expect-error the wrong type
   throws(() => new MachineStage(machine).submit.$settings({ low: 'a' }))
 })
 
-test('a definition that cannot have settings says why', () => {
-  const only = (size: z.ZodType) => ({ settings: z.object({ size }) })
+test('a definition with invalid settings is rejected with the reason', () => {
+  const withSize = (size: z.ZodType) => ({ settings: z.object({ size }) })
+
   for (const [options, message] of [
     [{ settings: shape }, /must be a Standard Schema of an object/],
     [{ settings: z.int() }, /must be a Standard Schema of an object/],
-    [only(z.int()), /settings.size needs a valid default/],
-    [only(z.int().optional()), /settings.size needs a valid default/],
-    [only(z.int().min(5).default(1)), /defaults of settings are not valid: size/],
-    [only(z.array(z.int()).default([])), /must be a number, a boolean or a string/],
+    [withSize(z.int()), /settings.size needs a valid default/],
+    [withSize(z.int().optional()), /settings.size needs a valid default/],
+    [withSize(z.int().min(5).default(1)), /defaults of settings are not valid: size/],
+    [withSize(z.array(z.int()).default([])), /must be a number, a boolean or a string/],
     [
-      only(
+      withSize(
         z
           .int()
           .default(1)
@@ -162,7 +166,7 @@ test('a definition that cannot have settings says why', () => {
       /Remove the transform/,
     ],
     [
-      only(
+      withSize(
         z
           .int()
           .default(1)
@@ -187,21 +191,22 @@ test('a definition that cannot have settings says why', () => {
 test('the digest depends neither on the order of the settings, nor on a JSON Schema', () => {
   const size = mini._default(mini.int(), 1)
 
-  const [one, other] = [z.object({ a: shape.low, b: shape.low }), mini.object({ b: size, a: size })].map(
-    (settings) => {
-      const stage = new MachineStage(
-        defineMachine({ name: 'm', version: 1, settings, initial: () => ({}), reducers: {} }),
-      )
-      stage.submit.$settings({ b: 2 })
-      return stage.digest()
-    },
-  )
+  const [firstDigest, secondDigest] = [
+    z.object({ a: shape.low, b: shape.low }),
+    mini.object({ b: size, a: size }),
+  ].map((settings) => {
+    const stage = new MachineStage(
+      defineMachine({ name: 'm', version: 1, settings, initial: () => ({}), reducers: {} }),
+    )
+    stage.submit.$settings({ b: 2 })
+    return stage.digest()
+  })
 
-  is(one, other)
+  is(firstDigest, secondDigest)
 })
 
-/** Returns the state after a switch to other settings. @param more further options of version 2 */
-function upgrade(settings: z.ZodType | undefined, more: object = {}): { readonly settings?: unknown } {
+/** Upgrades to a version 2 with these settings and `overrides`, and returns the state. */
+function upgrade(settings: z.ZodType | undefined, overrides: object = {}): { readonly settings?: unknown } {
   const { name, initial } = v1.definition
   const v2 = defineMachine({
     name,
@@ -209,7 +214,7 @@ function upgrade(settings: z.ZodType | undefined, more: object = {}): { readonly
     version: 2,
     previous: v1,
     reducers: {},
-    ...({ settings, ...more } as object),
+    ...({ settings, ...overrides } as object),
   })
 
   const stage = new MachineStage(v2, { version: 1 })
@@ -218,24 +223,24 @@ function upgrade(settings: z.ZodType | undefined, more: object = {}): { readonly
   return stage.state as object
 }
 
-for (const [title, more] of Object.entries({
+for (const [title, overrides] of Object.entries({
   'without migrate': {},
   'with a migrate that copies the state': { migrate: (old: object) => ({ ...old }) },
   'with a migrate that makes a new state': { migrate: v1.definition.initial },
 })) {
-  test(`${title}, values and old defaults stay, removed settings go, and new and invalid ones take the default`, () => {
+  test(`${title}, an upgrade keeps valid values, drops removed settings, and defaults new or invalid ones`, () => {
     const next = z.object({
       low: z.int().max(9).default(2),
       high: z.int().default(7),
       isNew: z.boolean().default(true),
     })
 
-    equal(upgrade(next, more).settings, { high: 100, isNew: true, low: 2 })
-    equal(Object.keys(upgrade(undefined, more)), ['sum', 'rows'])
+    equal(upgrade(next, overrides).settings, { high: 100, isNew: true, low: 2 })
+    equal(Object.keys(upgrade(undefined, overrides)), ['sum', 'rows'])
   })
 }
 
-test('a broken rule between two settings does not reset a third', () => {
+test('a violated constraint between two settings does not reset a third', () => {
   const next = z.object(shape).refine(({ low, high }) => 10 * low <= high)
   equal(upgrade(next).settings, { ...defaults, label: 'mine' })
 })
@@ -259,15 +264,13 @@ test('a version that adds a setting reuses the reducers, and its readers see the
 
 test('before the switch, readers see the value in force, even if their version rejects it', () => {
   const settings = z.object({ ...shape, high: z.int().max(9).default(2) })
-
   const v2 = defineMachine({ ...v1.definition, version: 2, previous: v1, settings })
 
   is(new MachineStage(v2, { version: 1 }).state.settings.high, 100)
 })
 
-test('changes that conflict are left out together, even if the schema blames one', () => {
+test('conflicting changes are dropped together, even if the schema blames only one', () => {
   const settings = z.object(shape).refine(isOrdered, { path: ['low'] })
-
   const { settings: schema } = defineMachine({ ...v1.definition, version: 1, settings })
 
   equal(schema?.merge(defaults, { low: 50, high: 6 }).values, defaults)
@@ -280,6 +283,7 @@ test("a version cannot overwrite the application's own field 'settings' without 
     initial: () => ({ settings: {} }),
     reducers: {},
   })
+
   throws(() => upgrade(z.object(shape), { previous }), failsWith('BadOption', /Add a migrate/))
 })
 

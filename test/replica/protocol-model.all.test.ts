@@ -1,5 +1,5 @@
-// Checks the models of the protocol with Spin: once as they are, and once without each rule that they can
-// leave out.
+// Checks the protocol's models with Spin. Each model must pass as written, and fail when any one of its
+// removable rules is left out.
 
 import { execFile, spawnSync } from 'node:child_process'
 import { copyFileSync, readFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ import { match, not, ok } from 'uvu/assert'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 import { root } from '../support/workspace.ts'
 
-const hasTools = ['spin', 'gcc'].every((program) => spawnSync(program, ['--version']).error === undefined)
+const hasTools = ['spin', 'gcc'].every((tool) => spawnSync(tool, ['--version']).error === undefined)
 if (!hasTools) console.log('The check of the model is skipped. Install its tools with: apt install spin gcc')
 const test = hasTools ? uvu.test : uvu.test.skip
 
@@ -27,7 +27,7 @@ async function verify(
   return (await promisify(execFile)('spin', args, { cwd })).stdout
 }
 
-const harms = {
+const violations = {
   'epoch.pml': 'loses a confirmed entry',
   'probe.pml': 'serves a stale read',
   'protocol.pml': 'loses a committed entry',
@@ -38,7 +38,7 @@ const harms = {
 const depthFirst = ['-safety', '-O0']
 
 /** Checks that a model fails without one of its rules. */
-async function assertHarm(model: string, removal: string): Promise<void> {
+async function assertViolation(model: string, removal: string): Promise<void> {
   if (model === 'epoch.pml') {
     // This model also asserts when a round may wait, which must not be mistaken for a loss.
     match(
@@ -52,24 +52,24 @@ async function assertHarm(model: string, removal: string): Promise<void> {
   }
 }
 
-for (const [model, harm] of Object.entries(harms)) {
+for (const [model, violation] of Object.entries(violations)) {
   copyFileSync(join(root, 'docs/protocol', model), join(cwd, model))
 
-  test(`no schedule of ${model} ${harm}`, async () => {
+  test(`no schedule of ${model} ${violation}`, async () => {
     const report = await verify(model, [], ['-safety', '-O2', '-m10000000'])
 
     match(report, 'errors: 0')
-    // Spin also reports no errors if it has left out states.
+    // Spin also reports no errors if it skipped states.
     not.match(report, /Search not completed|search depth too small/)
     ok(Number(/(\d+) states, stored/.exec(report)?.[1]) > 10_000, report)
   })
 
   for (const name of new Set(readFileSync(join(cwd, model), 'utf8').match(/WITHOUT_[A-Z0-9_]+/g))) {
-    test(`${name} ${harm}`, () => assertHarm(model, name))
+    test(`${name} ${violation}`, () => assertViolation(model, name))
   }
 }
 
-test('a live majority can have to wait in epoch.pml', async () => {
+test('a live majority may have to wait in epoch.pml', async () => {
   const report = await verify('epoch.pml', ['FORBID_WAITING', 'PROPOSALS=2'], depthFirst)
   match(report, 'assertion violated')
 })

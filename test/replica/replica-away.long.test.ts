@@ -34,7 +34,7 @@ function start(nodeid: number): void {
   replicas[nodeid - 1] = startReplica(cluster, nodeid, { storagePath, limits })
 }
 
-/** Commits commands one after the other, so that each is an entry of its own. */
+/** Commits commands one after the other, so that each is a separate entry. */
 async function commit(entries: number): Promise<void> {
   for (let i = 0; i < entries; i++) {
     const { became } = await replica(1).perform({ type: 'write', key: 'a/x', id: ++lastId }, hangLimitMs)
@@ -46,14 +46,14 @@ async function commit(entries: number): Promise<void> {
  * Commits `entries` while node 3 is down. Returns the index of the snapshot that node 3 then receives, or
  * `null`.
  */
-async function snapshotAfter(entries: number, meanwhile?: () => Promise<void>): Promise<number | null> {
+async function snapshotAfter(entries: number, whileDown?: () => Promise<void>): Promise<number | null> {
   await Promise.all([replica(3).kill(), cluster.node(3).daemon.kill()])
   await commit(entries)
-  await meanwhile?.()
+  await whileDown?.()
+
   await cluster.node(3).daemon.start()
   start(3)
   await allUpToDate(replicas)
-
   is((await digests(replicas)).length, 1)
 
   const { text } = await replica(3).waitForReport('current')
@@ -72,6 +72,7 @@ test('a node that was down receives the entries that it has missed, even from re
     start(1)
     start(2)
   })
+
   is(snapshot, null)
 })
 
@@ -80,8 +81,8 @@ test('a node that was down receives a snapshot if no replica retains all entries
   ok(Number(await snapshotAfter(retainedEntriesMax * 2)) > committed)
 })
 
-test('the cluster ends', async () => {
-  await Promise.all(replicas.map((each) => each.order('close', null)))
+test('the cluster shuts down without errors', async () => {
+  await Promise.all(replicas.map((member) => member.order('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
   await cluster.close()
 })

@@ -29,15 +29,15 @@ function start(nodeid: number): void {
   replicas[nodeid - 1] = startReplica(cluster, nodeid, { storagePath })
 }
 
-/** Starts a client with large commands, so that a file system is full soon. */
-function write(nodeid: number): Writer {
+/** Starts a client with large commands, so that a file system fills quickly. */
+function startWriter(nodeid: number): Writer {
   const writer = new Writer(replica(nodeid), { commandBytes: 16_000 })
   writers.push(writer)
   return writer
 }
 
 /** Waits until all replicas are up to date, and checks that they have every write that was ever confirmed. */
-async function nothingIsLost(): Promise<void> {
+async function assertNothingLost(): Promise<void> {
   await allUpToDate(replicas)
   is((await digests(replicas)).length, 1)
   for (const writer of writers) await writer.assertKept(replica(1))
@@ -45,18 +45,19 @@ async function nothingIsLost(): Promise<void> {
 
 /**
  * Makes the disk fail while clients write, and checks that the replica stops with a message that matches
- * `said`.
+ * `message`.
  */
-async function stopsWhen(nodeid: number, said: RegExp): Promise<void> {
-  await Promise.all([write(1), write(nodeid)].map((writer) => writer.confirms(20)))
+async function failDiskAndAssertStop(nodeid: number, message: RegExp): Promise<void> {
+  await Promise.all([startWriter(1), startWriter(nodeid)].map((writer) => writer.confirms(20)))
   await disks.get(nodeid)?.fail()
+
   const { text } = await replica(nodeid).waitForReport('stopped')
-  match(text, said)
+  match(text, message)
   match(text, /All confirmed writes are on disk/)
 
   const { ended, primary } = await replica(nodeid).waitForStatus('ended', (status) => status.ended !== null)
   is(primary, false)
-  match(String(ended), said)
+  match(String(ended), message)
 }
 
 async function repairAndRestart(nodeid: number): Promise<void> {
@@ -74,8 +75,8 @@ test('three replicas form a group', async () => {
   await allUpToDate(replicas)
 })
 
-const cannotBreak = breakingUnavailable()
-for (const [nodeid, what, said] of [
+const skipReason = breakingUnavailable()
+for (const [nodeid, failure, message] of [
   [2, 'an I/O error', /an input\/output error \(EIO\).*look at the kernel's log/],
   [
     3,
@@ -83,19 +84,19 @@ for (const [nodeid, what, said] of [
     /its file system is full \(ENOSPC\).*make room on its file system.*then open the replica again/,
   ],
 ] as const) {
-  const name = `${what}: the replica leaves and says what to do, the others go on, and the replica returns with all its data`
+  const name = `${failure}: the replica leaves and says what to do, the others go on, and the replica returns with all its data`
 
-  if (nodeid === 2 && cannotBreak !== null) {
-    console.log(`"${name}" is skipped. ${cannotBreak}`)
+  if (nodeid === 2 && skipReason !== null) {
+    console.log(`"${name}" is skipped. ${skipReason}`)
     test.skip(name)
     continue
   }
 
   test(name, async () => {
-    await stopsWhen(nodeid, said)
-    await write(1).confirms(20)
+    await failDiskAndAssertStop(nodeid, message)
+    await startWriter(1).confirms(20)
     await repairAndRestart(nodeid)
-    await nothingIsLost()
+    await assertNothingLost()
   })
 }
 
@@ -103,16 +104,18 @@ test('everything that a replica has acked is on its disk, even if the disk becam
   // While node 2 is down, every commit needs node 3's ack. Later, node 1 is down instead, so node 2 can get
   // these writes only from node 3's disk.
   await replica(2).kill()
-  await stopsWhen(3, /ENOSPC/)
+  await failDiskAndAssertStop(3, /ENOSPC/)
+
   await replica(1).kill()
   start(2)
   await repairAndRestart(3)
   await allUpToDate([replica(2), replica(3)])
+
   for (const writer of writers) await writer.assertKept(replica(2))
 })
 
-test('the cluster ends', async () => {
-  await Promise.all(replicas.slice(1).map((each) => each.order('close', null)))
+test('the cluster shuts down without errors', async () => {
+  await Promise.all(replicas.slice(1).map((member) => member.order('close', null)))
   for (const { stderr } of replicas) is(stderr, '')
   await cluster.close()
 })

@@ -1,5 +1,5 @@
-// A process that hangs (SIGSTOP) stays a member of its group, because its daemon lives. A minority of such
-// processes must not stop the others, even if the membership changes. The others then begin an epoch without
+// A process that hangs (SIGSTOP) stays a member of its group, because its daemon is alive. A minority of such
+// processes must not stop the others, even if the membership changes. The others then start an epoch without
 // the hung replicas.
 
 import { CorosyncCluster } from '@quorate/testkit'
@@ -23,9 +23,7 @@ const replica = (nodeid: number): ReplicaProcess => replicas[nodeid - 1] as Repl
 async function assertWorking(nodeids: readonly number[]): Promise<void> {
   for (const nodeid of nodeids) {
     const id = ++lastId
-
     const written = await replica(nodeid).perform({ type: 'write', key: 'a/x', id }, hangLimitMs)
-
     is(written.became, 'ok', `node ${nodeid}: ${written.code}`)
 
     for (const reader of nodeids) {
@@ -35,7 +33,7 @@ async function assertWorking(nodeids: readonly number[]): Promise<void> {
   }
 }
 
-/** Continues a hung process, and checks that it catches up. */
+/** Resumes a hung process, and checks that it catches up. */
 async function resume(nodeid: number): Promise<void> {
   ok(replica(nodeid).alive)
 
@@ -56,7 +54,6 @@ for (const hanging of [1, 3]) {
 
   test(`a hung process on node ${hanging} does not stop the others while a learner joins and leaves`, async () => {
     await replica(hanging).kill('SIGSTOP')
-
     await assertWorking(others)
 
     const learner = startReplica(cluster, 4)
@@ -84,7 +81,7 @@ for (const hanging of [1, 3]) {
   })
 }
 
-test('the cluster ends', async () => {
+test('the cluster shuts down without errors', async () => {
   for (const { stderr } of replicas) is(stderr, '')
   await cluster.close()
 })

@@ -1,6 +1,6 @@
-// The voters of a group are the nodes that corosync.conf lists when the group begins (docs/protocol, R3.4 and
-// R3.5). A node that is added later is a standby, even after a rolling restart. It does not begin a second
-// group either.
+// The voters of a group are the nodes that corosync.conf lists when the group is created (docs/protocol, R3.4
+// and R3.5). A node that is added later is a standby, even after a rolling restart. It does not start a
+// second group either.
 
 import type { ConfSection } from '@quorate/testkit'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -16,13 +16,13 @@ let first: DiskReplica
 let second: DiskReplica
 let added: DiskReplica
 
-/** Block `node { … }` of node 3 in corosync.conf. The second test adds it on nodes 1 and 2. */
+/** Node 3's `node { … }` block in corosync.conf. The second test adds it on nodes 1 and 2. */
 let entry: ConfSection
 
 const configuredNodes = (replica: DiskReplica): Promise<number[]> => replica.remote.call('configuredNodes')
 const start = (nodeid: number): Promise<DiskReplica> => DiskReplica.start(cluster.node(nodeid), 'majority')
 
-async function warned(replica: DiskReplica): Promise<void> {
+async function assertWarned(replica: DiskReplica): Promise<void> {
   const expected = { notice: 'voters-differ', voters: [1, 2], configured: [1, 2, 3] }
   await replica.remote.waitFor('a warning', (warnings) => warnings.length > 0)
   equal(replica.remote.events, [expected])
@@ -66,8 +66,7 @@ test('the new node learns from the group that it does not vote, and warns', asyn
 
   equal([role, voters], ['standby', [1, 2]])
   is(await added.read(), 'two more')
-
-  await warned(added)
+  await assertWarned(added)
 })
 
 test('a rolling restart does not change the voters, and every node warns', async () => {
@@ -77,12 +76,10 @@ test('a rolling restart does not change the voters, and every node warns', async
     const { role, voters } = await replica.waitForGroup([1, 2, 3])
 
     equal([role, voters], ['voter', [1, 2]])
-
-    await warned(replica)
+    await assertWarned(replica)
   }
 
   await added.add('still')
-
   is(await first.read(), 'two more still')
 })
 

@@ -1,7 +1,7 @@
 // Some systems confirm a command as soon as its sender receives it back from Corosync. This test shows that
 // such systems lose confirmed commands, and that Quorate does not. It pauses one Corosync daemon during
-// traffic, while the other nodes go on. When the daemon continues, it still delivers commands of its own node
-// that no other node has received.
+// traffic, while the other nodes go on. When the daemon continues, it still delivers commands from its own
+// node that no other node has received.
 
 import { fileURLToPath } from 'node:url'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -27,9 +27,9 @@ const attemptsMax = 30
 /**
  * Token timeout of the daemon that is paused. It is so long that the daemon still uses its old ring when it
  * continues. With the short timeout of the other daemons, three of four attempts showed nothing, because the
- * daemon left its ring at once.
+ * daemon left its ring immediately.
  */
-const patientTokenMs = 20_000
+const pausedTokenMs = 20_000
 
 /** Commands that node 3 sends to its paused daemon, whose socket has room for about seventy messages. */
 const commandsPaused = 60
@@ -39,12 +39,12 @@ const limits = { batchCommandsMax: 1, proposalsInFlightMax: commandsPaused }
 
 /**
  * Commands that node 1 or 2 sends at a time. With more, the paused daemon would find many messages of the new
- * ring when it continues, and leave its old ring at once.
+ * ring when it continues, and leave its old ring immediately.
  */
 const commandsOthers = 5
 
 /** An event of programs/witness.ts. */
-interface Noted {
+interface WitnessEvent {
   readonly ring: string
   readonly nodes: string
   readonly ids: readonly number[]
@@ -62,9 +62,9 @@ let lastId = 0
 
 const replica = (nodeid: number): ReplicaProcess => replicas[nodeid - 1] as ReplicaProcess
 
-function noted(nodeid: number, event: 'view' | 'delivered'): Noted[] {
-  return replica(nodeid).reports.flatMap((each) =>
-    each.event === event ? [JSON.parse(each.text) as Noted] : [],
+function listEvents(nodeid: number, event: 'view' | 'delivered'): WitnessEvent[] {
+  return replica(nodeid).reports.flatMap((report) =>
+    report.event === event ? [JSON.parse(report.text) as WitnessEvent] : [],
   )
 }
 
@@ -81,7 +81,9 @@ const submitMany = (nodeid: number, count: number): Promise<Submitted[]> =>
  * members.
  */
 function deliveredIn(nodeid: number, ring: string): Set<number> {
-  const inRing = noted(nodeid, 'delivered').filter((each) => each.ring === ring && each.nodes === '1,2,3')
+  const inRing = listEvents(nodeid, 'delivered').filter(
+    (delivery) => delivery.ring === ring && delivery.nodes === '1,2,3',
+  )
   return new Set(inRing.flatMap(({ ids }) => ids))
 }
 
@@ -102,18 +104,25 @@ interface Trial {
 
 /** Pauses and continues the daemon of node 3 while all nodes send commands. */
 async function pauseAndContinue(): Promise<Trial> {
-  const ring = noted(3, 'view').at(-1)?.ring as string
+  const ring = listEvents(3, 'view').at(-1)?.ring as string
   const before = [1, 2].map((nodeid) => submitMany(nodeid, commandsOthers))
+
   await cluster.node(3).daemon.kill('SIGSTOP')
   const paused = submitMany(3, commandsPaused)
-  await replica(1).waitForStatus('up to date without node 3', (s) => s.primary && s.members.length === 2)
+  await replica(1).waitForStatus(
+    'up to date without node 3',
+    (status) => status.primary && status.members.length === 2,
+  )
   const others = await submitMany(1, commandsOthers)
+
   const continuedMs = instantMs()
   await cluster.node(3).daemon.kill('SIGCONT')
   await replica(3).waitForStatus('in a view of another ring', () => hasLeft(ring))
-  const left = noted(3, 'view').find((view) => view.atMs > continuedMs) as Noted
+
+  const left = listEvents(3, 'view').find((view) => view.atMs > continuedMs) as WitnessEvent
   const elsewhere = new Set([...deliveredIn(1, ring), ...deliveredIn(2, ring)])
   const deliveredAlone = [...deliveredIn(3, ring)].filter((id) => !elsewhere.has(id))
+
   const submitted = [...(await Promise.all([...before, paused])).flat(), ...others]
   const confirmedEarly = submitted.filter(
     ({ outcome }) => outcome.became === 'ok' && outcome.returnedAt < left.atMs,
@@ -122,12 +131,11 @@ async function pauseAndContinue(): Promise<Trial> {
   return { deliveredAlone, confirmedAlone: deliveredAlone.filter((id) => early.has(id)), submitted }
 }
 
-const hasLeft = (ring: string): boolean => noted(3, 'view').at(-1)?.ring !== ring
+const hasLeft = (ring: string): boolean => listEvents(3, 'view').at(-1)?.ring !== ring
 
 /** Checks that every confirmed command was applied once on all replicas. */
-async function nothingIsLost(submitted: readonly Submitted[]): Promise<void> {
+async function assertNothingLost(submitted: readonly Submitted[]): Promise<void> {
   await allUpToDate(replicas)
-
   is((await digests(replicas)).length, 1)
 
   const contents = await replica(3).order('contents', { deadlineMs: hangLimitMs })
@@ -141,36 +149,35 @@ async function nothingIsLost(submitted: readonly Submitted[]): Promise<void> {
 
 test('three replicas form a group', async () => {
   cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: 400 })
-  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'totem.token', 'u32', `${patientTokenMs}`])
+  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'totem.token', 'u32', `${pausedTokenMs}`])
   await startAll({})
 })
 
-test('no confirmed command is lost, although a daemon that was paused delivers commands that others lack', async () => {
+test('no confirmed command is lost, even though a resumed daemon delivers commands that other nodes lack', async () => {
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { deliveredAlone, confirmedAlone, submitted } = await pauseAndContinue()
 
     equal(confirmedAlone, [])
-
-    await nothingIsLost(submitted)
+    await assertNothingLost(submitted)
     if (deliveredAlone.length === 0) continue
+
     console.log(`A system that answers on self-delivery would have lost ${deliveredAlone.length} commands.`)
     return
   }
+
   throw new Error(`In ${attemptsMax} attempts, the paused daemon delivered no command that others lack.`)
 })
 
 test('a protocol that confirms on self-delivery loses confirmed commands in the same situation', async () => {
-  await Promise.all(replicas.map((each) => each.order('close', null)))
+  await Promise.all(replicas.map((member) => member.order('close', null)))
   process.env[faultVariable] = 'commit-on-own-delivery' satisfies SeededFault
   await startAll({ group: 'faulty' })
 
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { deliveredAlone, confirmedAlone } = await pauseAndContinue()
-
     if (deliveredAlone.length === 0) continue
 
     ok(confirmedAlone.length > 0, 'No command was confirmed on self-delivery.')
-
     return
   }
 

@@ -11,8 +11,8 @@ import { waitUntil } from '../support/wait-until.ts'
 const test = clusterTest('policy votequorum')
 const lastManStandingWindowMs = 5000
 
-/** Error codes of a replica that refuses to write and to read. */
-const refused = ['DeadlineExceeded', 'NoQuorum']
+/** Error codes of a replica that rejects a write and a read. */
+const rejected = ['DeadlineExceeded', 'NoQuorum']
 
 let cluster: CorosyncCluster
 let replicas: DiskReplica[]
@@ -22,7 +22,7 @@ const start = (nodeids: readonly number[]): Promise<DiskReplica[]> =>
   Promise.all(nodeids.map((nodeid) => DiskReplica.start(cluster.node(nodeid), 'votequorum')))
 
 /** Waits until all of these replicas form a group, and checks that they have the same words. */
-async function agree(nodeids: readonly number[], words: string): Promise<void> {
+async function assertAgreement(nodeids: readonly number[], words: string): Promise<void> {
   for (const nodeid of nodeids) {
     await replica(nodeid).waitForGroup(nodeids)
     is(await replica(nodeid).read(), words)
@@ -58,21 +58,21 @@ test('the nodes of corosync.conf vote if the options name no voters', async () =
 test('two_node: both nodes together commit what either of them submits', async () => {
   await replica(1).add('one')
   await replica(2).add('two')
-  await agree([1, 2], 'one two')
+  await assertAgreement([1, 2], 'one two')
 })
 
-test('two_node: both nodes stay quorate in a partition, and both refuse to commit', async () => {
+test('two_node: both nodes stay quorate in a partition, and neither commits', async () => {
   await cluster.partition([[1], [2]])
   for (const nodeid of [1, 2]) await untilQuorate(cluster, nodeid, [nodeid], true)
 
-  equal(await Promise.all([replica(1).refusalsIn([1]), replica(2).refusalsIn([2])]), [refused, refused])
+  equal(await Promise.all([replica(1).refusalsIn([1]), replica(2).refusalsIn([2])]), [rejected, rejected])
   equal([await missingAt(1), await missingAt(2)], [[2], [1]])
 })
 
-test('two_node: a node goes on alone after the other one is reported as fenced', async () => {
+test('two_node: a node continues alone after its peer is reported as fenced', async () => {
   await replica(2).powerOff()
 
-  equal(await replica(1).refusalsIn([1]), refused)
+  equal(await replica(1).refusalsIn([1]), rejected)
 
   await replica(1).reportFenced(2)
   await replica(1).waitForGroup([1])
@@ -83,45 +83,46 @@ test('two_node: a node goes on alone after the other one is reported as fenced',
 test('two_node: the fenced node returns with its old log, and does not commit even after a wrong fencing report', async () => {
   await replica(2).powerOn()
   await untilQuorate(cluster, 2, [2], true)
-  equal(await replica(2).refusalsIn([2]), refused)
+  equal(await replica(2).refusalsIn([2]), rejected)
 
   // The report is wrong, because node 1 runs. The restarted node 2 must not go on from its old log.
   await replica(2).reportFenced(1)
-  equal(await replica(2).refusalsIn([2]), refused)
+  equal(await replica(2).refusalsIn([2]), rejected)
 })
 
 test('two_node: once the network is restored, the fenced node catches up, and both are needed again', async () => {
   await cluster.heal()
-  await agree([1, 2], 'one two alone')
+  await assertAgreement([1, 2], 'one two alone')
+
   await replica(2).add('together')
-  await agree([1, 2], 'one two alone together')
+  await assertAgreement([1, 2], 'one two alone together')
 })
 
-test('two_node: a fencing report about a node in the view is refused and has no effect', async () => {
+test('two_node: a fencing report about a node in the view is rejected and has no effect', async () => {
   await replica(1).reportFenced(2)
   await replica(1).remote.waitFor('a refusal', (warnings) =>
     warnings.some((warning) => warning.notice === 'fencing-rejected' && warning.fenced === 2),
   )
   await cluster.partition([[1], [2]])
 
-  equal(await replica(1).refusalsIn([1]), refused)
+  equal(await replica(1).refusalsIn([1]), rejected)
 
   await cluster.heal()
   await replica(1).waitForGroup([1, 2])
 })
 
-test('two_node: a fencing report about a crashed replica helps, although its node is in the ring', async () => {
+test('two_node: a crashed replica can be reported as fenced while its node is still in the ring', async () => {
   await replica(2).crash()
 
-  equal(await replica(1).refusalsIn([1]), refused)
+  equal(await replica(1).refusalsIn([1]), rejected)
 
   await replica(1).reportFenced(2)
   await replica(1).add('again')
   await replica(2).open()
-  await agree([1, 2], 'one two alone together again')
+  await assertAgreement([1, 2], 'one two alone together again')
 })
 
-test('two_node: the cluster ends', async () => {
+test('two_node: the cluster shuts down', async () => {
   await cluster.close()
 })
 
@@ -134,49 +135,50 @@ test('last_man_standing: four nodes commit', async () => {
 
   replicas = await start([1, 2, 3, 4])
   await replica(4).add('four')
-  await agree([1, 2, 3, 4], 'four')
+  await assertAgreement([1, 2, 3, 4], 'four')
 })
 
 test('last_man_standing: three of four nodes are quorate, but need a fencing report for the fourth', async () => {
   await replica(4).powerOff()
   await untilQuorate(cluster, 1, [1, 2, 3], true)
 
-  equal(await replica(1).refusalsIn([1, 2, 3]), refused)
+  equal(await replica(1).refusalsIn([1, 2, 3]), rejected)
   equal(await missingAt(1), [4])
 
   // The report can go to any of the three replicas.
   await replica(3).reportFenced(4)
   await Promise.all([1, 2, 3].map((nodeid) => replica(nodeid).waitForGroup([1, 2, 3])))
   await replica(1).add('three')
-  await agree([1, 2, 3], 'four three')
+  await assertAgreement([1, 2, 3], 'four three')
 })
 
-test('last_man_standing: two of four nodes go on after the expected votes have shrunk', async () => {
+test('last_man_standing: two of four nodes continue after the expected votes have shrunk', async () => {
   await waitUntil(async () => (await expectedVotes(1)) === 3 && (await expectedVotes(2)) === 3)
   await replica(3).powerOff()
   await untilQuorate(cluster, 1, [1, 2], true)
 
-  equal(await replica(2).refusalsIn([1, 2]), refused)
+  equal(await replica(2).refusalsIn([1, 2]), rejected)
 
   await replica(2).reportFenced(3)
   await replica(1).waitForGroup([1, 2])
   await replica(2).add('two')
-  await agree([1, 2], 'four three two')
+  await assertAgreement([1, 2], 'four three two')
 })
 
-test('last_man_standing: the last node is not quorate, and refuses to commit even after fencing reports', async () => {
+test('last_man_standing: the last node is not quorate, and does not commit even after fencing reports', async () => {
   await replica(2).powerOff()
   await untilQuorate(cluster, 1, [1], false)
   await replica(1).reportFenced(2)
 
-  equal(await replica(1).refusalsIn([1]), refused)
+  equal(await replica(1).refusalsIn([1]), rejected)
 })
 
 test('last_man_standing: all nodes return, and nothing that was committed is lost', async () => {
   for (const nodeid of [2, 3, 4]) await replica(nodeid).powerOn()
-  await agree([1, 2, 3, 4], 'four three two')
+  await assertAgreement([1, 2, 3, 4], 'four three two')
+
   await replica(3).add('all')
-  await agree([1, 2, 3, 4], 'four three two all')
+  await assertAgreement([1, 2, 3, 4], 'four three two all')
 })
 
 test('last_man_standing: two of four nodes are not quorate if the other two fail at the same time', async () => {
@@ -185,19 +187,19 @@ test('last_man_standing: two of four nodes are not quorate if the other two fail
   await replica(1).reportFenced(3)
   await replica(1).reportFenced(4)
 
-  equal(await replica(1).refusalsIn([1, 2]), refused)
+  equal(await replica(1).refusalsIn([1, 2]), rejected)
 })
 
-test('last_man_standing: after half of the nodes failed, three nodes refuse to commit until the fourth is back', async () => {
+test('last_man_standing: after half of the nodes failed, three nodes do not commit until the fourth is back', async () => {
   // Corosync on node 3 starts while the cluster has no quorum. With `wait_for_all`, it then waits for all
   // nodes.
   await replica(3).powerOn()
   await untilQuorate(cluster, 3, [1, 2, 3], false)
 
-  equal(await replica(1).refusalsIn([1, 2, 3]), refused)
+  equal(await replica(1).refusalsIn([1, 2, 3]), rejected)
 
   await replica(4).powerOn()
-  await agree([1, 2, 3, 4], 'four three two all')
+  await assertAgreement([1, 2, 3, 4], 'four three two all')
 })
 
 test.after(() => cluster?.close())

@@ -1,5 +1,5 @@
-// Each of Corosync's libraries against a daemon of another user. test/security/local-attacks.all.test.ts
-// attacks the package.
+// Tests each Corosync library against a daemon run by another user. test/security/local-attacks.all.test.ts
+// runs such attacks against the Debian package.
 
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
@@ -22,8 +22,8 @@ const test = clusterTest(
 )
 
 /** The services of all exported libraries, so that a new library cannot be forgotten. */
-const services = Object.values(ffi).flatMap((each) =>
-  each instanceof ffi.Library ? (/^lib(\w+)/.exec(`${each.table.soname}`)?.[1] ?? []) : [],
+const services = Object.values(ffi).flatMap((exported) =>
+  exported instanceof ffi.Library ? (/^lib(\w+)/.exec(`${exported.table.soname}`)?.[1] ?? []) : [],
 )
 
 interface Attempt {
@@ -35,7 +35,7 @@ interface Attempt {
 
 const folder = temporaryFolder('impostor')
 let cluster: CorosyncCluster
-let program: Remote<never>
+let remote: Remote<never>
 
 test.before(async () => {
   ok(services.length >= 4)
@@ -45,7 +45,7 @@ test.before(async () => {
   }
 
   cluster = await CorosyncCluster.start({ nodes: 1, daemons: [] })
-  program = await Remote.start(cluster.node(1), 'handles')
+  remote = await Remote.start(cluster.node(1), 'handles')
 })
 
 test.after(() => cluster?.close())
@@ -62,9 +62,9 @@ function startImpostor() {
   }
 }
 
-const open = (service: string): Promise<Attempt> => program.call('open', service)
+const open = (service: string): Promise<Attempt> => remote.call('open', service)
 
-test('no library connects to a free name, which an impostor could take at that moment', async () => {
+test('no library connects to an unbound socket name, which an impostor could claim at any moment', async () => {
   for (const service of services) {
     const { code, calls } = await open(service)
     equal([code, calls], ['CS_ERR_LIBRARY', []], service)
@@ -73,7 +73,6 @@ test('no library connects to a free name, which an impostor could take at that m
 
 test("no library connects to another user's daemon, but that user may", async () => {
   await using impostor = startImpostor()
-
   await waitUntil(async () => (await cluster.node(1).exec('corosync-quorumtool', ['-s'])).code === 0)
 
   for (const service of services) {
@@ -82,20 +81,19 @@ test("no library connects to another user's daemon, but that user may", async ()
     match(message, impostor.identity)
   }
 
-  await program.call('become', impostorUid)
-
+  await remote.call('become', impostorUid)
   for (const service of services) is((await open(service)).code, 'ok', service)
 
-  await program.call('become', 0)
+  await remote.call('become', 0)
 })
 
 test('a handle is not used if an impostor has taken the socket after the probe', async () => {
   for (const service of services) {
-    await program.call('loseRace', service)
+    await remote.call('loseRace', service)
     await using impostor = startImpostor()
     const { code, message, calls, leaked } = await open(service)
 
-    // The program has closed its own listener.
+    // The remote process has closed its own listener.
     equal([code, calls.length > 0, leaked], ['CS_ERR_SECURITY', true, -1], `${service}: ${message}`)
     ok(calls.every((name) => name.includes('_initialize')))
     match(message, impostor.identity)

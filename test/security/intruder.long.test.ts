@@ -41,11 +41,9 @@ async function start(name: string, spec: JobSpec): Promise<number> {
 async function waitForStatus(id: number, wanted: RunInfo['status']): Promise<RunInfo> {
   return waitUntil(async () => {
     const run = (await client.getRun(id)) as RunInfo
-
     if (run.status === wanted) return run
 
     is(run.endedMs, null, `Run ${id} ended with the status '${run.status}': ${run.message}`)
-
     return false
   }, `run ${id} is ${wanted}`)
 }
@@ -62,7 +60,7 @@ async function assertWorking(): Promise<void> {
   equal(crashes, [])
 }
 
-test('an intruder joins three nodes that run only commands of one user', async () => {
+test('an intruder joins three nodes that run commands as a single user only', async () => {
   chmodSync(folder, 0o777)
   cluster = await sharedCluster(longTokenMs)
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
@@ -76,7 +74,7 @@ test('an intruder joins three nodes that run only commands of one user', async (
         storage: join(folder, `${node.id}`),
         options: [...options, '--operator', operatorSocket(node.id)],
         note: () => {},
-        onCrash: (how) => crashes.push(`node ${node.id}: ${how}`),
+        onCrash: (reason) => crashes.push(`node ${node.id}: ${reason}`),
       }),
   )
 
@@ -86,21 +84,21 @@ test('an intruder joins three nodes that run only commands of one user', async (
   intruder = await Remote.start(cluster.node(1), 'intruder')
   await intruder.call('join')
 
-  // A node takes commands once its privileged process has named the users.
-  const takesCommands = async (): Promise<boolean> => (await client.get('permitted'))?.nodes.length === 3
+  // A node accepts commands once its privileged process has reported the permitted users.
+  const acceptsCommands = async (): Promise<boolean> => (await client.get('permitted'))?.nodes.length === 3
   await client.put('permitted', { command: 'true' })
-  await waitUntil(() => takesCommands())
+  await waitUntil(() => acceptsCommands())
 
   await assertWorking()
 })
 
 const command = `touch ${trace}`
 
-test('each node runs only what its options permit, and each forbidden run says why it has not begun', async () => {
+test('each node runs only what its options permit, and each forbidden run says why it has not started', async () => {
   // The intruder claims that its node permits all jobs below.
   const labels = ['command', 'request', 'user root', 'user daemon']
-
   await intruder.call('submit', 'jobs/announce', { labels })
+
   const forbidden: readonly [JobSpec, RegExp][] = [
     [{ command, user: 'root' }, /^Starts as soon as .* command, user root$/],
     [{ command, user: 'daemon' }, /^Starts as soon as .* command, user daemon$/],
@@ -113,12 +111,12 @@ test('each node runs only what its options permit, and each forbidden run says w
 
   await assertWorking()
   is(existsSync(trace), false)
-  for (const [place, run] of runs.entries()) {
-    match((await client.getRun(run))?.message as string, forbidden[place]?.[1] as RegExp)
+  for (const [index, run] of runs.entries()) {
+    match((await client.getRun(run))?.message as string, forbidden[index]?.[1] as RegExp)
   }
 })
 
-test('the intruder cannot report the end of a run that a node performs', async () => {
+test('the intruder cannot settle a run that a node is executing', async () => {
   const id = await start('long', { command: 'sleep 1000' })
   const { token } = await waitForStatus(id, 'running')
   const outcome = { status: 'done', result: { ok: true } }
@@ -143,7 +141,7 @@ test('messages that no replica would send have no effect', async () => {
 
 test.after(async () => {
   await client?.close()
-  await Promise.all([intruder, ...services].map((each) => each?.kill('SIGKILL')))
+  await Promise.all([intruder, ...services].map((child) => child?.kill('SIGKILL')))
   await privileged?.[Symbol.asyncDispose]()
 })
 

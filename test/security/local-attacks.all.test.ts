@@ -1,4 +1,4 @@
-// Local users attack the Debian package on hosts with systemd. Each test checks a promise of SECURITY.md.
+// Local users attack the Debian package on hosts with systemd. Each test checks a guarantee in SECURITY.md.
 
 import { readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -24,6 +24,7 @@ let [a, b, c] = [] as unknown as [Host, Host, Host]
 test.before(async () => {
   const [deb, system] = await Promise.all([sharedPackage(), sharedDebian()])
   cluster = await CorosyncCluster.start({ nodes: 3, daemons: [] })
+
   const boot = async (id: number): Promise<Host> => {
     const host = await Host.boot(cluster.node(id), system)
     host.write(`${home}/quorate.deb`, readFileSync(deb))
@@ -41,7 +42,7 @@ const asNobody = `setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-
 const node = '/usr/lib/quorate/node/bin/node'
 
 /** Repeats a shell command until it succeeds. */
-const untilSucceeds = (host: Host, command: string): Promise<void> =>
+const waitForSuccess = (host: Host, command: string): Promise<void> =>
   waitUntil(async () => (await host.exec(command)).code === 0, command)
 
 const readPid = async (host: Host, unit: string): Promise<string> =>
@@ -61,10 +62,10 @@ async function startAttacker(script: string): Promise<AsyncDisposable & { readon
     pid: await readPid(a, 'attacker'),
     async [Symbol.asyncDispose]() {
       await a.run('systemctl stop attacker; systemctl reset-failed; systemctl start corosync')
-      // A blocking start would join an attempt that has begun without Corosync. That one fails, and systemd
-      // repeats it.
+      // A blocking start would join an attempt that started without Corosync. That attempt fails, and systemd
+      // retries it.
       await a.run('systemctl start --no-block quorate')
-      await untilSucceeds(a, 'test "$(quorate kv get secret)" = hunter2')
+      await waitForSuccess(a, 'test "$(quorate kv get secret)" = hunter2')
     },
   }
 }
@@ -74,7 +75,7 @@ async function diagnose(
   check: string,
 ): Promise<{ result: string; message: string; hint: string }> {
   const { findings } = JSON.parse((await host.exec('quorate doctor --json')).stdout)
-  return findings.find((each: { check: string }) => each.check === check)
+  return findings.find((finding: { check: string }) => finding.check === check)
 }
 
 test("the service rejects a user's Corosync that takes the sockets at a restart, and waits for the real one", async () => {
@@ -91,11 +92,11 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
   {
     await using impostor = await startAttacker(runImpostor('/opt/impostor'))
 
-    await untilSucceeds(a, `ls /dev/shm/qb-corosync-${impostor.pid}-*`)
+    await waitForSuccess(a, `ls /dev/shm/qb-corosync-${impostor.pid}-*`)
     await a.exec('systemctl restart corosync')
     const identity = `(uid ${impostorUid}, pid ${impostor.pid})`
     const readGroups = `${asNobody} corosync-cpgtool`
-    await untilSucceeds(
+    await waitForSuccess(
       a,
       `journalctl --unit=quorate | grep -F '${identity}' || ${readGroups} | grep quorate`,
     )
@@ -106,7 +107,7 @@ test("the service rejects a user's Corosync that takes the sockets at a restart,
   is(await readPid(a, 'quorate'), service)
 })
 
-test("no command and no script of the package sends a byte to another user on Corosync's sockets", async () => {
+test("no command or package script sends any data to another user who holds Corosync's sockets", async () => {
   await a.run('systemctl stop quorate corosync')
   await using squatter = await startAttacker(`exec ${asNobody} ${node} -e '
     for (const name of ["cfg", "cmap", "cpg", "quorum", "votequorum"])
@@ -114,7 +115,7 @@ test("no command and no script of the package sends a byte to another user on Co
         .listen(("\\0" + name).padEnd(108, "\\0"))
     fs.writeFileSync("/tmp/listening", "")'`)
 
-  await untilSucceeds(a, 'rm /tmp/listening')
+  await waitForSuccess(a, 'rm /tmp/listening')
   const identity = `(uid ${impostorUid}, pid ${squatter.pid})`
 
   // Corosync's own ExecStop would run corosync-cfgtool.
@@ -125,7 +126,7 @@ test("no command and no script of the package sends a byte to another user on Co
     match((await a.exec('quorate cluster init')).stderr, identity)
 
     await a.exec('systemctl start quorate')
-    await untilSucceeds(a, `journalctl --unit=quorate | grep -F '${identity}'`)
+    await waitForSuccess(a, `journalctl --unit=quorate | grep -F '${identity}'`)
     await a.exec('dpkg-reconfigure quorate')
     is((await a.exec('cat /tmp/heard')).stdout, '')
   } finally {
@@ -137,7 +138,8 @@ test("while the service is down, root's commands do not fall back to a port that
   await a.run('systemctl stop quorate')
   await using _ = await startAttacker(`exec ${asNobody} ${node} -e '
     http.createServer(({ url }, response) => response.end(void fs.appendFileSync("/tmp/requests", url))).listen(8090)'`)
-  await untilSucceeds(a, 'curl -s http://127.0.0.1:8090/ready')
+  await waitForSuccess(a, 'curl -s http://127.0.0.1:8090/ready')
+
   for (const command of ['kv put secret hunter3', 'lock run db -- true', 'backup /tmp/backup', 'tls ca']) {
     await a.exec(`timeout 20 quorate ${command}`)
   }
@@ -161,7 +163,7 @@ async function injectLine(host: Host, file: string): Promise<void> {
   await host.run(`${asService} corosync-cmapctl -s logging.logfile str ${file}
     ${asService} corosync-cmapctl -s logging.to_logfile str yes
     ${asService} ${node} /opt/kill-node.cjs`)
-  await untilSucceeds(host, '! systemctl is-active corosync')
+  await waitForSuccess(host, '! systemctl is-active corosync')
   await host.run('systemctl reset-failed; systemctl restart corosync')
 }
 
@@ -169,7 +171,7 @@ async function injectLine(host: Host, file: string): Promise<void> {
 const becomesRoot = async (host: Host): Promise<boolean> =>
   (await host.exec('rm -f /etc/profile.d/attack.sh; rm /owned')).code === 0
 
-test('after `cluster init`, the user quorate cannot make Corosync write outside of its own directories', async () => {
+test('after `cluster init`, the user quorate cannot make Corosync write outside its own directories', async () => {
   await injectLine(a, '/var/log/corosync/attack')
 
   match(await a.run('cat /var/log/corosync/attack'), /^touch \/owned$/m)
@@ -190,18 +192,18 @@ test('after `cluster init`, the user quorate cannot make Corosync write outside 
   is((await diagnose(a, 'sandbox')).result, 'ok')
 })
 
-test('of all that is mounted, Corosync can write only its own directories and shared memory', async () => {
+test("Corosync's only writable mounts are its own directories and shared memory", async () => {
   const writable = await a.run(`nsenter --target ${await readPid(a, 'corosync')} --mount sh -c '
     for path in $(cut -d " " -f 2 /proc/self/mounts | sort -u); do if test -w $path -a ! -S $path; then echo $path; fi; done'`)
 
-  // /run and the temporary directories are private, and the settings in /proc are mounts of their own.
-  const own = /^\/(proc|run|tmp|var\/tmp|var\/l(ib|og)\/corosync|dev\/shm)$/
+  // /run and the temporary directories are private, and the settings in /proc are separate mounts.
+  const allowed = /^\/(proc|run|tmp|var\/tmp|var\/l(ib|og)\/corosync|dev\/shm)$/
 
   equal(
     writable
       .trim()
       .split('\n')
-      .filter((path) => !own.test(path)),
+      .filter((path) => !allowed.test(path)),
     [],
   )
 })
@@ -209,13 +211,14 @@ test('of all that is mounted, Corosync can write only its own directories and sh
 const readTokens = async (host: Host): Promise<{ id: string; inviter: number; node: number | null }[]> =>
   JSON.parse(await host.run('quorate cluster token ls --json'))
 
-test('a revoked join token admits no host, and a used one no second host', async () => {
+test('a revoked join token admits no host, and a used token admits no second host', async () => {
   const invite = async (): Promise<{ id: string; join: string }> => {
     const { id, address, token } = JSON.parse(await a.run('quorate cluster token create --json'))
     return { id, join: `quorate cluster join ${address} --token ${token}` }
   }
   const revoked = await invite()
   const used = await invite()
+
   await a.run(`quorate cluster token revoke ${revoked.id}`)
   match((await b.exec(revoked.join)).stderr, /revoked/)
   await b.run('test ! -e /etc/corosync/authkey')
@@ -225,6 +228,7 @@ test('a revoked join token admits no host, and a used one no second host', async
   const printed = await b.run(`timeout ${hangLimitMs / 1000} ${used.join}`)
   is((await diagnose(b, 'sandbox')).result, 'ok')
   match((await c.exec(used.join)).stderr, /Another host has used/)
+
   // A clone of the host also has its secret.
   c.write('/var/lib/quorate-join/secret', await b.run('cat /var/lib/quorate-join/secret'))
   match((await c.exec(used.join)).stderr, /Another host has used/)
@@ -240,6 +244,7 @@ test('a revoked join token admits no host, and a used one no second host', async
     ],
   )
   match(printed, `quorate cluster token revoke ${tokens[2]?.id}`)
+
   for (const { id } of tokens) await a.run(`quorate cluster token revoke ${id}`)
   equal(await readTokens(b), [])
   match((await c.exec(`${/quorate cluster join .*/.exec(printed)}`)).stderr, /revoked/)
@@ -262,7 +267,7 @@ test("on another owner's cluster, the package changes nothing, and the fix that 
   await injectLine(c, '/etc/profile.d/attack.sh')
   is(await becomesRoot(c), false)
 
-  await untilSucceeds(c, 'quorate kv put key value')
+  await waitForSuccess(c, 'quorate kv put key value')
 })
 
 test('systemd rates the sandboxes of the helpers as good', async () => {

@@ -20,16 +20,18 @@ async function openNode(options: RunnerOptions): Promise<JobsReplica> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: [1] })
   await replica.ready()
+
   runJobs(replica, { warn: () => {}, ...options })
   await waitUntil(() => replica.state.nodes.has('1'))
   return replica
 }
 
-/** Runs a job to its end. Returns its status, followed by its message or its output. */
+/** Runs a job to completion. Returns its status, followed by its message or its output. */
 async function runOnce(replica: JobsReplica, spec: JobSpec): Promise<string> {
   const name = `job-${replica.state.lastRun}`
   await replica.submit.put({ name, spec, condition: 'any', by: 'ann' })
   await replica.submit.run({ name, by: 'ann' })
+
   const find = (): Run => [...replica.state.runs].find(([, run]) => run.job === name)?.[1] as Run
   await waitUntil(() => find().endedMs !== null)
   return `${find().status}: ${find().message || outputOf(replica.state, find())}`
@@ -47,7 +49,7 @@ rootTest('a run waits until root has listed its user', async () => {
   is(await waiting, 'succeeded: daemon\n')
 })
 
-rootTest("only files that the job's user may read count as secrets, also for a request", async () => {
+rootTest("commands and requests can use only the secret files that the job's user may read", async () => {
   await using privileged = await servePrivileged(['nobody', 'daemon'])
   await using replica = await openNode({ privileged: privileged.socket })
   const folder = temporaryFolder('secrets')

@@ -1,4 +1,4 @@
-// The promises of a client about its connection, over a WebSocket and over plain HTTP.
+// Tests the client's connection guarantees, over a WebSocket and over plain HTTP.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ConnectOptions, connect } from '@quorate/client'
@@ -32,7 +32,7 @@ const machine = defineMachine({
 
 const define = operationsOf<typeof machine>()
 
-/** The calls that have started, and wait for the test. */
+/** Releases the calls that have started and are waiting for the test. */
 const gates: (() => void)[] = []
 const awaitGate = (): Promise<void> => new Promise((open) => gates.push(open))
 const gated = { role: 'client', input: z.void(), result: z.int() } as const
@@ -43,7 +43,7 @@ function openGates(): number {
 
 const service = defineService({
   machine,
-  // A token is a name, and perhaps the time of its expiry.
+  // A token is a name, optionally followed by its expiry time.
   authenticate(token) {
     const [name = '', expiry = '9e15'] = token.split('/')
     return Number(expiry) > Date.now() ? { name, expiresAtMs: Number(expiry) } : null
@@ -89,7 +89,7 @@ for (const webSocket of [true, false]) {
   test.after.each(() => void openGates())
   test.after(() => group.close())
 
-  test('a call does not wait for a slow neighbour', async () => {
+  test('a slow call does not block other calls', async () => {
     await using client = open()
 
     const slow = client.query.slowRead()
@@ -113,7 +113,7 @@ for (const webSocket of [true, false]) {
     )
   })
 
-  test('a call leaves a node that hangs, and its late response still counts', async () => {
+  test("a call fails over from a hung node, but still accepts that node's late response", async () => {
     const relay = await Relay.open(group.url(1))
     await using client = open({ responseTimeoutMs: 1_000 }, [relay.url, group.url(2)])
     const slow = client.query.slowRead()
@@ -127,7 +127,7 @@ for (const webSocket of [true, false]) {
     is(await Promise.race([slow, sleep(10_000, 'discarded', { ref: false })]).finally(() => relay.close()), 7)
   })
 
-  test('a call that never ends fails at its deadline', async () => {
+  test('a call that never completes fails at its deadline', async () => {
     await using client = open({ responseTimeoutMs: 200, deadlineMs: 500 })
     is(await client.query.slowRead().catch(({ code }) => code), 'unavailable')
   })
@@ -156,7 +156,7 @@ for (const webSocket of [true, false]) {
     is(await client.query.total(), before + 201, 'The abandoned call has stopped before its command')
   })
 
-  test('a token that is new each time prevents neither a failover nor a failure', async () => {
+  test('a token that changes on every call neither breaks failover nor causes endless retries', async () => {
     let issued = 0
     await using valid = open({ token: async () => `ann/${9e15 + issued++}` }, [
       'http://127.0.0.1:1',
@@ -174,8 +174,8 @@ for (const webSocket of [true, false]) {
   test('a token function that fails is called again, and one that hangs does not exceed the deadline', async () => {
     let calls = 0
     await using flaky = open({ token: async () => (calls++ < 2 ? Promise.reject(new Error('down')) : 'bob') })
-
     await flaky.submit.count()
+
     await using hung = open({ token: () => new Promise(() => {}), responseTimeoutMs: 100, deadlineMs: 200 })
     const error = await hung.submit.count().catch((error) => error)
 
@@ -196,14 +196,14 @@ for (const webSocket of [true, false]) {
     is(await writer.submit.count(), (await next).value)
   })
 
-  test('the watch of a table yields its initial load, and then whole commands', async () => {
+  test("a table watch yields the initial rows, and then each command's changes together", async () => {
     await using client = open()
     const watch = client.watch.accounts()
-
     const rows = (share: number) => [
       { key: 'a', after: share },
       { key: 'b', after: 100 - share },
     ]
+
     equal((await Promise.race([watch.next(), sleep(10_000, null, { ref: false })]))?.value, [])
 
     for (const share of [50, 70]) {
@@ -216,9 +216,9 @@ for (const webSocket of [true, false]) {
 
   test('a stream that has started misses no event', async () => {
     await using client = open()
+
     for (let round = 0; round < 40; round++) {
       const events = client.events()
-
       await events.start()
 
       is(await client.submit.count(), (await events.next()).value)
@@ -227,10 +227,9 @@ for (const webSocket of [true, false]) {
     }
   })
 
-  test('a quiet stream closes while somebody waits for it', async () => {
+  test('an idle stream can be closed while a reader is waiting', async () => {
     await using client = open()
     const events = client.events()
-
     await events.start()
 
     const results = Promise.all([events.next(), sleep(50).then(() => events.return())])
@@ -240,6 +239,7 @@ for (const webSocket of [true, false]) {
 
   test('a watch that is rejected at its start fails, whatever the code is', async () => {
     await using client = open()
+
     for (const code of ['superseded', 'too-old']) {
       const watch = client.watch.failing(code, { signal: AbortSignal.timeout(10_000) })
       is(await watch.next().catch((error) => error.code), code)
@@ -248,6 +248,7 @@ for (const webSocket of [true, false]) {
 
   test('long inputs and results arrive intact', async () => {
     await using client = open()
+
     for (const length of [0, 1_000, 32_000, 60_000]) is(await client.query.length('x'.repeat(length)), length)
     for (const length of [1_000, 16_384, 1_000_000]) {
       ok((await client.query.text(length)) === `x${'😀'.repeat(length / 2)}`)
@@ -259,11 +260,12 @@ for (const webSocket of [true, false]) {
 
 const behindProxy = suite('behind a proxy without upgrades')
 
-/** Stands for a proxy and its node. @param probeMs time until it responds to a probe; `null`: never */
+/** Fakes a proxy and its node. It responds to a probe after `probeMs`, or never if that is `null`. */
 async function openProxy(probeMs: number | null) {
   const counts = { handshakes: 0, openProbes: 0 }
   const server = createStandIn((request, response) => {
     if (request.method === 'POST') return void response.end('{"result":0}')
+
     counts.openProbes += 1
     response.once('close', () => counts.openProbes--)
     if (probeMs !== null) setTimeout(() => response.end('{}'), probeMs)
@@ -296,10 +298,10 @@ behindProxy('a client settles on HTTP, even if new calls keep arriving during it
   await Promise.all(calls)
 })
 
-behindProxy('a probe without a response is given up, so that it keeps no process alive', async () => {
+behindProxy('a probe without a response is abandoned, so that it cannot keep the process alive', async () => {
   using proxy = await openProxy(null)
-
   await using client = connect<typeof service>(proxy.url, { responseTimeoutMs: 1_000, deadlineMs: 1 })
+
   is(await client.query.total().catch(({ code }) => code), 'unavailable')
 
   await waitUntil(() => proxy.counts.openProbes === 0, 'the probe is given up', 30_000)

@@ -1,4 +1,4 @@
-// Remote calls through proxies that lose a third of the answers, to three nodes on real daemons with
+// Remote calls through proxies that lose a third of the responses, to three nodes on real daemons with
 // Corosync's default timeouts. One host dies, and returns later. The clients have their default settings.
 
 import { once } from 'node:events'
@@ -23,24 +23,25 @@ const clientCount = 10
 const callsPerClient = 500
 const callCount = clientCount * callsPerClient
 
-const socketOf = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
+const socketPathFor = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
 
 function start(node: ClusterNode) {
-  const options = ['--storage', join(folder, `${node.id}`), '--operator', socketOf(node)]
-  const program = [...process.execArgv, 'test/support/programs/ledger-service.ts', ...options]
-  const child = node.spawn(process.execPath, program, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const options = ['--storage', join(folder, `${node.id}`), '--operator', socketPathFor(node)]
+  const args = [...process.execArgv, 'test/support/programs/ledger-service.ts', ...options]
+  const child = node.spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
   const exit = once(child, 'exit')
+
   return async (): Promise<void> => {
     child.kill('SIGKILL')
     await exit
   }
 }
 
-const seen = { responses: 0, lost: 0, streams: 0 }
+const stats = { responses: 0, lost: 0, streams: 0 }
 
 /**
- * Passes a request on. Loses a third of the answers, and cuts each stream after some parts, even within an
- * event.
+ * Forwards a request. Drops a third of the responses, and cuts each stream after a few chunks, possibly in
+ * the middle of an event.
  */
 async function forward(
   socketPath: string,
@@ -48,25 +49,26 @@ async function forward(
   outgoing: ServerResponse,
 ): Promise<void> {
   const { method, url: path, headers } = incoming
-  const sent = request({ socketPath, method, path, headers }).end(await buffer(incoming))
-  outgoing.on('close', () => sent.destroy())
-  const [response] = (await once(sent, 'response')) as [IncomingMessage]
-  sent.on('error', () => outgoing.destroy())
-  seen.responses += 1
+  const upstream = request({ socketPath, method, path, headers }).end(await buffer(incoming))
+  outgoing.on('close', () => upstream.destroy())
+  const [response] = (await once(upstream, 'response')) as [IncomingMessage]
+  upstream.on('error', () => outgoing.destroy())
+
+  stats.responses += 1
   if (Math.random() < 1 / 3) {
-    seen.lost += 1
+    stats.lost += 1
     return void outgoing.destroy()
   }
 
   const isStream = response.headers['content-type'] === 'text/event-stream'
-  if (isStream) seen.streams += 1
+  if (isStream) stats.streams += 1
   outgoing.writeHead(response.statusCode ?? 502, response.headers)
 
-  for await (const part of response) {
+  for await (const chunk of response) {
     if (isStream && Math.random() < 1 / 10) {
-      return void outgoing.write(part.subarray(0, Math.random() * part.length), () => outgoing.destroy())
+      return void outgoing.write(chunk.subarray(0, Math.random() * chunk.length), () => outgoing.destroy())
     }
-    outgoing.write(part)
+    outgoing.write(chunk)
   }
 
   outgoing.end()
@@ -74,7 +76,7 @@ async function forward(
 
 const breaks = { before: 0, during: 0, after: 0 }
 
-/** Passes a WebSocket on, and breaks it at a third of the client's frames. */
+/** Forwards a WebSocket, and breaks it at a third of the client's frames. */
 function tunnel(socketPath: string, { url, headers }: IncomingMessage, client: Duplex): void {
   const node = connectSocket(socketPath)
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
@@ -100,16 +102,16 @@ function tunnel(socketPath: string, { url, headers }: IncomingMessage, client: D
 }
 
 /**
- * The proxy of node 2 rejects upgrades, so a command changes between a WebSocket and HTTP when it is
- * repeated.
+ * Node 2's proxy rejects upgrades, so a retried command may switch between a WebSocket and HTTP.
  */
 async function openProxy(node: ClusterNode) {
   const server = createServer((incoming, outgoing) =>
-    forward(socketOf(node), incoming, outgoing).catch(() => outgoing.destroy()),
+    forward(socketPathFor(node), incoming, outgoing).catch(() => outgoing.destroy()),
   )
   server.on('upgrade', (incoming, client) =>
-    node.id === 2 ? client.destroy() : tunnel(socketOf(node), incoming, client),
+    node.id === 2 ? client.destroy() : tunnel(socketPathFor(node), incoming, client),
   )
+
   const close = (): void => {
     server.close()
     server.closeAllConnections()
@@ -119,7 +121,7 @@ async function openProxy(node: ClusterNode) {
 
 /** Follows both watches until they have seen all calls. Returns the copy of the table. */
 async function watch(client: Connection<typeof service>, onStartOver: () => void) {
-  const table = async () => {
+  const followTable = async () => {
     const copy = new Map<string, unknown>()
     for await (const changes of client.watch.calls(undefined, { onStartOver })) {
       for (const { key, after } of changes) {
@@ -132,7 +134,7 @@ async function watch(client: Connection<typeof service>, onStartOver: () => void
     return copy
   }
 
-  const count = async () => {
+  const followCount = async () => {
     let last = -1
     for await (const count of client.watch.count(undefined, { onStartOver })) {
       ok(count > last, `the count went from ${last} to ${count}`)
@@ -141,7 +143,7 @@ async function watch(client: Connection<typeof service>, onStartOver: () => void
     }
   }
 
-  return (await Promise.all([table(), count()]))[0]
+  return (await Promise.all([followTable(), followCount()]))[0]
 }
 
 test(`each of ${callCount} calls is applied once and gets its true result, and watches never start over`, async () => {
@@ -149,26 +151,28 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
   const kills = cluster.nodes.map(start)
   const proxies = await Promise.all(cluster.nodes.map(openProxy))
   const urls = proxies.map(({ url }) => url)
-  const open = (place: number) =>
-    connect<typeof service>([...urls.slice(place % 3), ...urls.slice(0, place % 3)])
-  const clients = Array.from({ length: clientCount }, (_, place) => open(place))
+
+  const open = (index: number) =>
+    connect<typeof service>([...urls.slice(index % 3), ...urls.slice(0, index % 3)])
+  const clients = Array.from({ length: clientCount }, (_, index) => open(index))
   const watcher = open(0)
   const direct = connect<typeof service>(
-    cluster.nodes.map((node) => `unix:${socketOf(node)}`),
+    cluster.nodes.map((node) => `unix:${socketPathFor(node)}`),
     { deadlineMs: Number.POSITIVE_INFINITY },
   )
 
   try {
     await direct.query.calls()
+
     const results = new Map<string, { place: number; times: number }>()
     let startsOver = 0
-    const call = async (client: Connection<typeof service>, place: number): Promise<void> => {
+    const call = async (client: Connection<typeof service>, index: number): Promise<void> => {
       for (let number = 0; number < callsPerClient; number++) {
-        results.set(`${place}/${number}`, await client.submit.book(`${place}/${number}`))
+        results.set(`${index}/${number}`, await client.submit.book(`${index}/${number}`))
       }
     }
 
-    const disturb = async (node: ClusterNode): Promise<void> => {
+    const crashAndRestart = async (node: ClusterNode): Promise<void> => {
       await waitUntil(() => results.size >= callCount / 4)
       await Promise.all([kills[0]?.(), node.daemon.kill()])
       await waitUntil(() => results.size >= callCount / 2)
@@ -178,13 +182,13 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
 
     const [copy] = await Promise.all([
       watch(watcher, () => startsOver++),
-      disturb(cluster.node(1)),
+      crashAndRestart(cluster.node(1)),
       ...clients.map(call),
     ])
 
     const calls = await direct.query.calls()
     console.log(
-      `${seen.lost} of ${seen.responses} responses of HTTP were lost, and it had ${seen.streams} streams. WebSockets broke:`,
+      `${stats.lost} of ${stats.responses} responses of HTTP were lost, and it had ${stats.streams} streams. WebSockets broke:`,
       breaks,
     )
     equal([calls.size, new Set([...calls.values()].map(({ times }) => times))], [callCount, new Set([1])])
@@ -192,11 +196,11 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     equal(copy, calls)
     is(startsOver, 0)
 
-    const faults = [seen.lost, ...Object.values(breaks)]
+    const faults = [stats.lost, ...Object.values(breaks)]
     ok(
       faults.reduce((sum, count) => sum + count) > callCount / 3 &&
         Math.min(...faults) > 100 &&
-        seen.streams > 10,
+        stats.streams > 10,
     )
   } finally {
     await Promise.all([watcher, direct, ...clients].map((client) => client.close()))

@@ -22,7 +22,7 @@ let cluster: CorosyncCluster
 let nodes: [Remote<never>, Remote<never>, Remote<never>]
 
 async function start(nodeid: number): Promise<Remote<never>> {
-  // The node that takes the commands has the largest heap, so that its own limit would not protect the
+  // The node that receives the commands has the largest heap, so that its own limit would not protect the
   // others.
   const heap = [
     `--max-old-space-size=${nodeid === 1 ? 1024 : 256}`,
@@ -58,11 +58,11 @@ test.after(async () => {
   await cluster[Symbol.asyncDispose]()
 })
 
-test('the kinds cover each table, and each collection of the group', () => {
-  const ofGroup = Object.entries(emptyGroupState(false))
+test('the state kinds cover every table and every group-level collection', () => {
+  const groupCollections = Object.entries(emptyGroupState(false))
     .filter(([, value]) => value instanceof Object && ![Object, Array].includes(value.constructor))
     .map(([name]) => name)
-  const ofParts = Object.entries(machine.functions.initial() as object).flatMap(([part, state]) =>
+  const partCollections = Object.entries(machine.functions.initial() as object).flatMap(([part, state]) =>
     Object.entries(state)
       .filter(([, value]) => [Table, Map, Set, Array].some((type) => value instanceof type))
       .map(([name]) => `${part}.${name}`),
@@ -73,16 +73,17 @@ test('the kinds cover each table, and each collection of the group', () => {
     ...Object.keys(boundedOtherwise),
   ]
 
-  equal([...new Set(covered)].sort(), [...ofGroup, ...ofParts].sort())
+  equal([...new Set(covered)].sort(), [...groupCollections, ...partCollections].sort())
 })
 
-for (const [place, [kind, { code = 'memory-full' }]] of Object.entries(stateKinds).entries()) {
+for (const [index, [kind, { code = 'memory-full' }]] of Object.entries(stateKinds).entries()) {
   test(`${kind}: growth is rejected, a node restarts, and a deletion makes room`, async () => {
     const [first] = nodes
-    // Without a majority, the commands would wait for ever.
+    // Without a majority, the commands would wait forever.
     const aborted = nodes
       .slice(1)
       .map((node) => new Promise((resolve) => node.child.once('exit', () => resolve(node.stderr))))
+
     is(await Promise.race([first.call('fill', kind), ...aborted]), code)
     if (code === 'memory-full') {
       await expectProblem(true)
@@ -90,20 +91,22 @@ for (const [place, [kind, { code = 'memory-full' }]] of Object.entries(stateKind
       match(await request('POST', '/v3/kv/put', { key: btoa('more') }), 'database space exceeded')
       match(await request('GET', '/health'), 'NOSPACE')
     }
+
     match(await request('GET', '/keys/more'), /^404/)
     match(await request('GET', '/backup'), /^200/)
     ok(await first.call('renew'))
 
-    // The node returns from its own disk, or every other time by a state transfer.
+    // The node recovers from its own disk or, in every other test, through a state transfer.
     await nodes[2].call('status')
     await nodes[2].kill()
-    if (place % 2 === 1) rmSync(join(folder, '3'), { recursive: true })
+    if (index % 2 === 1) rmSync(join(folder, '3'), { recursive: true })
     nodes[2] = await start(3)
 
     await first.call('clear', kind)
     await expectProblem(false)
     await waitUntil(async () => (await first.call('add', kind)) !== code)
     is(await first.call('add', kind), null)
+
     await first.call('clear', kind)
     for (const node of nodes) is((await node.call<ReplicaStatus>('status')).divergences, 0)
   })

@@ -14,20 +14,20 @@ const hourMs = 3_600_000
 const dayMs = 86_400_000
 const days = 31
 
-/** Summer time begins in Berlin on 29 March, and ends in Sydney on 5 April. */
+/** Daylight saving time starts in Berlin on 29 March, and ends in Sydney on 5 April. */
 const startMs = Date.parse('2026-03-08T00:05Z')
 
-/** The clients renew and look at this interval. */
+/** The clients renew and check their leases at this interval. */
 const stepMs = 20 * minuteMs
 
-/** More than 2^31 ms, which is the limit of `setTimeout` and of a signed integer of 32 bits. */
+/** More than 2^31 ms, which is the limit of `setTimeout` and of a signed 32-bit integer. */
 const longMs = 26 * dayMs
 
-/** A run must begin, and a lease must end, within this time of its due time. */
+/** A run must start, and a lease must expire, within this margin of its due time. */
 const toleranceMs = 2000
 
 const series = (first: string, count: number, everyMs = dayMs): number[] =>
-  Array.from({ length: count }, (_, place) => Date.parse(first) + place * everyMs)
+  Array.from({ length: count }, (_, index) => Date.parse(first) + index * everyMs)
 
 /** The times are worked out by hand, so that they share no mistake with the cron library. */
 const jobs: Readonly<Record<string, { readonly spec: JobSpec; readonly times: readonly number[] }>> = {
@@ -54,13 +54,13 @@ const jobs: Readonly<Record<string, { readonly spec: JobSpec; readonly times: re
 const caller = { name: 'ann', hasShare: false }
 const value = Uint8Array.of(1)
 
-/** Something that ends unless it is renewed. */
+/** A resource that expires unless it is renewed. */
 interface Leased {
   readonly exists: () => boolean
   readonly renew: () => Promise<unknown>
 }
 
-/** Ways to create something with a lifetime. `group` returns a replica that works at present. */
+/** Factories for resources with a TTL. `group` returns a replica that is currently running. */
 const kinds: Record<
   string,
   (group: () => Replica<Services>, name: string, ttlMs: number) => Promise<Leased>
@@ -68,14 +68,14 @@ const kinds: Record<
   async lock(group, id, ttlMs) {
     const locks = () => group().part('locks')
     await locks().submit.openSession({ id, client: caller.name, ttlMs, lockDelayMs: 0, isExact: true })
-    const how = { waitMs: 0, reentrant: false, detectDeadlock: false, value: null }
+    const options = { waitMs: 0, reentrant: false, detectDeadlock: false, value: null }
 
     await locks().submit.acquire({
       session: id,
       id,
       owner: id,
       wants: [{ lock: id, mode: 'exclusive' }],
-      ...how,
+      ...options,
     })
 
     return { exists: () => locks().state.locks.has(id), renew: () => locks().submit.keepAlive([id]) }
@@ -97,18 +97,18 @@ const kinds: Record<
 }
 
 class Month {
-  /** Times of day at which each job has begun. */
-  readonly begun = new Map(Object.keys(jobs).map((name) => [name, [] as number[]]))
+  /** Wall-clock times at which each job started. */
+  readonly startTimes = new Map(Object.keys(jobs).map((name) => [name, [] as number[]]))
 
   /** Bytes of a snapshot at the end of each day. */
   readonly sizes: number[] = []
 
-  /** Sentences about leases that ended too early or too late. */
+  /** Descriptions of leases that expired too early or too late. */
   readonly mistakes: string[] = []
 
   expired = 0
 
-  /** `endMs` is infinite for those that are renewed. */
+  /** `endMs` is infinite for leases that are renewed. */
   readonly #leased = new Set<Leased & { readonly name: string; readonly endMs: number }>()
 
   #cluster!: VirtualCluster<Replica<Services>>
@@ -118,11 +118,11 @@ class Month {
     this.#cluster.clock.setWall(startMs - hourMs)
     await this.#restart([1, 2, 3])
     await this.#advanceTo(startMs)
-    await this.#complete(this.#begin())
+    await this.#complete(this.#setUp())
 
     for (let passedMs = stepMs; passedMs <= days * dayMs; passedMs += stepMs) {
       await this.#advanceTo(startMs + passedMs)
-      this.#look()
+      this.#checkLeases()
       await this.#complete(this.#work(passedMs))
       if (passedMs % dayMs === 0) this.sizes.push(await this.#complete(this.#measure()))
 
@@ -145,7 +145,7 @@ class Month {
     })
 
     const attempt = async ({ job }: AttemptInput) => {
-      this.begun.get(job)?.push(ports.clock.wallMs())
+      this.startTimes.get(job)?.push(ports.clock.wallMs())
       return { ok: true, exitCode: 0, message: '' }
     }
     replica.part('jobs').setLabels([label.command])
@@ -153,7 +153,7 @@ class Month {
     return replica
   }
 
-  async #begin(): Promise<void> {
+  async #setUp(): Promise<void> {
     const { submit } = this.#group().part('jobs')
     await submit.announce({ labels: [label.command], host: 'host' })
 
@@ -187,8 +187,7 @@ class Month {
   }
 
   /**
-   * Creates leases that nobody renews. Half of them must end just before a look, and the others just after
-   * it.
+   * Creates leases that nobody renews. Half of them must expire just before a check, and half just after it.
    */
   async #abandon(aboutMs: number): Promise<void> {
     const nowMs = this.#cluster.clock.wallMs()
@@ -203,7 +202,7 @@ class Month {
     }
   }
 
-  #look(): void {
+  #checkLeases(): void {
     const nowMs = this.#cluster.clock.wallMs()
     for (const leased of this.#leased) {
       const isDue = leased.endMs <= nowMs
@@ -250,30 +249,28 @@ const month = new Month()
 
 test.before(() => month.play())
 
-test('each job runs once at each of its times, also when summer time begins or ends', () => {
+test('each job runs once at each scheduled time, even across daylight saving changes', () => {
   for (const [name, { times }] of Object.entries(jobs)) {
-    const begun = month.begun.get(name) ?? []
+    const startTimes = month.startTimes.get(name) ?? []
+    is(startTimes.length, times.length, `runs of '${name}'`)
 
-    is(begun.length, times.length, `runs of '${name}'`)
-
-    const isPunctual = (dueMs: number, place: number): boolean =>
-      dueMs <= (begun[place] as number) && (begun[place] as number) < dueMs + toleranceMs
+    const isPunctual = (dueMs: number, index: number): boolean =>
+      dueMs <= (startTimes[index] as number) && (startTimes[index] as number) < dueMs + toleranceMs
     equal(
-      times.filter((dueMs, place) => !isPunctual(dueMs, place)).map((ms) => new Date(ms)),
+      times.filter((dueMs, index) => !isPunctual(dueMs, index)).map((ms) => new Date(ms)),
       [],
       name,
     )
   }
 })
 
-test('locks, leases and keys last while they are renewed, and otherwise end on time', () => {
+test('locks, leases and keys last while they are renewed, and otherwise expire on time', () => {
   equal(month.mistakes, [])
   is(month.expired, 372)
 })
 
 test('the state stops growing once the history of the store is a week long', () => {
   const [warm = 0, ...later] = month.sizes.slice(7)
-
   console.log(`Bytes of the state after each day: ${month.sizes.join(' ')}`)
 
   ok(Math.max(...later) < 1.05 * warm)

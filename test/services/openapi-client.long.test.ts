@@ -1,5 +1,5 @@
-// A client that `openapi-typescript` generates from the document of `quorate serve` has a type for each input
-// and result.
+// A client that `openapi-typescript` generates from the OpenAPI document of `quorate serve` has a type for
+// each input and result.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,16 +21,18 @@ const test = suite<{ paths: Record<string, Record<string, Operation>>; folder: s
 test.before(async (context) => {
   await using group = await DevGroup.open(service, { log: null })
   context.paths = await readPaths(group.url(1))
-  const own = (await (await fetch(`${group.url(1)}/openapi.json`)).json()) as object
-  const document = JSON.stringify({ ...own, paths: context.paths })
+  const servedDocument = (await (await fetch(`${group.url(1)}/openapi.json`)).json()) as object
+  const document = JSON.stringify({ ...servedDocument, paths: context.paths })
+
   context.folder = temporaryFolder('openapi')
   writeFileSync(join(context.folder, 'openapi.json'), document)
 })
 
 test('each operation has a unique operationId', ({ paths }) => {
   const ids = Object.values(paths).flatMap((methods) =>
-    Object.values(methods).map((each) => each.operationId),
+    Object.values(methods).map((operation) => operation.operationId),
   )
+
   equal(
     ids.filter((id, i) => !id || ids.indexOf(id) !== i),
     [],
@@ -76,6 +78,7 @@ test('the generated client compiles, and all commands and queries have typed inp
   const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['ES2023'], types: [] }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
   writeFileSync(join(folder, 'checks.ts'), [checks, ...lines].join('\n'))
+
   await run(tool('openapi-typescript'), ['openapi.json', '--output', 'api.ts'], folder)
   await run(tool('tsc'), ['-p', '.'], folder)
 })

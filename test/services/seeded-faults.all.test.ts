@@ -1,4 +1,4 @@
-// The simulation of the services notices each of their seeded faults. scenarios.slow.test.ts passes without
+// The simulation of the services detects each of their seeded faults. scenarios.slow.test.ts passes without
 // the faults.
 
 import { spawnSync } from 'node:child_process'
@@ -10,22 +10,22 @@ import { plantedBugs } from '../../services/quorate/simulation/planted-bugs.ts'
 import { seededFaults } from '../../services/quorate/simulation/seeded-faults.ts'
 
 /**
- * Any other error than a failed check, call or assertion of the client only shows that the fault or the
- * scenario is broken.
+ * Runs a scenario and prints its error. Only a failed check, call or client assertion counts as a detection.
+ * Any other error means that the fault or the scenario is broken.
  */
-const play = `
+const scenarioScript = `
   const { scenarios } = await import(process.argv[1])
   const [[, scenario], other] = Object.entries(scenarios).filter(([name]) => name.startsWith(process.argv[2]))
   if (other) throw new Error('A second scenario has this name: ' + other[0])
   console.log(await scenario().then(() => 'The scenario passes', String))`
 
 for (const [name, { scenario }] of Object.entries(seededFaults)) {
-  test(`the simulation notices ${name}`, async () => {
+  test(`the simulation detects ${name}`, async () => {
     const file = await bundleWithFault('services/quorate/simulation/scenarios.ts', name)
 
     const { stdout, stderr } = spawnSync(
       process.execPath,
-      ['--input-type=module', '--eval', play, file, scenario],
+      ['--input-type=module', '--eval', scenarioScript, file, scenario],
       { encoding: 'utf8' },
     )
 
@@ -34,7 +34,7 @@ for (const [name, { scenario }] of Object.entries(seededFaults)) {
 }
 
 for (const [name, { report }] of Object.entries(plantedBugs)) {
-  test(`random seeds notice ${name}`, async () => {
+  test(`random seeds detect ${name}`, async () => {
     const file = await bundleWithFault('services/quorate/simulation/simulation.ts', name)
     match(await runSimulation(file, { seeds: 100, shrinkMs: 0 }).then(() => 'All seeds pass', String), report)
   })

@@ -14,10 +14,11 @@ const schema = z.object({
   'tls.crt': z.string(),
 })
 
-test('liveConfig follows transactions, keeps the last valid value, and reports the end of its access', async () => {
+test('liveConfig follows transactions, keeps the last valid value, and reports revoked access', async () => {
   const options = { insecure: false, log: null, limits: { deadlineMs: hangLimitMs } }
   const group = await DevGroup.open(storeService, options)
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
+
   const connection = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
   const token = await group.createToken('root', { role: 'operator' })
   await using writer = new StoreClient({ ...connection, token })
@@ -39,6 +40,7 @@ test('liveConfig follows transactions, keeps the last valid value, and reports t
 
   await put({ 'app/limits/size': 'large' })
   await waitUntil(() => problems.length === 1)
+
   const headers = { authorization: `Bearer ${token}` }
   await group
     .node(1)

@@ -1,4 +1,4 @@
-// `QUORATE_SETTINGS_SEEDS=1000 npm test -- settings/random` plays more seeds, and so does `npm run test:all`.
+// `QUORATE_SETTINGS_SEEDS=1000 npm test -- settings/random` runs more seeds, and so does `npm run test:all`.
 
 import { test } from 'uvu'
 import { playSeed } from './play.ts'

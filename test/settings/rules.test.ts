@@ -1,5 +1,4 @@
-// One scenario for each way in which the group's settings once went wrong. docs/guides/configuration.md has
-// the rules.
+// Regression tests for group settings. The rules are in docs/guides/configuration.md.
 
 import { Random, VirtualProcess } from '@quorate/testkit/internal/simulation'
 import { test } from 'uvu'
@@ -9,7 +8,7 @@ import { nodes, Rig } from './rig.ts'
 const listWarnings = (rig: Rig): string[] =>
   rig.warnings.map(({ node, kind, name }) => `${node}: ${kind} ${name}`)
 
-test('a reload applies an edited file, also after the daemons have restarted with it', async () => {
+test('a reload applies an edited file, even after the daemons have restarted with it', async () => {
   await using rig = await Rig.start({ step: '2' })
 
   rig.editFiles({ step: '3' })
@@ -79,15 +78,16 @@ test('a paused learner does not undo a confirmed change, and a learner leaves it
   await using rig = await Rig.start()
   const process = new VirtualProcess(1, rig.cluster.clock, 1, () => {})
   const starting = rig.startLearner(1, process)
-
   await rig.wait(2_000)
   const learner = await starting
+
   process.pause()
   rig.cmapctl(1, 'step', '5')
   await rig.wait(2_000)
   rig.cluster.kill(1)
   await rig.wait(30_000)
   await rig.set(2, 'step', 7)
+
   process.continue(new Random(1))
   await rig.wait(30_000)
 
@@ -108,7 +108,7 @@ test('a rejected value takes effect as soon as another change makes it valid', a
   equal([rig.values()['low'], rig.problems(1)], [50, []])
 })
 
-test('values that the schema or `onSettings` rejects do not block the others of a reload', async () => {
+test('values that the schema or `onSettings` rejects do not block other values in the same reload', async () => {
   await using rig = await Rig.start()
 
   rig.editFiles({ low: '50', label: 'bad secret', step: '4' })
@@ -119,7 +119,7 @@ test('values that the schema or `onSettings` rejects do not block the others of 
   not.match(JSON.stringify(rig.warnings), 'secret')
 })
 
-test('a string is written back as a string, and a default as no key', async () => {
+test('a string is written back as a string, and a default is not written', async () => {
   await using rig = await Rig.start()
 
   await rig.set(1, 'label', 'blue')

@@ -1,4 +1,4 @@
-// The random test notices when any one rule of docs/guides/configuration.md is broken.
+// The random test fails when any one rule of docs/guides/configuration.md is broken.
 
 import { pathToFileURL } from 'node:url'
 import { test } from 'uvu'
@@ -81,9 +81,9 @@ const faults: Readonly<Record<string, SourceEdit>> = {
 
 const seedsMax = 300
 
-for (const [place, [name, edit]] of Object.entries(faults).entries()) {
-  test(`the random test notices ${name}`, async () => {
-    const file = await bundleWithChanges('test/settings/play.ts', `settings-${place}`, [edit])
+for (const [index, [name, edit]] of Object.entries(faults).entries()) {
+  test(`the random test detects ${name}`, async () => {
+    const file = await bundleWithChanges('test/settings/play.ts', `settings-${index}`, [edit])
     const faulty: { playSeed: typeof playSeed } = await import(pathToFileURL(file).href)
     let failure: Error | undefined
 

@@ -1,5 +1,5 @@
-// Replicas on three real corosync nodes, each in a process of its own. After each fault, all replicas get up
-// to date without an operator, and none lacks a confirmed write.
+// Replicas on three real Corosync nodes, each in its own process. After each fault, all replicas must catch
+// up without an operator, and no confirmed write may be lost.
 
 import type { LeaveReason } from '@quorate/core/ports'
 import type { CorosyncCluster } from '@quorate/testkit'
@@ -25,7 +25,7 @@ function write(nodeid: number, key = 'a/x', deadlineMs = hangLimitMs): Promise<R
 }
 
 /** Writes a value, which must succeed, and returns it. */
-async function confirmed(nodeid: number): Promise<number> {
+async function writeConfirmed(nodeid: number): Promise<number> {
   const { became, code } = await write(nodeid)
   equal({ became, code }, { became: 'ok', code: undefined })
   return lastId
@@ -49,13 +49,13 @@ function restartProcess(nodeid: number): void {
  * Waits until node 2 has learned that node 1 has left, and checks the reason. On a busy host, the ring may
  * have broken first, and the reason is then `node-lost`.
  */
-async function node1Left(reason: LeaveReason): Promise<void> {
+async function assertNode1Left(reason: LeaveReason): Promise<void> {
   const { left } = await replica(2).waitForStatus('without node 1', ({ left }) => left[1] !== undefined)
   ok(left[1] === reason || left[1] === 'node-lost', `node 1 has left: ${left[1]}`)
 }
 
 /** Waits until all replicas are up to date, and checks that their contents are equal and contain `value`. */
-async function converged(value: number): Promise<void> {
+async function assertConverged(value: number): Promise<void> {
   await allUpToDate(replicas)
   is((await digests(replicas)).length, 1)
   for (const { nodeid } of replicas) is(await read(nodeid), value)
@@ -65,18 +65,20 @@ test('three replicas form a group, and each reads what the others commit', async
   cluster = await sharedCluster(shortTokenMs)
   replicas = [1, 2, 3].map((nodeid) => startReplica(cluster, nodeid))
   await allUpToDate(replicas)
+
   for (const { nodeid } of replicas) {
-    const value = await confirmed(nodeid)
+    const value = await writeConfirmed(nodeid)
     for (const other of replicas) is(await read(other.nodeid), value)
   }
 })
 
 test('a process that crashes does not stop the others, and catches up after its restart', async () => {
   await replica(1).kill()
-  await node1Left('process-died')
-  const value = await confirmed(2)
+  await assertNode1Left('process-died')
+  const value = await writeConfirmed(2)
+
   restartProcess(1)
-  await converged(value)
+  await assertConverged(value)
 })
 
 test('a minority in a partition neither writes nor reads, and catches up when the network is restored', async () => {
@@ -84,22 +86,23 @@ test('a minority in a partition neither writes nor reads, and catches up when th
 
   await cluster.partition([[1], [2, 3]])
   await replica(1).waitForReport('no-quorum', before)
-  await node1Left('node-lost')
-  const value = await confirmed(2)
-  const refused = await replica(1).perform({ type: 'read', key: 'a/x' }, hangLimitMs)
+  await assertNode1Left('node-lost')
+  const value = await writeConfirmed(2)
+  const rejected = await replica(1).perform({ type: 'read', key: 'a/x' }, hangLimitMs)
 
-  is(refused.code, 'NoQuorum')
+  is(rejected.code, 'NoQuorum')
   is((await write(1, 'a/y', 500)).code, 'DeadlineExceeded')
 
   await cluster.heal()
-  await converged(value)
+  await assertConverged(value)
 })
 
 unlessSample(test)('a replica survives the restart of a daemon that was killed', async () => {
   await cluster.node(2).daemon.kill()
-  const value = await confirmed(1)
+  const value = await writeConfirmed(1)
+
   await cluster.node(2).daemon.start()
-  await converged(value)
+  await assertConverged(value)
 })
 
 unlessSample(test)('a replica survives a normal shutdown and restart of its daemon', async () => {
@@ -108,42 +111,47 @@ unlessSample(test)('a replica survives a normal shutdown and restart of its daem
   is((await cluster.node(2).exec('corosync-cfgtool', ['-H', '--force'])).code, 0)
 
   await waitUntil(() => !daemon.running)
-  const value = await confirmed(1)
+  const value = await writeConfirmed(1)
   is((await write(2, 'a/y', 500)).code, 'DeadlineExceeded')
 
   await daemon.start()
-  await converged(value)
+  await assertConverged(value)
   is(replica(2).alive, true)
 })
 
 test('a node catches up after its process and its daemon were killed and restarted', async () => {
   await Promise.all([replica(3).kill(), cluster.node(3).daemon.kill()])
-  const value = await confirmed(1)
+  const value = await writeConfirmed(1)
+
   restartProcess(3)
   await replica(3).waitForReport('open-failed')
   await cluster.node(3).daemon.start()
-  await converged(value)
+  await assertConverged(value)
 })
 
-test('the replicas keep their state and go on if all daemons are killed and restarted', async () => {
-  const value = await confirmed(3)
+test('the replicas keep their state and continue if all daemons are killed and restarted', async () => {
+  const value = await writeConfirmed(3)
+
   await Promise.all(cluster.nodes.map(({ daemon }) => daemon.kill()))
-  await Promise.all(replicas.map((each) => each.waitForStatus('alone', (s) => s.members.length === 0)))
+  await Promise.all(
+    replicas.map((member) => member.waitForStatus('alone', (status) => status.members.length === 0)),
+  )
   await Promise.all(cluster.nodes.map(({ daemon }) => daemon.start()))
-  await converged(value)
-  await confirmed(1)
+
+  await assertConverged(value)
+  await writeConfirmed(1)
 })
 
 test('the replicas close, and none has printed an error', async () => {
   await replica(1).order('close', null)
-  await node1Left('left')
-  await Promise.all(replicas.slice(1).map((each) => each.order('close', null)))
+  await assertNode1Left('left')
+  await Promise.all(replicas.slice(1).map((member) => member.order('close', null)))
 
   for (const { stderr } of replicas) is(stderr, '')
 })
 
 test.after(async () => {
-  await Promise.all(replicas.map((each) => each.kill()))
+  await Promise.all(replicas.map((member) => member.kill()))
 })
 
 test.run()

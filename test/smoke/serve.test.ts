@@ -36,6 +36,7 @@ function start(nodeid: number): void {
   const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
+
   createInterface(child.stdout as Readable).on('line', (line) => {
     log.push(line)
     console.error(line)
@@ -43,76 +44,80 @@ function start(nodeid: number): void {
   services.set(nodeid, child)
 }
 
-async function end(nodeid: number, signal: NodeJS.Signals): Promise<unknown[]> {
+async function kill(nodeid: number, signal: NodeJS.Signals): Promise<unknown[]> {
   const child = services.get(nodeid) as ChildProcess
   const exit = once(child, 'exit')
   child.kill(signal)
   return exit
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: answers have different shapes.
+// biome-ignore lint/suspicious/noExplicitAny: responses have different shapes.
 type HttpResponse = { readonly status: number; readonly body: any }
 
 /**
  * Sends a request from within the node, because its network cannot be reached from outside. Status 503 means
- * that nothing was done, so the request is repeated. The status is 0 if nobody answers.
+ * that nothing was done, so the request is retried. The status is 0 if there is no response.
  */
-async function ask(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
+async function send(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
   return waitUntil(async () => {
-    const response = await askOnce(nodeid, method, path, body)
+    const response = await sendOnce(nodeid, method, path, body)
     return response.status !== 503 && response
   }, `${method} ${path} at node ${nodeid}`)
 }
 
-async function askOnce(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
+async function sendOnce(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
   const options = ['-s', '-X', method, '-H', `authorization: Bearer ${token}`, '-w', '\n%{http_code}']
   const data = body === undefined ? [] : ['--json', JSON.stringify(body)]
   const url = `http://127.0.0.1:8090${path}`
   const { stdout } = await cluster.node(nodeid).exec('curl', [...options, ...data, url])
+
   const [, text = '', status = '0'] = /^([\s\S]*)\n(\d+)$/.exec(stdout) ?? []
   return { status: Number(status), body: text === '' ? null : JSON.parse(text) }
 }
 
-async function untilReady(...nodeids: number[]): Promise<void> {
+async function waitUntilReady(...nodeids: number[]): Promise<void> {
   for (const nodeid of nodeids) {
-    await waitUntil(async () => (await ask(nodeid, 'GET', '/readyz')).status === 200)
+    await waitUntil(async () => (await send(nodeid, 'GET', '/readyz')).status === 200)
   }
 }
 
 /** Calls an operation of the lock service, such as `queries/get`, and returns its result. */
 async function call(nodeid: number, path: string, input: object): Promise<HttpResponse['body']> {
-  const { status, body } = await ask(nodeid, 'POST', `/${path.replace('/', '/locks/')}`, input)
+  const { status, body } = await send(nodeid, 'POST', `/${path.replace('/', '/locks/')}`, input)
   is(status, 200, JSON.stringify(body))
   return body.result
 }
 
-const show = (nodeid: number, lock: string) => call(nodeid, 'queries/get', { lock })
+const getLock = (nodeid: number, lock: string) => call(nodeid, 'queries/get', { lock })
 
 const session = 'ann:s'
-const wanting = { session, id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }
+const lockRequest = { session, id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }
 
 /** Waits at this node until the session `later` has the lock. Each request waits for at most 50 s. */
-async function untilGranted(nodeid: number): Promise<HttpResponse['body']> {
+async function waitForGrant(nodeid: number): Promise<HttpResponse['body']> {
   return waitUntil(async () => {
-    const result = await call(nodeid, 'commands/acquire?holdMs=50000', { ...wanting, session: 'ann:later' })
+    const result = await call(nodeid, 'commands/acquire?holdMs=50000', {
+      ...lockRequest,
+      session: 'ann:later',
+    })
     return result.status !== 'waiting' && result
   })
 }
 
-test('three services answer only clients with a known token', async () => {
+test('three nodes serve only clients with a known token', async () => {
   cluster = await sharedCluster(shortTokenMs)
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
   for (const { id } of cluster.nodes) start(id)
-  await untilReady(1, 2, 3)
-  is((await ask(1, 'POST', '/queries/locks/list')).status, 401)
+  await waitUntilReady(1, 2, 3)
+  is((await send(1, 'POST', '/queries/locks/list')).status, 401)
 
   const create = ['token', 'create', 'ann', '--role', 'operator', '--url', `unix:${operatorSocket(2)}`]
   token = (await cluster.node(2).exec(process.execPath, [...quorate, ...create])).stdout.trim()
-  is((await ask(1, 'POST', '/queries/locks/list')).status, 200)
+  is((await send(1, 'POST', '/queries/locks/list')).status, 200)
 })
 
-unlessSample(test)('SIGTERM ends a service that still waits for the vote of its node', async () => {
+unlessSample(test)("SIGTERM stops a service that is still waiting for its node's vote", async () => {
   const second = cluster.node(1).spawn(process.execPath, [...quorate, 'serve'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
@@ -126,82 +131,93 @@ unlessSample(test)('SIGTERM ends a service that still waits for the vote of its 
 
 test('if a service is killed, its sessions survive, and clients of other nodes still get their locks', async () => {
   await call(1, 'commands/openSession', { id: 's', ttlMs: 300_000 })
-  const granted = await call(1, 'commands/acquire', wanting)
+  const granted = await call(1, 'commands/acquire', lockRequest)
   await call(2, 'commands/openSession', { id: 'later', ttlMs: 300_000 })
-  const waits = untilGranted(2)
-  await end(1, 'SIGKILL')
-  equal(await call(3, 'commands/acquire', wanting), granted)
+  const laterGrant = waitForGrant(2)
+
+  await kill(1, 'SIGKILL')
+  equal(await call(3, 'commands/acquire', lockRequest), granted)
 
   await call(3, 'commands/keepAlive', { session })
   equal(await call(3, 'commands/release', { session, id: 'x' }), { released: true })
-  ok((await waits).tokens.x > granted.tokens.x)
+  ok((await laterGrant).tokens.x > granted.tokens.x)
 })
 
 test('the limits of all nodes follow a change in the map of one node', async () => {
   await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMsMin', 'u32', '9000'])
+
   const configured = async (): Promise<unknown> =>
-    (await ask(2, 'POST', '/queries/admin/setting', { name: 'locks.ttlMsMin' })).body.result.value
+    (await send(2, 'POST', '/queries/admin/setting', { name: 'locks.ttlMsMin' })).body.result.value
   await waitUntil(async () => (await configured()) === 9000)
 })
 
 test('locks survive a restart of all nodes', async () => {
-  await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
+  await send(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
   start(1)
-  await untilReady(1)
-  for (const nodeid of [1, 2, 3]) equal(await end(nodeid, 'SIGTERM'), [0, null])
+  await waitUntilReady(1)
+  for (const nodeid of [1, 2, 3]) equal(await kill(nodeid, 'SIGTERM'), [0, null])
 
   for (const { id } of cluster.nodes) start(id)
-  await untilReady(1, 2, 3)
-  const { holders } = await show(3, 'x')
+  await waitUntilReady(1, 2, 3)
+  const { holders } = await getLock(3, 'x')
   equal(
-    holders.map(({ session: of }: { session: string }) => of),
+    holders.map(({ session: id }: { session: string }) => id),
     ['ann:later'],
   )
 })
 
-unlessSample(test)("a node whose daemon hangs is not ready, and ends its watches, also etcd's", async () => {
-  const node = cluster.node(1)
-  const setDeadline = (ms: number) =>
-    node.exec('corosync-cmapctl', ['-s', 'quorate.http.deadlineMs', 'str', `${ms}`])
-  const follow = (command: string, args: string[]) => {
-    const child = node.spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    const followed = { child, output: '', [Symbol.dispose]: () => void child.kill() }
-    child.stdout?.on('data', (text) => {
-      followed.output += text
-    })
-    return followed
-  }
-  const put = async (value: string) =>
-    is((await ask(2, 'POST', '/commands/store/put', { key: 'k', value })).status, 200)
-  await put('before')
-  const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
-  using own = follow(process.execPath, [...quorate, 'kv', 'watch', 'k', '--token', token, ...urls])
-  const request = [
-    '-H',
-    `authorization: ${token}`,
-    '--json',
-    JSON.stringify({ create_request: { key: btoa('k') } }),
-  ]
-  using etcd = follow('curl', ['-sN', ...request, 'http://127.0.0.1:8090/v3/watch'])
-  await waitUntil(() => own.output.includes('before') && etcd.output.includes('"created":true'))
-  // A node tolerates silence for at least this deadline.
-  await setDeadline(10_000)
-  const setting = { name: 'http.deadlineMs' }
-  await waitUntil(
-    async () => (await ask(1, 'POST', '/queries/admin/setting', setting)).body.result.value === 10_000,
-  )
+unlessSample(test)(
+  'a node whose daemon hangs is not ready, and closes its watches, including etcd watches',
+  async () => {
+    const node = cluster.node(1)
+    const setDeadline = (ms: number) =>
+      node.exec('corosync-cmapctl', ['-s', 'quorate.http.deadlineMs', 'str', `${ms}`])
+    const follow = (command: string, args: string[]) => {
+      const child = node.spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+      const followed = { child, output: '', [Symbol.dispose]: () => void child.kill() }
+      child.stdout?.on('data', (text) => {
+        followed.output += text
+      })
+      return followed
+    }
+    const put = async (value: string) =>
+      is((await send(2, 'POST', '/commands/store/put', { key: 'k', value })).status, 200)
 
-  await node.daemon.kill('SIGSTOP')
-  try {
-    await put('after')
-    await waitUntil(() => own.output.includes('after') && etcd.child.exitCode !== null)
-    equal([(await askOnce(1, 'GET', '/readyz')).status, (await ask(2, 'GET', '/readyz')).status], [503, 200])
-  } finally {
-    await node.daemon.kill('SIGCONT')
-  }
-  await untilReady(1, 2, 3)
-  await setDeadline(hangLimitMs)
-})
+    await put('before')
+    const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
+    using cliWatch = follow(process.execPath, [...quorate, 'kv', 'watch', 'k', '--token', token, ...urls])
+    const curlArgs = [
+      '-H',
+      `authorization: ${token}`,
+      '--json',
+      JSON.stringify({ create_request: { key: btoa('k') } }),
+    ]
+    using etcdWatch = follow('curl', ['-sN', ...curlArgs, 'http://127.0.0.1:8090/v3/watch'])
+    await waitUntil(() => cliWatch.output.includes('before') && etcdWatch.output.includes('"created":true'))
+
+    // A node tolerates silence for at least this deadline.
+    await setDeadline(10_000)
+    const setting = { name: 'http.deadlineMs' }
+    await waitUntil(
+      async () => (await send(1, 'POST', '/queries/admin/setting', setting)).body.result.value === 10_000,
+    )
+
+    await node.daemon.kill('SIGSTOP')
+    try {
+      await put('after')
+      await waitUntil(() => cliWatch.output.includes('after') && etcdWatch.child.exitCode !== null)
+      equal(
+        [(await sendOnce(1, 'GET', '/readyz')).status, (await send(2, 'GET', '/readyz')).status],
+        [503, 200],
+      )
+    } finally {
+      await node.daemon.kill('SIGCONT')
+    }
+
+    await waitUntilReady(1, 2, 3)
+    await setDeadline(hangLimitMs)
+  },
+)
 
 unlessSample(test)('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
   const script = 'echo runs; cat; exit 5'
@@ -212,28 +228,30 @@ unlessSample(test)('quorate lock run keeps its lock when the node that it talks 
   const exit = once(child, 'exit')
 
   await once(child.stdout as Readable, 'data')
-  const [holder] = (await show(3, 'held')).holders
+  const [holder] = (await getLock(3, 'held')).holders
   const expiry = async (): Promise<number> =>
     (await call(3, 'queries/session', { session: holder.session })).expiresAtMs
-  await Promise.all([end(1, 'SIGKILL'), cluster.node(1).daemon.kill('SIGKILL')])
+
+  await Promise.all([kill(1, 'SIGKILL'), cluster.node(1).daemon.kill('SIGKILL')])
   const last = await expiry()
   await waitUntil(async () => (await expiry()) !== last)
-  equal((await show(2, 'held')).holders, [holder])
+  equal((await getLock(2, 'held')).holders, [holder])
 
   child.stdin?.end()
   equal(await exit, [5, null])
-  equal((await show(2, 'held')).holders, [])
+  equal((await getLock(2, 'held')).holders, [])
 })
 
 unlessSample(test)(
-  'the last of three nodes names the missing ones, and goes on when its operator forces it',
+  'the last of three nodes names the missing nodes, and continues when its operator forces it',
   async () => {
-    await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
+    await send(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
     log.length = 0
-    await Promise.all([end(2, 'SIGKILL'), cluster.node(2).daemon.kill('SIGKILL')])
+    await Promise.all([kill(2, 'SIGKILL'), cluster.node(2).daemon.kill('SIGKILL')])
     await waitUntil(() =>
       log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)),
     )
+
     const order = '{"missing": [1, 2], "voters": [3]}'
     const options = ['--fail-with-body', '--retry', '10', '--retry-all-errors', '--unix-socket']
     const { stdout } = await cluster
@@ -241,7 +259,7 @@ unlessSample(test)(
       .exec('curl', [...options, operatorSocket(3), 'http://operator/commands/admin/force', '--json', order])
 
     equal(JSON.parse(stdout).result.voters.nodeids, [3])
-    is((await show(3, 'x')).holders.length, 1)
+    is((await getLock(3, 'x')).holders.length, 1)
   },
 )
 

@@ -1,5 +1,5 @@
-// Clusters of a caller that may not create network namespaces. Root needs no user namespace, so its other
-// tests would not notice if this broke.
+// Tests clusters started by a user who may not create network namespaces. Root needs no user namespace, so
+// the other tests would not notice if this broke when they run as root.
 
 import { spawnSync } from 'node:child_process'
 import { match } from 'uvu/assert'
@@ -17,12 +17,12 @@ const isAllowed =
 const test = clusterTest('clusters without root', isAllowed ? null : 'This system forbids user namespaces.')
 
 /**
- * Starts a cluster without capabilities, after a shell command. An outer user namespace keeps its effects
+ * Starts a cluster without capabilities, after a shell command. An outer user namespace isolates its effects
  * from the host.
  */
 function startClusterAfter(command: string): Promise<string> {
-  const program = [...dropCapabilities, process.execPath, ...programArgs('unprivileged-cluster')]
-  return run('unshare', [...userNamespace, 'sh', '-ec', `${command}; exec "$@"`, 'sh', ...program])
+  const args = [...dropCapabilities, process.execPath, ...programArgs('unprivileged-cluster')]
+  return run('unshare', [...userNamespace, 'sh', '-ec', `${command}; exec "$@"`, 'sh', ...args])
 }
 
 const limitUserNamespaces = (count: number): string => `echo ${count} >/proc/sys/user/max_user_namespaces`
@@ -36,7 +36,7 @@ unlessSample(test)(
 )
 
 unlessSample(test)(
-  'with that setting, daemons form an encrypted ring, and each node has its own host name',
+  'if user namespaces are allowed, daemons form an encrypted ring, and each node has its own host name',
   async () => {
     match(await startClusterAfter(limitUserNamespaces(10_000)), /^node2$/m)
   },

@@ -1,4 +1,4 @@
-// Worker threads that end while they are connected to a daemon.
+// Worker threads that exit while they are connected to a daemon.
 
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal } from 'uvu/assert'
@@ -14,30 +14,33 @@ let cluster: CorosyncCluster
 let owner: Remote<never>
 let witness: CpgProgram
 
-const ways = [
+const cases = [
   { way: 'throw', ended: [1, 'thrown by the worker'] },
   { way: 'exit', ended: [7] },
   { way: 'terminate', ended: [1] },
 ]
 
-for (const { way, ended } of ways) {
-  unlessSample(test)(`a worker that ends by ${way} leaves its groups, and its process goes on`, async () => {
-    cluster ??= await sharedCluster(longTokenMs)
-    owner ??= await Remote.start(cluster.node(1), 'worker-owner')
+for (const { way, ended } of cases) {
+  unlessSample(test)(
+    `a worker stopped by ${way} leaves its groups, and its process keeps running`,
+    async () => {
+      cluster ??= await sharedCluster(longTokenMs)
+      owner ??= await Remote.start(cluster.node(1), 'worker-owner')
 
-    equal(await owner.call('end', way), ended)
+      equal(await owner.call('end', way), ended)
 
-    witness ??= await startCpg(cluster.node(2))
-    await witness.call('open', way)
+      witness ??= await startCpg(cluster.node(2))
+      await witness.call('open', way)
 
-    for (const group of ['left open', 'left open, too']) {
-      const members = (): Promise<unknown[]> => witness.call('members', way, group)
-      await waitUntil(
-        async () => (await members()).length === 0,
-        async () => JSON.stringify(await members()),
-      )
-    }
-  })
+      for (const group of ['left open', 'left open, too']) {
+        const members = (): Promise<unknown[]> => witness.call('members', way, group)
+        await waitUntil(
+          async () => (await members()).length === 0,
+          async () => JSON.stringify(await members()),
+        )
+      }
+    },
+  )
 }
 
 test.after(async () => {

@@ -25,7 +25,8 @@ async function run(node: ClusterNode, ...args: string[]): Promise<string> {
 }
 
 /**
- * Starts a group with the storages `NAME-1` to `NAME-3`. Returns a client for each node, once all are ready.
+ * Starts a group with the data directories `NAME-1` to `NAME-3`. Returns a client for each node, once all are
+ * ready.
  */
 async function serve({ nodes }: CorosyncCluster, name: string) {
   const services = nodes.map((node) => {
@@ -78,16 +79,17 @@ class Writer {
 }
 
 /**
- * Writes a backup while twelve clients write. Returns how many writes of each were confirmed before it began.
+ * Takes a backup while twelve clients write. Returns each client's confirmed write count at the start of the
+ * backup.
  */
 async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<string, number>> {
   await using group = await serve(cluster, 'old')
   const socket = `unix:${join(folder, 'old-1.socket')}`
-
   token = (await run(cluster.node(1), 'token', 'create', 'ann', '--role', 'operator', '--url', socket)).trim()
+
   const stop = new AbortController()
-  const writers = group.clients.flatMap((client, place) =>
-    [...'abcd'].map((name) => new Writer(client, `${place}${name}/`, stop.signal)),
+  const writers = group.clients.flatMap((client, index) =>
+    [...'abcd'].map((name) => new Writer(client, `${index}${name}/`, stop.signal)),
   )
   await waitUntil(() => writers.every(({ confirmed }) => confirmed >= 200))
   const before = new Map(writers.map(({ prefix, confirmed }) => [prefix, confirmed]))
@@ -96,7 +98,7 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
   try {
     await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
   } finally {
-    // A writer whose client is closed would end the process, and hide why the backup has failed.
+    // A writer whose client is closed would crash the process and hide why the backup failed.
     stop.abort()
     await Promise.all(writers.map(({ ended }) => ended))
   }
@@ -108,11 +110,11 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
   return before
 }
 
-test('the restored group has every write that was confirmed before the backup began, without a gap', async () => {
+test('the restored group has every write that was confirmed before the backup started, without a gap', async () => {
   await using cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
-
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
+
   const before = await backUpUnderLoad(cluster)
   await run(cluster.node(3), 'restore', file, join(folder, 'new-3'), '--node', '3')
   await using group = await serve(cluster, 'new')
@@ -133,7 +135,6 @@ test('the restored group has every write that was confirmed before the backup be
   for (const client of group.clients) {
     for (const [prefix, confirmed] of before) {
       const found = new Map<string, string>()
-
       for await (const { key, value } of client.list(prefix)) found.set(key, value)
 
       ok(found.size >= confirmed, `${prefix} has ${found.size} of ${confirmed} confirmed keys`)

@@ -71,8 +71,10 @@ async function open(
 async function addFive(folder: string, build: typeof machine): Promise<string> {
   const network = new MemoryNetwork({ nodes: voters })
   const replicas = await Promise.all(voters.map((id) => open(folder, build, id, network)))
+
   await replicas[0]?.submit.loop(5)
   const totals = await Promise.all(replicas.map((replica) => replica.read(({ total }) => total)))
+
   await Promise.all(replicas.map((replica) => replica.close()))
   return totals.join()
 }
@@ -93,6 +95,7 @@ for (const command of ['recurse', 'loop']) {
     const log = await run(process.execPath, [...quorate, 'log', data])
     const index = Number(new RegExp(`^ *(\\d+) .*${command}\\(-1\\)`, 'm').exec(log)?.[1])
     ok(index > 0, log)
+
     const replayTo = (to: number) => [...quorate, 'replay', data, '--machine', machineFile, '--to', `${to}`]
     match(await run(process.execPath, replayTo(index - 1)), '"total": 5')
     if (command === 'loop') {

@@ -14,7 +14,7 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { stock } from '../support/programs/stock.ts'
 import { temporaryFolder } from '../support/temporary-folder.ts'
 
-const test = suite('quorate as a program')
+const test = suite('storage commands of the CLI')
 const main = 'services/quorate/src/main.ts'
 const machine = 'test/support/programs/stock.ts'
 const folder = temporaryFolder('program')
@@ -61,35 +61,35 @@ const argv = (...args: string[]): string[] => [
 
 async function cli(...args: string[]) {
   const child = spawn(process.execPath, argv(...args))
-  const said = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
 
   for (const name of ['stdout', 'stderr'] as const) {
     child[name].setEncoding('utf8').on('data', (text: string) => {
-      said[name] += text
+      output[name] += text
     })
   }
 
   const [code] = await once(child, 'close')
-  return { code, ...said }
+  return { code, ...output }
 }
 
-async function done(...args: string[]): Promise<string> {
+async function runSuccessfully(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await cli(...args)
   equal([code, stderr], [0, ''])
   return stdout
 }
 
-const json = async (...args: string[]) => JSON.parse(await done(...args, '--json'))
+const runJson = async (...args: string[]) => JSON.parse(await runSuccessfully(...args, '--json'))
 
 /** States that a replica has reported to a subscriber, by index. */
 const history = new Map<number, unknown>()
 
 /** Returns the state at an index. Entries without a command do not change it. */
-const seenAt = (index: number): unknown =>
-  history.get(Math.max(...[...history.keys()].filter((each) => each <= index)))
+const stateAt = (index: number): unknown =>
+  history.get(Math.max(...[...history.keys()].filter((reportedIndex) => reportedIndex <= index)))
 
 /** Returns all files in the directory, except the lock. */
-const image = (path: string): unknown =>
+const readFiles = (path: string): unknown =>
   readdirSync(path, { recursive: true, encoding: 'utf8' })
     .filter((name) => !name.startsWith('lock') && statSync(join(path, name)).isFile())
     .map((name) => [name, statSync(join(path, name)).mtimeMs, readFileSync(join(path, name))])
@@ -97,11 +97,11 @@ const image = (path: string): unknown =>
 test('replicas can be backed up while they write', async () => {
   const replicas = await open('a', { logBytesMax: 2000, retainedEntriesMax: 1, retainedBytesMax: 1 })
   const [first] = replicas as [Stock]
-
   first.subscribe(
     (state) => state,
     (state) => history.set(first.status.applied, [...state.items]),
   )
+
   for (let i = 0; i < 60; i++) await replicas[i % 3]?.submit.put({ name: `item ${i % 20}`, count: i })
   const { index } = await backUp(first, join(folder, 'online.backup'))
 
@@ -112,12 +112,12 @@ test('replicas can be backed up while they write', async () => {
 
 test('inspect, log and replay show what happened, and change nothing', async () => {
   const path = directory(1, 'a')
-  const before = image(path)
+  const before = readFiles(path)
 
-  const { snapshot, log, record } = await json('inspect', path)
+  const { snapshot, log, record } = await runJson('inspect', path)
   ok(snapshot.index > 0 && log.last >= 61)
 
-  const lines = (await done('log', path)).trim().split('\n')
+  const lines = (await runSuccessfully('log', path)).trim().split('\n')
   is(lines.length, log.entries)
   match(
     lines.at(-1) ?? '',
@@ -125,36 +125,35 @@ test('inspect, log and replay show what happened, and change nothing', async () 
   )
 
   for (const to of [snapshot.index, Math.floor((snapshot.index + log.last) / 2), record.commit]) {
-    const { index, state } = await json('replay', path, '--machine', machine, '--to', String(to))
-    equal([index, state.items.$table], [to, seenAt(to)])
+    const { index, state } = await runJson('replay', path, '--machine', machine, '--to', String(to))
+    equal([index, state.items.$table], [to, stateAt(to)])
   }
 
-  equal(image(path), before)
+  equal(readFiles(path), before)
 })
 
 test('the disk of one replica and a backup of another have the same digest at the same index', async () => {
-  const { index, digest } = await json('replay', join(folder, 'online.backup'), '--machine', machine)
+  const { index, digest } = await runJson('replay', join(folder, 'online.backup'), '--machine', machine)
+  const toIndex = ['--to', String(index)]
 
-  const at = ['--to', String(index)]
-
-  is((await json('replay', directory(3, 'a'), '--machine', machine, ...at)).digest, digest)
+  is((await runJson('replay', directory(3, 'a'), '--machine', machine, ...toIndex)).digest, digest)
 })
 
 test('a new group can start from a restored backup', async () => {
   const backup = join(folder, 'a.backup')
 
-  await done('backup', backup, '--storage', directory(2, 'a'))
-  match(await done('restore', backup, directory(1, 'b'), '--node', '1'), /new group id/)
+  await runSuccessfully('backup', backup, '--storage', directory(2, 'a'))
+  match(await runSuccessfully('restore', backup, directory(1, 'b'), '--node', '1'), /new group id/)
 
   const replicas = await open('b')
-  const last = seenAt(Number.POSITIVE_INFINITY)
+  const last = stateAt(Number.POSITIVE_INFINITY)
   for (const replica of replicas) equal(await replica.read(({ items }) => [...items]), last)
   is(await replicas[2]?.submit.put({ name: 'new', count: 1 }), 21)
 
   await close(replicas)
 })
 
-test('inspect refuses a directory that a replica uses, and names the process to stop', async () => {
+test('inspect rejects a directory that a replica uses, and names the process to stop', async () => {
   const replicas = await open('b')
 
   const { code, stderr } = await cli('inspect', directory(1, 'b'))
@@ -176,7 +175,7 @@ test('a failure to write the output is reported in one line', async () => {
   match(problems, /^The output could not be written: ENOSPC/)
 })
 
-test('the program ends quietly if its output is closed, and exits with 2 on wrong arguments', async () => {
+test('the CLI exits quietly if its output is closed, and with code 2 on invalid arguments', async () => {
   const child = spawn(process.execPath, argv('log', directory(1, 'a')))
 
   child.stdout.destroy()

@@ -38,8 +38,8 @@ type Slots = Replica<ReturnType<typeof makeMachine>>
 const limits = { logBytesMax: 2 * mebibyte, retainedBytesMax: 2 * mebibyte }
 const snapshotBytes = slots * textChars
 
-/** Limit of the bytes that are committed while a snapshot is stored. */
-const meanwhileBytes = mebibyte
+/** Maximum number of bytes that are committed while a snapshot is being stored. */
+const bytesDuringSnapshot = mebibyte
 
 const folder = temporaryFolder('disk-use')
 const network = new MemoryNetwork({ nodes: [1, 2] })
@@ -75,11 +75,12 @@ async function load(bytes: number): Promise<void> {
 function diskBytes(nodeid: number): number {
   const storage = join(folder, `node-${nodeid}/storage`)
   // A file may be deleted in the meantime.
-  const sizeOf = (name: string): number => statSync(join(storage, name), { throwIfNoEntry: false })?.size ?? 0
-  return readdirSync(storage).reduce((sum, name) => sum + sizeOf(name), 0)
+  const fileSize = (name: string): number =>
+    statSync(join(storage, name), { throwIfNoEntry: false })?.size ?? 0
+  return readdirSync(storage).reduce((sum, name) => sum + fileSize(name), 0)
 }
 
-interface Kept {
+interface Retained {
   /** Factor of `retainedBytesMax` in the limit: 1, or 2 for a replica that has sent a snapshot. */
   readonly retentions?: number
 
@@ -90,9 +91,9 @@ interface Kept {
  * Returns the limit from docs/operations/storage.md. The overhead of entries is negligible, because each has
  * several commands.
  */
-function boundBytes({ retentions = 1, archives = 0 }: Kept): number {
+function boundBytes({ retentions = 1, archives = 0 }: Retained): number {
   const sinceSnapshot = Math.max(limits.logBytesMax, snapshotBytes / 4)
-  const log = retentions * limits.retainedBytesMax + sinceSnapshot + meanwhileBytes
+  const log = retentions * limits.retainedBytesMax + sinceSnapshot + bytesDuringSnapshot
   return log + 2 * snapshotBytes + archives * (log + snapshotBytes + 4 * mebibyte) + 16 * mebibyte
 }
 
@@ -100,13 +101,16 @@ function boundBytes({ retentions = 1, archives = 0 }: Kept): number {
  * Checks that the size stays within the limit and, under load, grows by no more than a segment and a
  * snapshot.
  */
-async function assertSteady(nodeid: number, kept: Kept): Promise<void> {
+async function assertSteady(nodeid: number, retained: Retained): Promise<void> {
   await load(10 * mebibyte)
   const before = diskBytes(nodeid)
   await load(20 * mebibyte)
 
   const after = diskBytes(nodeid)
-  ok(after <= boundBytes(kept), `node ${nodeid}: ${after} bytes, and the bound is ${boundBytes(kept)}`)
+  ok(
+    after <= boundBytes(retained),
+    `node ${nodeid}: ${after} bytes, and the bound is ${boundBytes(retained)}`,
+  )
   ok(after <= before + 4 * mebibyte + snapshotBytes, `node ${nodeid}: grown from ${before} to ${after} bytes`)
 }
 
@@ -129,6 +133,7 @@ test('the disk use includes one archive after a replica has diverged', async () 
   outside.wrong = 'not what the others have'
   await load(inFlight * textChars)
   outside.wrong = ''
+
   const diverged = learner.once('diverged')
   network.reform([1, 2])
   await diverged

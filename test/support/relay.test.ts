@@ -7,13 +7,13 @@ import { Relay } from './relay.ts'
 
 const test = suite('relay')
 
-test('a delayed answer arrives even if the node closes the connection after it', async () => {
+test('a delayed response arrives even if the node closes the connection after it', async () => {
   const node = createServer((_, response) => response.setHeader('connection', 'close').end('hello'))
-
   node.listen(0, '127.0.0.1')
   await once(node, 'listening')
   const relay = await Relay.open(`http://127.0.0.1:${(node.address() as AddressInfo).port}`)
   relay.delayMs = 50
+
   const response = await fetch(relay.url)
     .then((response) => response.text())
     .catch(String)

@@ -1,4 +1,4 @@
-// Temporary folders are removed when the process that made them ends.
+// Temporary folders are removed when the process that created them exits.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,13 +9,13 @@ import { is } from 'uvu/assert'
 import { waitUntil } from './wait-until.ts'
 import { root } from './workspace.ts'
 
-/** Starts a process that makes a folder and ends when its stdin closes. It has a process group of its own. */
+/** Starts a process, in its own process group, that creates a folder and exits when its stdin closes. */
 async function makeFolder() {
-  const program = `
+  const script = `
     const { temporaryFolder } = await import('./test/support/temporary-folder.ts')
     console.log(temporaryFolder('test'))
     process.stdin.resume()`
-  const args = [...process.execArgv, '--input-type=module', '--eval', program]
+  const args = [...process.execArgv, '--input-type=module', '--eval', script]
   const child = spawn(process.execPath, args, {
     cwd: root,
     detached: true,
@@ -26,9 +26,8 @@ async function makeFolder() {
   return { child, folder }
 }
 
-test('a folder is removed when its process ends', async () => {
+test('a folder is removed when its process exits', async () => {
   const { child, folder } = await makeFolder()
-
   is(existsSync(folder), true)
 
   child.stdin.end()
@@ -38,8 +37,10 @@ test('a folder is removed when its process ends', async () => {
 
 test('a folder is removed even if the whole process group is killed', async () => {
   const { child, folder } = await makeFolder()
+
   process.kill(-(child.pid as number), 'SIGKILL')
   await once(child, 'exit')
+
   await waitUntil(() => !existsSync(folder))
 })
 

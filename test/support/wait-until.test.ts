@@ -8,7 +8,7 @@ test('returns the first truthy value', async () => {
   is(await waitUntil(async () => values.shift()), 'found')
 })
 
-test('throws at its timeout, with the condition and what was seen last', async () => {
+test('throws on timeout, and reports the condition and the last observed state', async () => {
   let calls = 0
 
   const waiting = waitUntil(
@@ -23,7 +23,7 @@ test('throws at its timeout, with the condition and what was seen last', async (
   )
 })
 
-test('an error of the condition stops the wait', async () => {
+test('an error in the condition stops the wait', async () => {
   await rejects(
     waitUntil(() => Promise.reject(new Error('broken'))),
     /broken/,

@@ -5,14 +5,14 @@ import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
 import { manifestProblems, tarballProblems } from './published.ts'
 
-const sound = ['package/README.md', 'package/LICENSE', 'package/package.json', 'package/dist/index.js']
+const validFiles = ['package/README.md', 'package/LICENSE', 'package/package.json', 'package/dist/index.js']
 const conditions = { types: './dist/index.d.ts', default: './dist/index.js' }
 
-test('a tarball with documents and dist is valid', () => equal(tarballProblems(sound), []))
+test('a tarball with documents and dist is valid', () => equal(tarballProblems(validFiles), []))
 
-for (const path of sound.slice(0, 3)) {
-  test(`a tarball without ${path} is refused`, () => {
-    match(tarballProblems(sound.filter((other) => other !== path)).join(), `${path} is missing`)
+for (const path of validFiles.slice(0, 3)) {
+  test(`a tarball without ${path} is rejected`, () => {
+    match(tarballProblems(validFiles.filter((other) => other !== path)).join(), `${path} is missing`)
   })
 }
 
@@ -23,8 +23,8 @@ for (const path of [
   'package/dist/log.test-support.js',
   'package/.env',
 ]) {
-  test(`a tarball with ${path} is refused`, () => {
-    equal(tarballProblems([...sound, path]), [`${path} does not belong in the tarball.`])
+  test(`a tarball with ${path} is rejected`, () => {
+    equal(tarballProblems([...validFiles, path]), [`${path} does not belong in the tarball.`])
   })
 }
 
@@ -32,12 +32,12 @@ test('exports without the source condition are valid', () => {
   equal(manifestProblems({ name: 'a', exports: { '.': conditions }, dependencies: { b: '0.1.0' } }), [])
 })
 
-test('an export of sources is refused', () => {
+test('an export that points to sources is rejected', () => {
   const exports = { '.': conditions, './deep': { '@quorate/source': './src/deep.ts', ...conditions } }
   match(manifestProblems({ name: 'a', exports }).join(), 'exports["./deep"] leads to sources')
 })
 
-test('a dependency on workspace:* is refused', () => {
+test('a dependency on workspace:* is rejected', () => {
   const dependencies = { b: 'workspace:*' }
   match(manifestProblems({ name: 'a', exports: {}, dependencies }).join(), 'b is still a workspace link')
 })
@@ -45,7 +45,6 @@ test('a dependency on workspace:* is refused', () => {
 for (const folder of packageFolders) {
   test(`${folder} publishes every export that it has in the workspace`, () => {
     const manifest = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
-
     for (const conditions of Object.values<Record<string, string>>(manifest.exports)) {
       delete conditions['@quorate/source']
     }
@@ -54,7 +53,7 @@ for (const folder of packageFolders) {
   })
 }
 
-test('all packages have the version and the oldest Node.js of the workspace, and the changelog starts with it or with Unreleased', () => {
+test("all packages share the workspace's version and engines, and the changelog is up to date", () => {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
   const [workspace, ...packages] = ['.', ...packageFolders].map((folder) =>

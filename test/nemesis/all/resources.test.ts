@@ -3,10 +3,10 @@ import { equal } from 'uvu/assert'
 import { Resources, steadyNode } from './resources.ts'
 
 /**
- * Returns whether the goal is judged, and whether it is missed. The code, and the heap of another node,
+ * Returns whether the heap goal is checked, and whether it is missed. The code size and another node's heap
  * always grow fast.
  */
-function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean, boolean] {
+function checkGrowth(minutes: number, heapMbAt: (minute: number) => number): [boolean, boolean] {
   const resources = new Resources()
 
   for (let minute = 0; minute <= minutes; minute += 0.25) {
@@ -28,22 +28,22 @@ function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean,
 
 test('a heap that grows by more than 0.1 MB a minute misses the goal', () => {
   equal(
-    judge(120, (minute) => 0.11 * minute),
+    checkGrowth(120, (minute) => 0.11 * minute),
     [true, true],
   )
   equal(
-    judge(120, (minute) => 0.09 * minute),
+    checkGrowth(120, (minute) => 0.09 * minute),
     [true, false],
   )
 })
 
 test('growth in the first 30 minutes does not count', () => {
   equal(
-    judge(50, (minute) => Math.min(minute, 30)),
+    checkGrowth(50, (minute) => Math.min(minute, 30)),
     [true, false],
   )
   equal(
-    judge(35, (minute) => minute),
+    checkGrowth(35, (minute) => minute),
     [false, false],
   )
 })

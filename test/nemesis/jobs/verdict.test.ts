@@ -1,4 +1,4 @@
-// Judges small histories. Some are correct, and the others have one mistake. The job `a` is due every 10
+// Checks small histories, each of which is either correct or has a single error. Job `a` is due every 10
 // seconds during the first half minute of 1970.
 
 import type { JobSpec, RunInfo } from '@quorate/client'
@@ -8,8 +8,8 @@ import { describeInterruption } from './long-jobs.ts'
 import { parseRecord } from './record.ts'
 import { checkJobs, type Suspension } from './verdict.ts'
 
-/** A run on node 1 that has succeeded at once. */
-const run = (id: number, dueS: number, facts: Partial<RunInfo> = {}): RunInfo => ({
+/** A run on node 1 that succeeded on its first attempt. */
+const run = (id: number, dueS: number, overrides: Partial<RunInfo> = {}): RunInfo => ({
   id,
   job: 'a',
   dueMs: dueS * 1000,
@@ -25,11 +25,11 @@ const run = (id: number, dueS: number, facts: Partial<RunInfo> = {}): RunInfo =>
   endedMs: dueS * 1000 + 500,
   exitCode: 0,
   output: { start: 0, end: 0 },
-  ...facts,
+  ...overrides,
 })
 
-const fine = [run(1, 10), run(2, 20)]
-const fineRecord = ['1 1 1 10.0 begins', '1 1 1 10.5 0', '2 1 2 20.0 begins', '2 1 2 20.5 0']
+const validRuns = [run(1, 10), run(2, 20)]
+const validRecord = ['1 1 1 10.0 begins', '1 1 1 10.5 0', '2 1 2 20.0 begins', '2 1 2 20.5 0']
 
 interface Case {
   readonly spec?: JobSpec
@@ -43,31 +43,32 @@ interface Case {
   readonly suspensions?: readonly Suspension[]
 }
 
-function problems({ spec, runs = fine, record = fineRecord, suspensions = [] }: Case): string {
+function problems({ spec, runs = validRuns, record = validRecord, suspensions = [] }: Case): string {
   const lines = record.map((line) => {
-    const [run, attempt, token, second, what] = line.split(' ')
-    return `a ${run} ${attempt} ${token} 1970-01-01T00:00:10Z node1 ${second} ${what}\n`
+    const [run, attempt, token, second, event] = line.split(' ')
+    return `a ${run} ${attempt} ${token} 1970-01-01T00:00:10Z node1 ${second} ${event}\n`
   })
   const job = { name: 'a', spec: { cron: '*/10 * * * * *', ...spec }, fromMs: 0, untilMs: 29_000 }
+
   return checkJobs({ jobs: [job], runs, attempts: parseRecord(lines.join('')), suspensions }).join('\n')
 }
 
-test('a history in which each run has succeeded is fine', () => {
+test('a history in which every run succeeded is valid', () => {
   equal(problems({}), '')
 })
 
-test('each due time has one run', () => {
-  match(problems({ runs: [run(1, 10)], record: fineRecord.slice(0, 2) }), /due at 00:00:20, but has no run/)
-  match(problems({ runs: [...fine, run(3, 20)] }), /due at 00:00:20, but has the runs 2, 3/)
+test('each due time has exactly one run', () => {
+  match(problems({ runs: [run(1, 10)], record: validRecord.slice(0, 2) }), /due at 00:00:20, but has no run/)
+  match(problems({ runs: [...validRuns, run(3, 20)] }), /due at 00:00:20, but has the runs 2, 3/)
 
   const late = run(1, 10, { untilMs: 20_000 })
-  equal(problems({ runs: [late], record: fineRecord.slice(0, 2) }), '')
+  equal(problems({ runs: [late], record: validRecord.slice(0, 2) }), '')
   match(problems({ spec: { missed: 'all' }, runs: [late] }), /run 1 .* also covers all due times/i)
 })
 
-test('a run is skipped only while another one lasts, and the command of a skipped run does not run', () => {
+test('a run is skipped only while another is active, and its command never starts', () => {
   const skipped = run(2, 20, { status: 'skipped', attempt: 0, token: 0 })
-  const record = fineRecord.slice(0, 2)
+  const record = validRecord.slice(0, 2)
 
   const slow = run(1, 10, { endedMs: 25_000 })
   equal(problems({ runs: [slow, skipped], record }), '')
@@ -84,30 +85,29 @@ test('a run is skipped only while another one lasts, and the command of a skippe
   match(problems({ runs: [slow, skipped] }), /took place, but the history says that it was skipped/)
 })
 
-test('a run counts as missed only if it was given up at least a minute late, or after its next time', () => {
+test('a run counts as missed only once it is a minute late or the next run is due', () => {
   const missed = (endedS: number) =>
     run(2, 20, { status: 'missed', attempt: 0, token: 0, endedMs: endedS * 1000 })
+  const base = { spec: { missed: 'skip' }, record: validRecord.slice(0, 2) } as const
 
-  const given = { spec: { missed: 'skip' }, record: fineRecord.slice(0, 2) } as const
-
-  equal(problems({ ...given, runs: [run(1, 10), missed(30)] }), '')
-  match(problems({ ...given, runs: [run(1, 10), missed(29)] }), /given up after only 9000 ms/)
+  equal(problems({ ...base, runs: [run(1, 10), missed(30)] }), '')
+  match(problems({ ...base, runs: [run(1, 10), missed(29)] }), /given up after only 9000 ms/)
 })
 
-test('every run ends, and its command has ended as the history says', () => {
-  const second = (facts: Partial<RunInfo>) => [run(1, 10), run(2, 20, facts)]
+test("every run finishes, and its command's outcome matches the history", () => {
+  const withSecondRun = (overrides: Partial<RunInfo>) => [run(1, 10), run(2, 20, overrides)]
 
-  match(problems({ runs: second({ status: 'running', endedMs: null }) }), /run 2 .* does not end/i)
-  match(problems({ record: fineRecord.slice(0, 3) }), /run 2 .* has succeeded, but its command has not/i)
-  match(problems({ runs: second({ status: 'lost', attempt: 4 }) }), /was lost, and not started again/)
-  equal(problems({ runs: second({ status: 'lost', attempt: 5 }) }), '')
-  match(problems({ runs: second({ status: 'stopped' }) }), /was stopped without reason/)
+  match(problems({ runs: withSecondRun({ status: 'running', endedMs: null }) }), /run 2 .* does not end/i)
+  match(problems({ record: validRecord.slice(0, 3) }), /run 2 .* has succeeded, but its command has not/i)
+  match(problems({ runs: withSecondRun({ status: 'lost', attempt: 4 }) }), /was lost, and not started again/)
+  equal(problems({ runs: withSecondRun({ status: 'lost', attempt: 5 }) }), '')
+  match(problems({ runs: withSecondRun({ status: 'stopped' }) }), /was stopped without reason/)
   match(problems({ runs: [run(1, 10)] }), /Run 2 .* took place, but is not in the history/)
 })
 
-test('a run is repeated as often as its policy says', () => {
+test('a run is retried as often as its policy specifies', () => {
   const twice = [
-    ...fineRecord.slice(0, 2),
+    ...validRecord.slice(0, 2),
     '2 1 2 20.0 begins',
     '2 1 2 20.5 1',
     '2 2 3 21.0 begins',
@@ -130,15 +130,14 @@ test('a run is repeated as often as its policy says', () => {
 
 test('attempts do not overlap, and their tokens grow, unless a host was suspended', () => {
   const runs = [run(1, 10, { attempt: 2, token: 3 }), run(2, 20, { token: 4 })]
-  const overlapping = (first: number) => [
-    `1 1 ${first} 10.0 begins`,
+  const overlapping = (firstToken: number) => [
+    `1 1 ${firstToken} 10.0 begins`,
     '1 2 3 12.0 begins',
-    `1 1 ${first} 12.4 works`,
+    `1 1 ${firstToken} 12.4 works`,
     '1 2 3 13.0 0',
     '2 1 4 20.0 begins',
     '2 1 4 20.5 0',
   ]
-
   const suspensions = [{ node: 1, startS: 11, endS: 12.3 }]
 
   match(problems({ runs, record: overlapping(1) }), /Token 3 .* began 0.40 s before the end of token 1/)
@@ -153,13 +152,13 @@ test('attempts do not overlap, and their tokens grow, unless a host was suspende
 
 test('a job with `after: a` has one run for each successful run of `a`', () => {
   const jobs = [{ name: 'b', spec: { after: 'a' }, fromMs: 0, untilMs: 0 }]
-  const caused = (id: number, by: number) =>
-    run(id, 10, { job: 'b', cause: { type: 'job', job: 'a', on: 'success', run: by, message: '' } })
+  const triggeredRun = (id: number, causeId: number) =>
+    run(id, 10, { job: 'b', cause: { type: 'job', job: 'a', on: 'success', run: causeId, message: '' } })
 
   const after = (...ids: readonly number[]) =>
     checkJobs({
       jobs,
-      runs: [...fine, ...ids.map((by, place) => caused(10 + place, by))],
+      runs: [...validRuns, ...ids.map((causeId, index) => triggeredRun(10 + index, causeId))],
       attempts: [],
       suspensions: [],
     }).filter((problem) => problem.includes('runs after'))
@@ -169,10 +168,10 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
   equal(after(1, 2, 2), ["'b' has the wrong number of runs after run 2 (succeeded): 2 instead of 1."])
 })
 
-test('a bystander has survived only if its first attempt has succeeded', () => {
+test('a bystander counts as uninterrupted only if its first attempt succeeded', () => {
   equal(describeInterruption(run(1, 10)), null)
-  for (const facts of [{ attempt: 2 }, { status: 'lost' }, { status: 'failed' }] as const) {
-    match(`${describeInterruption(run(1, 10, facts))}`, /in attempt \d/)
+  for (const overrides of [{ attempt: 2 }, { status: 'lost' }, { status: 'failed' }] as const) {
+    match(`${describeInterruption(run(1, 10, overrides))}`, /in attempt \d/)
   }
 })
 

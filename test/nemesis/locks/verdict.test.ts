@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { History, Resource } from './verdict.ts'
 
-function violationsOf(
+function findViolations(
   isFenced: boolean,
   ...accesses: readonly (readonly [client: string, token: number, ownedAtMs: number])[]
 ): string[] {
@@ -13,18 +13,18 @@ function violationsOf(
   return resource.check()
 }
 
-test('an access by a client that was paused is not a violation if it is refused', () => {
-  equal(violationsOf(true, ['a', 1, 10], ['b', 2, 20], ['a', 1, 15], ['b', 2, 30]), [])
+test('an access by a paused client is not a violation if it is rejected', () => {
+  equal(findViolations(true, ['a', 1, 10], ['b', 2, 20], ['a', 1, 15], ['b', 2, 30]), [])
 })
 
 test('an access with an old token is a violation if it is accepted', () => {
-  equal(violationsOf(false, ['ann', 1, 10], ['bob', 2, 20], ['ann', 1, 15]), [
+  equal(findViolations(false, ['ann', 1, 10], ['bob', 2, 20], ['ann', 1, 15]), [
     "The resource accepted token 1 of 'x' from ann after token 2 from bob.",
   ])
 })
 
 test('it is a violation if two clients believe that they hold a lock at the same time', () => {
-  equal(violationsOf(true, ['ann', 1, 10], ['bob', 2, 20], ['bob', 2, 30], ['ann', 1, 25]), [
+  equal(findViolations(true, ['ann', 1, 10], ['bob', 2, 20], ['bob', 2, 30], ['ann', 1, 25]), [
     "ann still believed that it held 'x' at least 5 ms after bob had acquired it (tokens 1 and 2).",
   ])
 })
@@ -32,7 +32,7 @@ test('it is a violation if two clients believe that they hold a lock at the same
 /**
  * Checks a history in which owners acquire and release one lock in turn. The token is `null` for a release.
  */
-function verdictOf(...steps: readonly (readonly [owner: string, token: number | null])[]): string {
+function checkSteps(...steps: readonly (readonly [owner: string, token: number | null])[]): string {
   const history = new History()
 
   for (const [number, [owner, token]] of steps.entries()) {
@@ -41,17 +41,17 @@ function verdictOf(...steps: readonly (readonly [owner: string, token: number | 
     history.recordEnd(owner, { type: 'ended', number, output: token ?? true, atMs: 10 * number + 1 })
   }
 
-  const found = history.check()
-  return found === null ? 'ok' : `${found.verdict}: ${found.explanation}`
+  const problem = history.check()
+  return problem === null ? 'ok' : `${problem.verdict}: ${problem.explanation}`
 }
 
 test('a lock that was released, or lost with its session, can be granted again', () => {
-  is(verdictOf(['a', 1], ['a', null], ['b', 2], ['c', 3]), 'ok')
+  is(checkSteps(['a', 1], ['a', null], ['b', 2], ['c', 3]), 'ok')
 })
 
-test('it is a violation to grant a lock before a confirmed release by its holder, or to grant it twice with one token', () => {
-  match(verdictOf(['a', 1], ['b', 2], ['a', null]), /^violation: /)
-  match(verdictOf(['a', 2], ['a', null], ['b', 2]), /^violation: /)
+test('granting a lock that is still held, or reusing a token, is a violation', () => {
+  match(checkSteps(['a', 1], ['b', 2], ['a', null]), /^violation: /)
+  match(checkSteps(['a', 2], ['a', null], ['b', 2]), /^violation: /)
 })
 
 test.run()

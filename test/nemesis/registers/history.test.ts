@@ -1,35 +1,34 @@
-// Tests how a run is judged: the operations of the clients are compared with the final state of the replicas.
+// Tests the history checker, which compares the clients' operations with the replicas' final state.
 
 import type { ClientInput, Register, RegisterResult } from '@quorate/testkit/internal/nemesis'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { checkHistory, History, type Recorded } from './history.ts'
 
-function onResponse(history: History, became: 'ok' | 'unapplied' | 'unknown', returnedAt: number): void {
+function recordResponse(history: History, became: 'ok' | 'unapplied' | 'unknown', returnedAt: number): void {
   const recorded = history.recordStart({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 0 })
   history.recordEnd(recorded, { invokedAt: 0, returnedAt, became })
 }
 
-test('operations are counted by outcome, and those without an answer count as unknown', () => {
+test('operations are counted by outcome, and those without a response count as unknown', () => {
   const history = new History(0)
 
-  for (const became of ['ok', 'ok', 'unapplied', 'unknown'] as const) onResponse(history, became, 1)
+  for (const became of ['ok', 'ok', 'unapplied', 'unknown'] as const) recordResponse(history, became, 1)
   history.recordStart({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 2 })
 
   equal(history.counts, { ok: 2, failed: 1, unknown: 2 })
 })
 
-test('the longest time without a success can be at the beginning, between two answers, or at the end', () => {
+test('the longest stall can be at the start, between two responses, or at the end', () => {
   const history = new History(1000)
 
   equal(history.longestStall(1300), { beginMs: 0, lastsMs: 300 })
 
-  onResponse(history, 'ok', 1400)
-  onResponse(history, 'unknown', 1800)
-  onResponse(history, 'ok', 2000)
-
-  // This answer arrives late, because it comes from another process.
-  onResponse(history, 'ok', 1900)
+  recordResponse(history, 'ok', 1400)
+  recordResponse(history, 'unknown', 1800)
+  recordResponse(history, 'ok', 2000)
+  // This response arrives late, because it comes from another process.
+  recordResponse(history, 'ok', 1900)
   equal(history.longestStall(2100), { beginMs: 400, lastsMs: 500 })
   equal(history.longestStall(3000), { beginMs: 1000, lastsMs: 1000 })
 })
@@ -37,7 +36,7 @@ test('the longest time without a success can be at the beginning, between two an
 const write = (id: number): ClientInput => ({ type: 'write', key: '0/a', id })
 const read: ClientInput = { type: 'read', key: '0/a' }
 
-test('the last commit is a confirmed command, and not an answered read', () => {
+test('a confirmed command counts as the last commit, but a read does not', () => {
   const history = new History(0)
   const confirm = (input: ClientInput, returnedAt: number): void => {
     const recorded = history.recordStart({ client: '1.0', input, invokedAt: 0 })
@@ -52,94 +51,103 @@ test('the last commit is a confirmed command, and not an answered read', () => {
 
 type Became = RegisterResult['became'] | 'unanswered'
 
-function operation(input: ClientInput, at: number, became: Became = 'ok'): Recorded {
-  const outcome = became === 'unanswered' ? null : { invokedAt: at, returnedAt: at + 1, became }
-  return { client: '1.0', input, invokedAt: at, outcome }
+function operation(input: ClientInput, atMs: number, became: Became = 'ok'): Recorded {
+  const outcome = became === 'unanswered' ? null : { invokedAt: atMs, returnedAt: atMs + 1, became }
+  return { client: '1.0', input, invokedAt: atMs, outcome }
 }
 
-/** Returns a read that returned `value` after `place` commands had been applied. */
-function readOf(value: number, place: number, at: number): Recorded {
-  const outcome: RegisterResult = { invokedAt: at, returnedAt: at + 1, became: 'ok', value, place }
-  return { client: '1.0', input: read, invokedAt: at, outcome }
+/** Returns a read that returned `value` after `position` commands had been applied. */
+function successfulRead(value: number, position: number, atMs: number): Recorded {
+  const outcome: RegisterResult = {
+    invokedAt: atMs,
+    returnedAt: atMs + 1,
+    became: 'ok',
+    value,
+    place: position,
+  }
+  return { client: '1.0', input: read, invokedAt: atMs, outcome }
 }
 
-function violationsOf(operations: readonly Recorded[], ...applied: readonly number[]): readonly string[] {
+function findViolations(operations: readonly Recorded[], ...applied: readonly number[]): readonly string[] {
   const register: Register = { value: applied.at(-1) ?? 0, applied }
   return checkHistory(operations, { contents: { '0/a': register }, atMs: 1000 })
 }
 
 test('a history whose order and reads agree with the state has no violation', () => {
-  equal(violationsOf([operation(write(1), 0), readOf(1, 1, 5), operation(write(2), 10)], 1, 2), [])
+  equal(findViolations([operation(write(1), 0), successfulRead(1, 1, 5), operation(write(2), 10)], 1, 2), [])
 })
 
 test('a confirmed command that is missing from the state is a violation', () => {
   const commands = [1, 2, 3, 4].map((id) => operation(write(id), 10 * id))
+
   match(
-    violationsOf(commands.slice(0, 2), 1)[0] ?? '',
+    findViolations(commands.slice(0, 2), 1)[0] ?? '',
     /^The write of 2 to 0\/a was confirmed to client 1\.0, but the group does not have it\.$/,
   )
-  match(violationsOf(commands, 1)[0] ?? '', /does not have it, nor 2 more that were confirmed: 3, 4\.$/)
+  match(findViolations(commands, 1)[0] ?? '', /does not have it, nor 2 more that were confirmed: 3, 4\.$/)
 })
 
 test('a command that was applied twice is a violation', () => {
   match(
-    violationsOf([operation(write(1), 0)], 1, 1)[0] ?? '',
+    findViolations([operation(write(1), 0)], 1, 1)[0] ?? '',
     /^Commands that were applied more than once: 1$/,
   )
 })
 
 test('a command that was reported as unapplied, but is in the state, is a violation', () => {
   match(
-    violationsOf([operation(write(1), 0, 'unapplied')], 1)[0] ?? '',
+    findViolations([operation(write(1), 0, 'unapplied')], 1)[0] ?? '',
     /^Commands that were reported as unapplied, but are in the state: 1$/,
   )
 })
 
 test('a command in the state that nobody submitted is a violation', () => {
-  match(violationsOf([], 1)[0] ?? '', /^Commands that were never submitted, but are in the state: 1$/)
+  match(findViolations([], 1)[0] ?? '', /^Commands that were never submitted, but are in the state: 1$/)
 
   const ids = Array.from({ length: 13 }, (_, i) => i + 1)
-  match(violationsOf([], ...ids)[0] ?? '', /: 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 3 more$/)
+  match(findViolations([], ...ids)[0] ?? '', /: 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 3 more$/)
 })
 
-test('a read of a value that was overwritten before is a violation', () => {
+test('a stale read is a violation', () => {
   const writes = [operation(write(1), 0), operation(write(2), 10)]
-  match(violationsOf([...writes, readOf(1, 1, 20)], 1, 2)[0] ?? '', /had returned before the first started/)
-  match(violationsOf([...writes, readOf(1, 2, 20)], 1, 2)[0] ?? '', /this result is impossible/)
+
+  match(
+    findViolations([...writes, successfulRead(1, 1, 20)], 1, 2)[0] ?? '',
+    /had returned before the first started/,
+  )
+  match(findViolations([...writes, successfulRead(1, 2, 20)], 1, 2)[0] ?? '', /this result is impossible/)
 })
 
 test('a command that was applied too early is a violation, and the message names the command', () => {
-  const [violation = ''] = violationsOf([operation(write(1), 0), operation(write(2), 10)], 2, 1)
+  const [violation = ''] = findViolations([operation(write(1), 0), operation(write(2), 10)], 2, 1)
   match(violation, /had returned before the first started:\n.* write 2 .*\n.* write 1 /)
 })
 
-test('answers that contradict the order of the applied commands are a violation, even if another order explains them', () => {
+test('responses that contradict the applied order are a violation, even if another order explains them', () => {
   const writes = [operation(write(1), 0, 'unknown'), operation(write(2), 0, 'unknown')]
+  const history = [...writes, successfulRead(1, 1, 10), successfulRead(2, 2, 20), operation(write(3), 30)]
 
-  const history = [...writes, readOf(1, 1, 10), readOf(2, 2, 20), operation(write(3), 30)]
-
-  equal(violationsOf(history, 1, 2, 3), [])
-  match(violationsOf(history, 2, 1, 3)[0] ?? '', /this result is impossible/)
+  equal(findViolations(history, 1, 2, 3), [])
+  match(findViolations(history, 2, 1, 3)[0] ?? '', /this result is impossible/)
 })
 
 test('the state decides whether a command with an unknown outcome was applied', () => {
   const unknown = [operation(write(1), 0, 'unknown'), operation(write(2), 10, 'unanswered')]
-  equal(violationsOf([...unknown, readOf(0, 0, 20), readOf(1, 1, 30)], 1), [])
-  match(violationsOf([...unknown, readOf(2, 1, 30)], 1)[0] ?? '', /this result is impossible/)
+
+  equal(findViolations([...unknown, successfulRead(0, 0, 20), successfulRead(1, 1, 30)], 1), [])
+  match(findViolations([...unknown, successfulRead(2, 1, 30)], 1)[0] ?? '', /this result is impossible/)
 })
 
 test('a failed read proves nothing, and a compare-and-set with an unknown outcome may have succeeded', () => {
   const swap: ClientInput = { type: 'compare-and-set', key: '0/a', id: 2, expected: 1 }
-
   const history = [operation(write(1), 0), operation(read, 5, 'unapplied'), operation(swap, 10, 'unknown')]
 
-  equal(violationsOf(history, 1, 2), [])
-  is(violationsOf([...history, readOf(0, 2, 20)], 1, 2).length, 1)
+  equal(findViolations(history, 1, 2), [])
+  is(findViolations([...history, successfulRead(0, 2, 20)], 1, 2).length, 1)
 })
 
 test('a final value that the last applied command did not write is a violation', () => {
   const contents = { '0/a': { value: 1, applied: [1, 2] } }
-
   const history = [operation(write(1), 0), operation(write(2), 10, 'unknown')]
 
   match(checkHistory(history, { contents, atMs: 1000 })[0] ?? '', /client of the final read: read → 1/)

@@ -4,7 +4,6 @@ import { type Request, Timeline } from './model.ts'
 
 test('a request for one key does not see a longer key that starts with it', () => {
   const timeline = new Timeline(1)
-
   timeline.append({ type: 'put', id: 1, key: 'k/841' })
 
   const transaction = { type: 'transaction', id: 2, key: 'k/84', puts: ['a'], deletedPrefix: 'b' } as const

@@ -1,4 +1,5 @@
-// Each guarantee of the store is broken once in a small, correct history. The verdict must name the mistake.
+// Each test breaks one of the store's guarantees in an otherwise correct history. The verdict must name the
+// violation.
 
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
@@ -83,9 +84,10 @@ test('a watch that breaks a guarantee is a violation', () => {
   for (const [wrong, message] of wrongWatches) match(checkStore(history, [complete, wrong]).join(), message)
 })
 
-test('an answer that is not linearizable is a violation', () => {
+test('a response that is not linearizable is a violation', () => {
   const put = (revision: number): StoreOperation =>
     record(80, { type: 'put', id: 6, key: 'a/1' }, { revision, hasChanged: true, keys: [] })
+
   for (const [wrong, message] of [
     [read(80, 2, [a1]), /had returned before the first started/],
     [read(0, 2, [a1]), /had returned before the first started/],
@@ -98,7 +100,7 @@ test('an answer that is not linearizable is a violation', () => {
   }
 })
 
-test('a lease that expires before its time is noticed', () => {
+test('a lease that expires early is a violation', () => {
   const leased = { ...a1, key: 'k/leased/1.' }
   const { key } = leased
   const expiringAt = (endsAt: number): StoreOperation[] => [
@@ -106,7 +108,6 @@ test('a lease that expires before its time is noticed', () => {
     record(endsAt, { type: 'expire', id: -1, key }),
     read(50, 3, []),
   ]
-
   const seen = watch(3, [{ revision: 3, key, after: null, before: leased }])
 
   equal(checkStore(expiringAt(40), [seen]), [])
