@@ -276,7 +276,7 @@ function PartDetails({ index, path }: StateLocation): JSX.Element {
       <ErrorMessage error={error} />
       {data?.kind === 'value' && <pre>{formatFull(untag(data.value))}</pre>}
       <h4>Changed by</h4>
-      <StateChanges path={path} before={index + 1} revision={index} />
+      <StateChanges path={path} before={index + 1} refreshKey={index} />
     </section>
   )
 }
